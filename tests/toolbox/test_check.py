@@ -127,6 +127,15 @@ def test_targets_come_from_everywhere(enter: Enter, tmp_path: Path) -> None:
     assert [server.address in done.stdout for server in servers] == [True] * 3
 
 
+def test_a_variable_names_the_file_with_targets(enter: Enter, tmp_path: Path) -> None:
+    """Like the gate, `precheck check` reads PRECHECK_FROM. Otherwise it is ready while the gate waits."""
+    file = tmp_path / "targets"
+    file.write_text(f"file://{tmp_path}/missing\n")
+    done = check(enter(Server(hang)).address, env={"PRECHECK_FROM": str(file)})
+    assert done.status == 1, done.stderr
+    assert "1 of 2 " in done.stdout
+
+
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [

@@ -1,15 +1,15 @@
 """The command line of the verbs that take targets.
 
-They read targets from the same places as the gate: the arguments, `--from` and `PRECHECK_TARGETS`. So you can
-replace `service-precheck` with `precheck check` in a command line. The gate's other variables have no effect
-on these verbs.
+They read targets from the same places as the gate: the arguments, `--from` or `PRECHECK_FROM`, and
+`PRECHECK_TARGETS`. So you can replace `service-precheck` with `precheck check` in a command line. The gate's
+other variables have no effect on these verbs.
 """
 
 from __future__ import annotations
 
 import sys
 
-from ..cli import OPTIONS, Command, understand
+from ..cli import OPTIONS, Command, understand, variable
 from ..errors import Masked, Mistake, OperatorError
 from ..model import escaped
 from ..targets import FLAG
@@ -48,7 +48,7 @@ def understood(
             f"\nLike the gate, it also reads targets from ${TARGETS_VARIABLE}, one per line.\n"
         )
         return 0
-    targets = {k: v for k, v in environment.items() if k == TARGETS_VARIABLE}
+    targets = {k: v for k, v in environment.items() if k in (TARGETS_VARIABLE, variable(FROM))}
     try:
         command = understand(
             with_long_options(arguments, table),
