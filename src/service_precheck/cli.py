@@ -342,7 +342,7 @@ def help_text() -> str:
         f"${TARGETS_VARIABLE} adds more targets, one per line.\n"
         "The options of a target follow a #. In a shell, put each target in single quotes.\n"
         "Durations look like 500ms, 30s, 5m or 1h30m. A plain number means seconds.\n"
-        f"Schemes: {', '.join(schemes.BUILT_IN)}.\n"
+        f"Schemes: {', '.join(schemes.names())}.\n"
         "`precheck explain TARGET` shows what a target checks.\n\n"
         "exit status:\n"
         "  0    every target is ready, except perhaps optional ones\n"

@@ -21,6 +21,7 @@ from .targets.grammar import Group, parse_all
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from types import FrameType
 
     from .engine.gate import Gate
@@ -109,11 +110,14 @@ def check(*targets: str) -> Outcome:
     return look(parsed(targets))
 
 
-def look(root: Group) -> Outcome:
-    """Probe each target once, as `check` does. `root` contains the targets, already parsed."""
+def look(root: Group, on_defect: Callable[[BaseException], None] | None = None) -> Outcome:
+    """Probe each target once, as `check` does. `root` contains the targets, already parsed.
+
+    `on_defect` receives each unexpected exception of a probe.
+    """
     workers = Workers()
     try:
-        return _gate(root, workers, once=True).run()
+        return _gate(root, workers, once=True, on_defect=on_defect).run()
     finally:
         workers.close()
 
@@ -174,6 +178,7 @@ def _gate(
     keep_waiting: bool = False,
     *,
     once: bool = False,
+    on_defect: Callable[[BaseException], None] | None = None,
 ) -> Gate:
     """Return a gate that prints nothing. Raises OperatorError for a wrong argument."""
     # The monitor also loads this module, and most monitors need no gate.
@@ -182,7 +187,7 @@ def _gate(
     given = {"timeout": timeout, "interval": interval}
     require_positive(**{name: value for name, value in given.items() if value is not None})
     settings = Settings(timeout, interval, keep_waiting, once=once)
-    return Gate(root, settings, _Silent(), workers=workers)
+    return Gate(root, settings, _Silent(), workers=workers, on_defect=on_defect)
 
 
 def require_positive(**arguments: float) -> None:

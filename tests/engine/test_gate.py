@@ -582,7 +582,7 @@ def test_a_defect_in_a_probe_is_a_verdict(sim: Simulation, error: type[BaseExcep
     assert causes(sim, "x://a") == ["local", None]
     verdict = sim.record.changes[0].state.verdict
     assert verdict is not None
-    place = rf"{error.__name__} in engine/test_gate\.py, line \d+"
+    place = rf"{error.__name__} in engine/simulated\.py, line \d+"
     assert re.fullmatch(f"a defect in the scheme x://: {place}", verdict.seen)
     assert verdict.hint == "report this defect to the authors of x://"
     # Each attempt failed at the same place, so the log needs only one traceback.

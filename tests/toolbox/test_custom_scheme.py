@@ -70,6 +70,7 @@ def test_the_options_of_the_added_scheme(installed: dict[str, str]) -> None:
     wrong = run("smtp://mail.shop#domian=x", command=PIP, env=installed)
     assert wrong.status == 2
     assert "write #domain=TEXT" in wrong.stderr
+    assert ", smtp.\n" in run("--help", command=PIP, env=installed).stdout
 
 
 def broken_package(folder: Path, module: str) -> dict[str, str]:
@@ -90,7 +91,14 @@ def broken_package(folder: Path, module: str) -> dict[str, str]:
         ("import no_such_driver", "ModuleNotFoundError: No module named 'no_such_driver'"),
         ("1 / 0", "ZeroDivisionError"),
         ("", "AttributeError"),
-        ("SMTP = 'smtp'", "broken:SMTP is not a Scheme"),
+        ("SMTP = 'smtp'", "broken:SMTP is not a Scheme; report this to its authors"),
+        (
+            (
+                "from service_precheck.plugin import Scheme\n"
+                "SMTP = Scheme('smtp', 'host', print, proves='', not_proves='', example='')"
+            ),
+            "ValueError: there is no form 'host'; the forms are name, host:port, ",
+        ),
     ],
 )
 def test_a_package_that_does_not_load(tmp_path: Path, module: str, words: str) -> None:
@@ -134,6 +142,40 @@ SMTP = Scheme(
     assert "report it to the authors of the package" in done.stderr
     assert "Traceback" not in done.stderr
     assert "s3cret" not in done.stderr
+
+
+def package_with_probe(folder: Path, body: str) -> dict[str, str]:
+    """Create a package whose probe consists of one statement, in line 4."""
+    module = f"""import threading
+from service_precheck.plugin import Scheme, blocked
+def probe(target, attempt):
+    {body}
+SMTP = Scheme("smtp", "host:port", probe, proves="", not_proves="", example="smtp://a", port=25)
+"""
+    return broken_package(folder, module)
+
+
+@pytest.mark.parametrize(
+    ("body", "reason"),
+    [
+        ("raise blocked('no-worker', 'nobody')", "no such cause: no-worker"),
+        ("target.text('queue')", "smtp:// declares no option #queue"),
+    ],
+)
+def test_check_shows_the_defect_of_a_probe(tmp_path: Path, body: str, reason: str) -> None:
+    """Authors try their probe with `precheck check`. It shows them the line in the probe, and the reason."""
+    done = run("check", "smtp://a", command=PRECHECK, env=package_with_probe(tmp_path, body))
+    assert done.status == 1
+    assert f"in {tmp_path.name}/broken.py, line 4 [local]" in done.stdout
+    assert reason in done.stderr
+
+
+def test_a_probe_that_ignores_its_deadline(tmp_path: Path) -> None:
+    """The hint points at the probe. Only for our own schemes is a file system the likely reason."""
+    environment = package_with_probe(tmp_path, "threading.Event().wait()")
+    done = run("check", "smtp://a#attempt-timeout=100ms", command=PRECHECK, env=environment)
+    assert done.status == 1
+    assert "the probe of smtp:// may ignore attempt.deadline" in done.stdout
 
 
 def test_without_the_package_the_scheme_is_a_mistake() -> None:

@@ -125,7 +125,7 @@ class Prober:
             self._late_check = now + LATE
             for leaf in self._awaited:
                 if leaf.late_at <= now:
-                    self._workers.submit(leaf, lambda: News(_LATE_VERDICT), here=True)
+                    self._workers.submit(leaf, _late(leaf), here=True)
         if not self._planned or self._planned[0][0] > now:
             return
         self._draw = _draw()
@@ -285,10 +285,14 @@ class Prober:
             found = type(result).__name__
             error = TypeError(f"the probe of {scheme}:// returned a {found} instead of a Verdict")
         if scheme in schemes.BUILT_IN:
-            seen, owner = "a defect in service-precheck", "service-precheck"
+            seen, owner = f"a defect in service-precheck: {origin(error)}", "service-precheck"
         else:
-            seen, owner = f"a defect in the scheme {scheme}://", f"{scheme}://"
-        seen += f": {origin(error)}"
+            # The author of a scheme needs the line in the probe, even if our code raised the exception.
+            probe = getattr(leaf.target.scheme.probe, "__code__", None)
+            seen, owner = (
+                f"a defect in the scheme {scheme}://: {origin(error, probe)}",
+                f"{scheme}://",
+            )
         if self._on_defect is not None and seen not in self._defects:
             self._defects.add(seen)
             with leaf.secrets:
@@ -381,12 +385,14 @@ class Prober:
             leaf.drop()
 
 
-_LATE_VERDICT = Verdict(
-    "local",
-    "the attempt does not end, although its time limit has passed",
-    "check that the file systems with the target's files respond",
-    stale=True,
-)
+def _late(leaf: Leaf) -> Callable[[], News]:
+    """Return a job which reports that the attempt on a leaf does not end."""
+    scheme = leaf.target.scheme.name
+    hint = "check that the file systems with the target's files respond"
+    if scheme not in schemes.BUILT_IN:
+        hint = f"the probe of {scheme}:// may ignore attempt.deadline; report this to its authors"
+    seen = "the attempt does not end, although its time limit has passed"
+    return lambda: News(Verdict("local", seen, hint, stale=True))
 
 
 def _lasting(leaf: Leaf, verdict: Verdict) -> Verdict:

@@ -144,6 +144,9 @@ COMMON = (
 NOBODY = ("name-not-found", "no-addresses", "refused")
 
 
+_FORMS = ("name", "host:port", "url", "hosts", "path", "object")
+
+
 class Scheme(Frozen):
     """A kind of target, and how to probe it.
 
@@ -256,6 +259,8 @@ class Scheme(Frozen):
         not_implies: str = "",
         objects: tuple[str, ...] = (),
     ) -> None:
+        if form not in _FORMS:
+            raise ValueError(f"there is no form {form!r}; the forms are {', '.join(_FORMS)}")
         self._set(
             name=name,
             form=form,
@@ -401,7 +406,7 @@ class Target(Frozen):
             if option == name:
                 return value
         row = self.scheme.option(name)
-        assert row is not None, name
+        assert row is not None, f"{self.scheme.name}:// declares no option #{name}"
         return row.default
 
     def text(self, name: str) -> str:

@@ -256,7 +256,9 @@ def _target(text: str, findings: Findings, *, translated: bool) -> Node | None:
         scheme = schemes.load(name.lower()) if name.isascii() and name else None
     except schemes.Unusable as error:
         wrong = f"the package that adds {name}:// does not load: {error}"
-        findings.add(text, wrong, "install it again, with its dependencies")
+        missing = isinstance(error.__cause__, ImportError)
+        right = "install it with its dependencies" if missing else "report this to its authors"
+        findings.add(text, wrong, right)
         return None
     if scheme is None:
         _explainer(text, findings).scheme(name)

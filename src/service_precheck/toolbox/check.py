@@ -7,7 +7,7 @@ import sys
 
 from ..library import look
 from ..model import escaped
-from ..report import words
+from ..report import output, words
 from ..targets import Option, choice
 from .targets import FROM, understood
 
@@ -35,7 +35,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     command = understood("check", PURPOSE, OPTIONS, arguments, environment, probed=True)
     if isinstance(command, int):
         return command
-    outcome = look(command.root)
+    outcome = look(command.root, output.write_traceback)
     if command.options["output"] == "json":
         sys.stdout.write(json.dumps(document(outcome), indent=2) + "\n")
     else:
