@@ -19,6 +19,8 @@ services:
       - "mysql://app@db/shop#role=primary#password-file=/run/secrets/db"
       - "redis://cache#role=primary"
     secrets: [db]
+    # Without this line, `docker compose run app` would not start the database and the cache.
+    depends_on: [db, cache]
   app:
     # Your application.
     image: busybox:1.37

@@ -39,6 +39,7 @@ CAUSES = {
         "namespace, add the namespace to the name: `mysql.shop.svc`. The name of a single pod "
         "(`mysql-0.mysql.shop.svc`) exists only while that pod is ready, unless its Service has "
         "`publishNotReadyAddresses`. The StatefulSet's `serviceName` must be the name of that Service. "
+        "In Docker Compose, check that the service runs, and shares a network with the gate. "
         "`precheck explain NAME` lists all names that the gate tries.",
     ),
     "no-addresses": Advice(

@@ -252,6 +252,7 @@ def test_compose_example() -> None:
     command = understand(services["ready"]["command"], {})
     hosts = {leaf.host for leaf in leaves(command.root)}
     assert hosts == {"db", "cache"} <= set(services)
+    assert set(services["ready"]["depends_on"]) == hosts
     after = services["app"]["depends_on"]
     assert after == {"ready": {"condition": "service_completed_successfully"}}
 
