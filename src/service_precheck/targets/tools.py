@@ -165,7 +165,7 @@ def _statement(query: str) -> str:
 def _table(query: str) -> str:
     """Return the option for a query that needs a table, or "" if it needs only a login. Raises Unknown for others.
 
-    `#query=` would be wrong: it needs a row, but the tools also succeed without one.
+    `#query=` would be wrong: it needs a row and a count above 0, but the tools also succeed without them.
     """
     if _ANY_QUERY.fullmatch(_statement(query)):
         return ""

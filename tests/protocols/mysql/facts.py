@@ -13,10 +13,10 @@ _LOADS = load(
 FACTS = Facts(
     tested=("MariaDB 10.11", "MySQL 9.7"),
     loads={
-        "mysql": _LOADS,
+        "mysql": _LOADS | load("net.sql"),
         "mysql-replica": _LOADS,
         "mysql-sha2": _LOADS | load("protocols.mysql.rsa", builtin=("_sha2", "_sha256", "_sha512")),
-        "mysql-tls": _LOADS | load("protocols.mysql.tls"),
+        "mysql-tls": _LOADS | load("net.sql", "protocols.mysql.tls"),
     },
     lies={
         "mysql": (Lie(b"\x010\x010\x010", b"\x011\x010\x010", "read-only"),),

@@ -12,7 +12,7 @@ _SCRAM = load("net.digests", "net.scram", builtin=("_sha2", "_sha256", "_sha512"
 FACTS = Facts(
     tested=("PostgreSQL 15", "PgBouncer 1.18"),
     loads={
-        "postgresql": _LOADS | _SCRAM,
+        "postgresql": _LOADS | _SCRAM | load("net.sql"),
         "postgresql-standby": _LOADS | load("net.digests", builtin=("_md5",)),
         "postgresql-stranger": _LOADS,
     },

@@ -60,4 +60,5 @@ def test_a_wrong_name_in_a_query_proves_nothing() -> None:
             f"mysql://root@{mariadb.place}/mysql",
         ):
             assert check(f"not({url}#query=SELECT 1 WHERE 1=0)").ready
+            assert check(f"not({url}#query=SELECT 1=0)").ready
             assert not check(f"not({url}#query=SELECT 1 WHERE stat=0)").ready

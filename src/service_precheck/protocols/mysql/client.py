@@ -36,7 +36,7 @@ MAX_GREETING = 1 << 16
 # In a result of `query`, the most bytes, the most columns, and the most rows to keep. The status of a
 # replica has about 60 columns and a few KiB, but its list of transactions (GTIDs) may be long.
 MAX_RESULT, MAX_COLUMNS, MAX_ROWS = 1 << 18, 256, 64
-# `has_row` allows as many columns as a table can have, and only counts rows. It skips a row with more than
+# `first_row` allows as many columns as a table can have, and keeps one row. It skips a row with more than
 # MAX_ROW_READ bytes without reading it into memory, and gives up after MAX_ROWS_COUNTED rows.
 MAX_TABLE_COLUMNS, MAX_ROW_READ, MAX_ROWS_COUNTED = 4096, 1 << 16, 1_000_000
 # A payload of this size continues in the next packet.
@@ -230,23 +230,27 @@ class Client:
         self._idle = True
         return rows
 
-    def has_row(self, sql: str) -> bool:
-        """Return True if a query returns a row, however long the row is."""
+    def first_row(self, sql: str) -> tuple[str | None, ...] | None:
+        """Return the first row of a query, or None. A very long row has no columns."""
         names = self._start_query(sql, MAX_TABLE_COLUMNS)
+        first = None
         count = 0
         while names:
             size = self._read_header()
             if size > MAX_ROW_READ:
                 self._skip_row(size)
+                values = []
             elif _ends_result(packet := self._read_payload(size)):
                 break
             else:
-                self._values(packet, len(names))
+                values = self._values(packet, len(names))
+            if first is None:
+                first = tuple(values)
             count += 1
             if count > MAX_ROWS_COUNTED:
                 raise self._invalid(f"more than {MAX_ROWS_COUNTED} rows")
         self._idle = True
-        return count > 0
+        return first
 
     def _command(self, number: int, text: str = "") -> None:
         self._idle = False

@@ -46,7 +46,11 @@ OPTIONS = (
         "a table that must exist and that the user may read: NAME or DATABASE.NAME",
         many=True,
     ),
-    Option("query", Kind("SQL", _read_query), "a query that must return a row"),
+    Option(
+        "query",
+        Kind("SQL", _read_query),
+        "a query that must return a row; a single NULL, false or 0 does not count",
+    ),
     Option("galera", FLAG, "the server must be a synced node of a working Galera cluster", False),
     Option("unix-socket", PATH, "a Unix socket to connect to instead of the host"),
     STARTTLS,

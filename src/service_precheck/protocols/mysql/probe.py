@@ -181,14 +181,15 @@ def _check(spec: Spec, server: Client, attempt: Attempt) -> str:
 
 
 def _check_query(server: Client, query: str) -> None:
+    from ...net.sql import check_row
+
     try:
-        found = server.has_row(query)
+        row = server.first_row(query)
     except ServerError as error:
         from . import errors
 
         raise errors.explain(error, of_query=True) from error
-    if not found:
-        raise blocked("missing-object", f"{server.peer} returns no row for the query")
+    check_row(server.peer, row)
 
 
 def _limit_statements(server: Client, attempt: Attempt) -> None:

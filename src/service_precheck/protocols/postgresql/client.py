@@ -178,8 +178,8 @@ class Client:
         self.send(b"Q", text.encode() + b"\0")
         return self.rows()
 
-    def has_row(self, text: str, timeout: float) -> bool:
-        """Return True if a statement returns a row.
+    def first_row(self, text: str, timeout: float) -> Row | None:
+        """Return the first row of a statement, or None. A very long row has no columns.
 
         The statement runs in a read-only transaction, for at most `timeout` seconds. In the extended query
         protocol, the server accepts only one statement, and stops it after its first row.
@@ -198,13 +198,13 @@ class Client:
         )
         self._stream.write(b"".join(kind + _with_length(body) for kind, body in messages))
         try:
-            found = bool(self.rows())
+            found = self.rows()
         except ServerError as error:
             if not error.fatal:
                 self.rows()
             raise
         self.rows()
-        return found
+        return found[0] if found else None
 
     def end(self) -> None:
         """End the session (Terminate). Ignore a connection that is already closed."""

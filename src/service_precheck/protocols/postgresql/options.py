@@ -43,7 +43,11 @@ OPTIONS = (
         TEXT,
         "a table or view that must exist and that the user may read: NAME or SCHEMA.NAME",
     ),
-    Option("query", Kind("SQL", _read_query), "a query that must return a row"),
+    Option(
+        "query",
+        Kind("SQL", _read_query),
+        "a query that must return a row; a single NULL, false or 0 does not count",
+    ),
     Option("options", TEXT, "settings for the session, as in libpq: -c role=reader"),
     *LOGIN_OPTIONS,
     ON_AUTH_REFUSED,

@@ -129,9 +129,10 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verd
             raise server.invalid(f"{'several rows' if rows else 'no rows'} instead of one")
         proven = state.check(spec, server.peer, rows[0])
         if spec.query:
+            from ...net.sql import check_row
+
             left = attempt.deadline - net.monotonic()
-            if not server.has_row(spec.query, left * QUERY_SHARE):
-                raise blocked("missing-object", f"{server.peer} returns no row for the query")
+            check_row(server.peer, server.first_row(spec.query, left * QUERY_SHARE))
             proven += ", returns a row for the query"
     finally:
         server.end()

@@ -256,6 +256,27 @@ def test_nothing_is_written(ask: Ask, db: MariaDB, query: str) -> None:
         db.sql("DROP FUNCTION shop.written")
 
 
+@pytest.mark.parametrize(
+    ("value", "found"),
+    [
+        ("EXISTS (SELECT 1 WHERE 1 = 0)", "0"),
+        ("count(*) > 0 WHERE 1 = 0", "0"),
+        ("count(*) WHERE 1 = 0", "0"),
+        ("0.00", "0"),
+        ("NULL", "NULL"),
+        ("b'0'", "false"),
+        *((value, "") for value in ("1 = 1", "10", "0.01", "'0.0.0'", "''", "0, NULL")),
+    ],
+)
+def test_query_with_a_single_value(ask: Ask, db: MariaDB, value: str, found: str) -> None:
+    """A row does not count if it is a single NULL, false or 0."""
+    verdict = ask(f"mysql://app:geheim-17@{db.place}/shop#query=SELECT {value}")
+    assert verdict.ready == (not found)
+    if found:
+        assert verdict.cause == "missing-object"
+        assert verdict.seen == f"{db.place} returns {found} for the query"
+
+
 def test_a_locked_table(ask: Ask, db: MariaDB) -> None:
     """If a table is locked, the attempt ends at its deadline, and leaves no query waiting on the server."""
     target = f"mysql://app:geheim-17@{db.place}/shop#table=orders"

@@ -192,12 +192,31 @@ def test_query(server: PostgreSQL, ask: Ask) -> None:
     place = f"postgresql://app:{WORD}@{server.address}/shop"
     assert "returns a row for the query" in ask(f"{place}#query=SELECT 1").seen
     assert ask(f"{place}#query=SELECT repeat('x', 1000000)").ready
-    assert ask(f"{place}#query=SELECT NULL").ready
     assert ask(f"{place}#query=SELECT g FROM generate_series(1, 1000) g").ready
     assert ask(f"{place}#query=SHOW server_version").ready
     verdict = ask(f"{place}#query=SELECT 1 WHERE false")
     assert verdict.cause == "missing-object"
     assert verdict.seen == f"{server.address} returns no row for the query"
+
+
+@pytest.mark.parametrize(
+    ("value", "found"),
+    [
+        ("EXISTS (SELECT 1 WHERE 1 = 0)", "false"),
+        ("count(*) > 0 WHERE 1 = 0", "false"),
+        ("count(*) WHERE 1 = 0", "0"),
+        ("0.00", "0"),
+        ("to_regclass('nope')", "NULL"),
+        *((value, "") for value in ("1 = 1", "10", "0.01", "'0.0.0'", "''", "0, NULL")),
+    ],
+)
+def test_query_with_a_single_value(server: PostgreSQL, ask: Ask, value: str, found: str) -> None:
+    """A row does not count if it is a single NULL, false or 0."""
+    verdict = ask(f"postgresql://app:{WORD}@{server.address}/shop#query=SELECT {value}")
+    assert verdict.ready == (not found)
+    if found:
+        assert verdict.cause == "missing-object"
+        assert verdict.seen == f"{server.address} returns {found} for the query"
 
 
 QUERIES = {

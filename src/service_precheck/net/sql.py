@@ -1,0 +1,29 @@
+"""Decide whether the result of a user's SQL query means "ready". PostgreSQL and MySQL share this rule."""
+
+from __future__ import annotations
+
+from ..errors import blocked
+
+# PostgreSQL's false, the same as a text, and MySQL's BIT(1).
+_FALSE = ("f", "false", "\0")
+
+
+def check_row(peer: str, row: tuple[str | None, ...] | None) -> None:
+    """Raise NotReady if a query has no first row, or if this row is a single NULL, false or 0.
+
+    Queries such as `SELECT EXISTS (...)` and `SELECT count(*)` always return a row. The message never
+    contains the server's text.
+    """
+    if row is None:
+        found = "no row"
+    elif len(row) != 1:
+        return
+    elif row[0] is None:
+        found = "NULL"
+    elif row[0].lower() in _FALSE:
+        found = "false"
+    elif set(row[0].removeprefix("-").replace(".", "", 1)) == {"0"}:
+        found = "0"
+    else:
+        return
+    raise blocked("missing-object", f"{peer} returns {found} for the query")
