@@ -42,6 +42,7 @@ _POOLER_MESSAGES = (
     ("does not exist", "no-such-database"),
     ("no such user", "auth-refused"),
     ("authentication failed", "auth-refused"),
+    ("transaction blocks not allowed", "unsupported"),
     ("too many", "overloaded"),
     ("no more connections", "overloaded"),
 )
@@ -66,6 +67,8 @@ def explain(error: ServerError, *, tls_off: bool) -> NotReady:
             hint = "add a rule to pg_hba.conf, or use #tls=require if it only allows TLS (hostssl)"
     elif "Hot standby mode is disabled" in error.fields.get("D", ""):
         hint = "set hot_standby=on"
+    elif code == "08P01" and cause == "unsupported":
+        hint = "#query= needs a read-only transaction; use #table=, or connect to the server itself"
     elif code == "57014":
         hint = "use a faster query, or a longer #attempt-timeout="
     seen = f"{error.peer} returned {error}"

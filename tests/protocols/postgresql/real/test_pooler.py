@@ -66,6 +66,15 @@ def test_live(pooler: PgBouncer, ask: Ask) -> None:
     assert pooler.log.count("new connection to server") == 1
 
 
+def test_statement_mode(server: PostgreSQL, ask: Ask) -> None:
+    """In this mode, the pooler refuses the transaction of `query`. The hint names an option that works."""
+    with PgBouncer({"live": server}, USERS, "pool_mode = statement") as pooler:
+        verdict = ask(target(pooler, options="#query=TABLE stock"))
+        assert verdict.cause == "unsupported"
+        assert "use #table=" in verdict.hint
+        assert ask(target(pooler, options="#table=stock")).ready
+
+
 def test_dead_server(pooler: PgBouncer, ask: Ask) -> None:
     """If the server behind a pooler is down, the pooler accepts the login but does not reply to queries.
 
