@@ -35,6 +35,7 @@ nslookup db.shop.svc | db.shop.svc
 nslookup $(DB_HOST) | $(DB_HOST)
 dig +short db | db
 getent hosts db | db
+getent ahostsv6 api | api#type=AAAA
 ping -c 1 db | db:PORT
 ping -c1 -W 2 10.0.0.1 | 10.0.0.1:PORT
 ping db | db:PORT

@@ -206,7 +206,8 @@ def _dig(line: Line) -> list[str]:
 
 
 def _getent(line: Line) -> list[str]:
-    options = {"hosts": "", "ahosts": "", "ahostsv4": "#type=A", "ahostsv6": ""}.get(line.word())
+    databases = {"hosts": "", "ahosts": "", "ahostsv4": "#type=A", "ahostsv6": "#type=AAAA"}
+    options = databases.get(line.word())
     return [] if options is None else [name + options for name in line.words()]
 
 
