@@ -235,7 +235,10 @@ class View:
         """Return whether enough endpoints of a service are ready. A pod with two addresses counts once."""
         slices = [each for each in self._seen.values() if isinstance(each, frozenset)]
         if not slices:
-            hint = "check that the service exists and that its selector matches pods"
+            hint = (
+                "check that the service exists and that its selector matches pods; "
+                "an ExternalName service has no endpoints, so wait for its HOST:PORT"
+            )
             return Verdict("missing-object", f"{self.what} has no endpoints", hint)
         count = len(frozenset().union(*slices))
         seen = f"{self.what} has {count} ready endpoint{'s' * (count != 1)}"
