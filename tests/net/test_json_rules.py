@@ -159,7 +159,7 @@ def test_comparisons(text: str, accepted: bool | None) -> None:
         ("a[x]", "[x] is not an index"),
         ("a[-1]", "[-1] is not an index"),
         ("a[*].b", "[*] is not an index"),
-        ("a[?(@.b==1)]", "[?(@.b==1)] is not an index"),
+        ("a[?(@.b==1)]", "filters are not supported"),
         ("a[0]b", "a dot or a colon is missing before 'b'"),
         ("a | keys", "put a name with '|' in quotes"),
         ("a b:c", "put a name with ' ' in quotes"),

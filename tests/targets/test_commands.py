@@ -480,3 +480,17 @@ def test_a_verb_of_precheck(verb: str) -> None:
     understand([verb, f"dns://{verb}"], {})
     with pytest.raises(OperatorError, match="write HOST:PORT"):
         understand([verb, "--port", "x"], {}, program="precheck check")
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "https://app:secret99@x#json=a[?(@.b==1)]",
+        "https://x#json=a[?(@.b==1)]#password=a@secret99",
+        "https://app:secret99#json=a[?(@.secret99@x",
+        "https://app:secret99[?(@.x",
+    ],
+)
+def test_a_filter_does_not_reveal_a_password(text: str) -> None:
+    """The @ of a filter does not end a login, but every other @ still may."""
+    assert "secret99" not in told(text)

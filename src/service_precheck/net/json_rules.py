@@ -150,6 +150,8 @@ def _read_path(text: str) -> tuple[tuple[str | int, ...], str]:
                 steps.append(inside[1:-1])
             elif bracket and inside.isascii() and inside.isdecimal():
                 steps.append(int(inside[:9]))
+            elif inside.startswith("?"):
+                raise ValueError("filters are not supported")
             else:
                 raise ValueError(f"[{inside}{bracket} is not an index")
         else:

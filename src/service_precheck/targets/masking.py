@@ -93,6 +93,8 @@ _NAMED = re.compile(r"(?:^|(?<=[ (,&;]))\w+=")
 _SECRET_NAMES = ("passw", "pwd", "secret", "token")
 _GROUP = re.compile(r"\w+\(")
 _NEXT_URL = re.compile(r"(, ?)(?=[a-z+]{2,20}://)")
+# The @ in a filter, as in `#jsonpath=.items[?(@.name=="a")]`. It does not end a login: no host starts with a dot.
+_FILTER = re.compile(r"(#json(?:path)?=[^#@]*\[\?\()@(?=\.)")
 # The rest of a query or a connection string.
 _PARAMETERS = re.compile(r"(?is)(&|[; ]\w*(?:passw|pwd)\w*=).*")
 
@@ -117,7 +119,7 @@ def mask(text: str, harmless: Collection[str] = ()) -> Masked:
                 return Masked(f"{mask(text[: pair.start()], harmless)}{pair[0]}***")
     if "://" not in address:
         text = f"{_mask_string(address)}{mark}{after}"
-    at = text.rfind("@")
+    at = _FILTER.sub(r"\1_", text).rfind("@")
     if at >= 0:
         colon = _colon(text)
         slashes = text.rfind("://", 0, at)

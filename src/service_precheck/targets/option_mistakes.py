@@ -224,7 +224,7 @@ def _is_harmless(option: Option, same: bool, given: str, value: str) -> bool:
         # Somebody who writes `#token=` instead of `#token-file=` may have written the token.
         is_file = option.name.endswith(("-file", "-env"))
         may_be_secret = is_file and given.lower().replace("_", "-") != option.name
-        marks = _IN_RULES if option.kind is JSON else _IN_WORDS
+        marks = _IN_RULES if option.kind.shape == JSON.shape else _IN_WORDS
         plain = all(c.isalnum() or c in marks for c in value)
         harmless = same and plain and not option.secret and not may_be_secret
     if not harmless:

@@ -111,7 +111,15 @@ from tests.kubernetes.scripted import ApiServer, listed
         ("kube://pod/a#condition=Ready=Maybe", "is not a condition; write it like Ready"),
         ("kube://pod/a#condition==True", "is not a condition; write it like Ready"),
         ("kube://pod/a#jsonpath=.items[*].x", "[*] is not an index; use a value like"),
-        ("kube://pod/a#jsonpath=.items[?(@.a=1)].x", "is not an index"),
+        ("kube://pod/a#jsonpath=.items[?(@.a=1)].x", "filters are not supported"),
+        (
+            'kube://job/a#jsonpath={.status.conditions[?(@.type=="Failed")].status}=True',
+            "filters are not supported; write #condition=Failed",
+        ),
+        (
+            "kube://pod/a#jsonpath=.status.conditions[?(@.type=='Ready')].status:False",
+            "filters are not supported; write #condition=Ready:False",
+        ),
     ],
 )
 def test_mistake_is_explained(text: str, wrong: str) -> None:

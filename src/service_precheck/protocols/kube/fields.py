@@ -6,7 +6,7 @@ from ...kubernetes.objects import part
 from ...kubernetes.rules import LONGEST, condition
 from ...model import Verdict, printable, ready
 from ...net.json_rules import Rule, shown
-from ...targets.values import Wrong
+from ...targets.values import JSON, Wrong
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -24,6 +24,17 @@ def read_condition(text: str) -> str:
             f"{text!r} is not a condition; write it like Ready, Ready:False or Ready:Unknown"
         )
     return text
+
+
+def read_path(text: str) -> object:
+    """Return the value of the option `jsonpath` if it is valid. Raises Wrong."""
+    if ".conditions[?(" not in text:
+        return JSON.read(text)
+    import re
+
+    found = re.search(r"""type *== *['"]?([\w./-]+)(?:.*[=:]['"]?(False|Unknown))?""", text)
+    meant = ":".join(filter(None, found.groups())) if found else "NAME"
+    raise Wrong(f"filters are not supported; write #condition={meant}")
 
 
 def compare_fields(

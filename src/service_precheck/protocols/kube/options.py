@@ -10,7 +10,7 @@ from ...kubernetes.selector import check_selector
 from ...model import Frozen
 from ...targets import FLAG, JSON, NUMBER, PATH, TEXT, Option, Target, choice, values
 from ...targets.values import Wrong
-from .fields import read_condition
+from .fields import read_condition, read_path
 
 
 def _read_selector(text: str) -> str:
@@ -47,7 +47,7 @@ OPTIONS = (
     ),
     Option(
         "jsonpath",
-        JSON,
+        values.Kind(JSON.shape, read_path),
         "a field and its value, such as .status.phase:Running or .status.replicas:>1; without a value, the field "
         "only has to exist",
         many=True,
