@@ -183,8 +183,10 @@ wait-for-port --state free 80 | not(localhost:80)
 PAIRS = [line.rsplit(" | ", 1) for line in TRANSLATIONS.strip().split("\n")]
 
 
-def caveat(right: str) -> str:
-    """Return the words that follow a target with a program or a masked value."""
+def caveat(command: str, right: str) -> str:
+    """Return the words that follow a target with a program, a masked value or a dropped user."""
+    if "pg_isready" in command and " -U" in command:
+        return " (like pg_isready, this does not log in; to check the user and the database, see psql in docs/arriving.md)"
     if "***" in right:
         return ", with your own value in place of ***"
     text = " if the program only checks, because the gate kills each attempt at its time limit"
@@ -211,8 +213,8 @@ def test_a_command_as_arguments(command: str, right: str) -> None:
     arguments = shlex.split(command)
     message = told(*arguments)
     assert message.startswith("this is written for ")
-    assert message.endswith(caveat(right))
-    shown = message.removesuffix(caveat(right)).partition(" (argument 1); write ")[2]
+    assert message.endswith(caveat(command, right))
+    shown = message.removesuffix(caveat(command, right)).partition(" (argument 1); write ")[2]
     assert through_a_shell(shown) == shlex.split(right)
     assert f" (argument 4); write {shown}" in told("--timeout", "5", "--quiet", *arguments)
 
@@ -227,7 +229,9 @@ def test_a_command_as_one_text(command: str, right: str) -> None:
         parse_all([(command, "targets:1")])
     assert "secret99" not in str(caught.value)
     after = ", and end the gate's arguments with -- COMMAND" * right.endswith("COMMAND")
-    assert str(caught.value).endswith(f" (targets:1); {suggestion(*words)}{after}{caveat(right)}")
+    assert str(caught.value).endswith(
+        f" (targets:1); {suggestion(*words)}{after}{caveat(command, right)}"
+    )
 
 
 @pytest.mark.parametrize(

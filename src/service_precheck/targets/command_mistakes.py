@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 _PAGE = "see 'What you have, what you write' in the documentation (docs/arriving.md)"
 _ONLY_CHECKS = " if the program only checks, because the gate kills each attempt at its time limit"
+_NO_LOGIN = " (like pg_isready, this does not log in; to check the user and the database, see psql in docs/arriving.md)"
 # The variables in which other tools look for their targets. The first two belong to docker-compose-wait, the others
 # to kubernetes-entrypoint. In the targets, {0} stands for `NAMESPACE/`, and {1} for the name.
 _VARIABLES = {
@@ -49,7 +50,7 @@ def explain_arguments(arguments: Sequence[str], options: Mapping[str, Option]) -
     if not tool:
         return None
     translation.sort(key=lambda word: (word == COMMAND, not word.startswith("--")))
-    return _mistake(tool, translation, f"argument {start + 1}")
+    return _mistake(tool, translation, f"argument {start + 1}", _unused_login(" ".join(arguments)))
 
 
 def explain_command(text: str) -> Mistake | None:
@@ -65,7 +66,13 @@ def explain_command(text: str) -> Mistake | None:
     limits = [f"#{word[2:].replace(' ', '=')}" for word in translation if word[:9] == "--timeout"]
     targets = [word + "".join(limits) for word in translation if word[:2] != "--"]
     after = f", and end the gate's arguments with {COMMAND}" * (COMMAND in translation)
-    return _mistake(tool, targets, "", after)
+    return _mistake(tool, targets, "", after + _unused_login(text))
+
+
+def _unused_login(command: str) -> str:
+    """Return a remark if the translation drops the user of `pg_isready`."""
+    found = re.search(r"pg_isready [^;&|]*(?<= )(?:-U|--username)", command)
+    return _NO_LOGIN if found else ""
 
 
 def _explain_substitution(text: str) -> Mistake | None:
