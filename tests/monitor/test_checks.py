@@ -200,7 +200,9 @@ def test_start_before_the_event_loop(loop: asyncio.AbstractEventLoop) -> None:
             used.append(asyncio.get_running_loop())
 
         for start in (health.start, lambda: health.serve(free_port())):
-            with pytest.raises(OperatorError, match=r"needs an event loop.*check fine"):
+            with pytest.raises(
+                OperatorError, match=r"needs an event loop.*check fine.*Django.*wrap"
+            ):
                 start()
         health.wait(30)
         assert (health["fine"], health.status()) == (None, "fail")

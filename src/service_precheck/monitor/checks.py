@@ -32,6 +32,7 @@ LIMIT = 4.0
 PATIENCE = 5.0
 LOOP_ADVICE = (
     "call `serve` in the application's event loop, such as in `lifespan` or `async def main`; "
+    "with Django's ASGI application, write `application = health.wrap(application)` instead; "
     "without such a loop, write a plain check that calls asyncio.run"
 )
 
