@@ -377,3 +377,11 @@ def test_wait_logs_what_is_down(tmp_path: Path, caplog: pytest.LogCaptureFixture
         assert waiting.result()
         until(lambda: "up: flag" in caplog.text)
     assert caplog.text.count("down: flag") == 1
+
+
+def test_in_and_iteration() -> None:
+    """Both use the names, as with a dict, and start nothing."""
+    health = Monitor(TARGET)
+    health.check(print)
+    assert ("db" in health, "bd" in health, list(health)) == (True, False, ["db", "print"])
+    assert running == set()

@@ -124,6 +124,14 @@ class Monitor:
         right = f"did you mean {near!r}?" if near else f"the names are {', '.join(names)}"
         raise KeyError(f"there is no dependency {mask(name)!r}; {right}")
 
+    def __contains__(self, name: object) -> bool:
+        """Return True if a target or a check has this name, even if it is down."""
+        return name in self._names()
+
+    def __iter__(self) -> Iterator[str]:
+        """Yield the names of the targets and checks."""
+        return iter(self._names())
+
     def _names(self) -> list[str]:
         checks = () if self._checks is None else self._checks.root().members
         return [member.name for member in (*self._root.members, *checks)]
