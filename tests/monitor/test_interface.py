@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import logging
 import os
+import socket
 import subprocess
 import sys
 import time
@@ -65,6 +67,10 @@ TARGET = "file:///etc/hostname#name=db"
         (
             lambda: Monitor(TARGET).serve(8081, app="localhost"),
             "there is no port (\"app='localhost'\"); write app='127.0.0.1:8000'",
+        ),
+        (
+            lambda: Monitor(TARGET).serve(8081, app="reds://cache"),
+            "there is no scheme 'reds' (\"app='reds://cache'\"); write app='127.0.0.1:8000'",
         ),
     ],
 )
@@ -385,3 +391,27 @@ def test_in_and_iteration() -> None:
     health.check(print)
     assert ("db" in health, "bd" in health, list(health)) == (True, False, ["db", "print"])
     assert running == set()
+
+
+@pytest.mark.parametrize("app", [":{port}", "unix:{folder}/s", "unix:s", "unix://{folder}/s"])
+def test_addresses_of_the_application(
+    app: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """`app=` takes the addresses of gunicorn's `--bind`. Its name differs from those of the targets."""
+    monkeypatch.chdir(tmp_path)
+    port = free_port()
+
+    def checks() -> dict[str, str]:
+        with urlopen(f"http://127.0.0.1:{port}/healthz", timeout=10) as page:
+            return {name: one["status"] for name, (one,) in json.load(page)["checks"].items()}
+
+    with (
+        socket.create_server(("127.0.0.1", 0)) as tcp,
+        socket.socket(socket.AF_UNIX) as unix,
+        closing(Monitor("file:///etc#name=app")) as health,
+    ):
+        unix.bind("s")
+        unix.listen()
+        health.serve(port, app=app.format(port=tcp.getsockname()[1], folder=tmp_path))
+        until(lambda: set(checks().values()) == {"pass"})
+        assert set(checks()) == {"app", "own-app"}

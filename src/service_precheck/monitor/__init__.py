@@ -296,11 +296,7 @@ class Monitor:
             from ..targets.masking import mask
 
             raise _mistake(f"host={mask(host)!r}", "is not an IP address", "write host='127.0.0.1'")
-        app_root = parsed((f"{app}#name=app#on-lost=leave",)) if app else None
-        if app_root is not None and any(leaf.scheme.name == "dns" for leaf in leaves(app_root)):
-            from ..targets.masking import mask
-
-            raise _mistake(f"app={mask(app)!r}", "there is no port", "write app='127.0.0.1:8000'")
+        app_root = _parsed_app(str(app), self._names()) if app else None
 
         def begin() -> None:
             parts = [self.health]
@@ -501,6 +497,29 @@ def _parsed(targets: tuple[str, ...]) -> Group:
             "", "no target was given", f'write Monitor("db:5432"), or set {TARGETS_VARIABLE}'
         )
     return parse_all(lines(text, TARGETS_VARIABLE), environment)
+
+
+def _parsed_app(app: str, taken: list[str]) -> Group:
+    """Return the target for the application's address, with a name that is not `taken`."""
+    # gunicorn's `--bind` also takes `:PORT` and `unix:PATH`.
+    address = f"127.0.0.1{app}" if app[0] == ":" and app[1:].isdigit() else app
+    if app.startswith("unix:") and not app.startswith("unix://"):
+        path = app.removeprefix("unix:")
+        address = f"unix://{path}" if path.startswith("/") else f"unix://{os.getcwd()}/{path}"
+    name = "app"
+    while name in taken:
+        name = f"own-{name}"
+    try:
+        root = parsed((f"{address}#name={name}#on-lost=leave",))
+    except OperatorError as error:
+        wrong = error.mistakes[0].wrong
+    else:
+        if all(leaf.scheme.name != "dns" for leaf in leaves(root)):
+            return root
+        wrong = "there is no port"
+    from ..targets.masking import mask
+
+    raise _mistake(f"app={mask(app)!r}", wrong, "write app='127.0.0.1:8000'")
 
 
 def _secrets(root: Group) -> str:
