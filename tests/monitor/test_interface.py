@@ -21,7 +21,7 @@ from urllib.request import urlopen
 
 import pytest
 
-from service_precheck import Monitor, OperatorError
+from service_precheck import Monitor, OperatorError, WaitTimeout
 from service_precheck.monitor.forks import running
 from tests.bed.fixtures import Enter
 from tests.bed.ports import free_port
@@ -415,3 +415,37 @@ def test_addresses_of_the_application(
         health.serve(port, app=app.format(port=tcp.getsockname()[1], folder=tmp_path))
         until(lambda: set(checks().values()) == {"pass"})
         assert set(checks()) == {"app", "own-app"}
+
+
+@pytest.mark.parametrize("how", ["serve", "wrap"])
+def test_wait_in_a_restarted_worker(how: str, tmp_path: Path) -> None:
+    """The replica stays in service during an outage, so a new worker must not block."""
+    flag, port = tmp_path / "flag", free_port()
+    with ExitStack() as stack:
+
+        def worker(how: str) -> Monitor:
+            health = stack.enter_context(closing(Monitor(f"file://{flag}#name=db", every=0.1)))
+            if how == "serve":
+                health.serve(port, app=":8000")
+            elif how == "wrap":
+                health.wrap(lambda *_: [])
+            else:
+                health.serve(port)
+            return health
+
+        first = worker(how)
+        with pytest.raises(WaitTimeout):
+            first.wait(0.05)
+        flag.touch()
+        assert first.wait(30)
+        assert worker(how).wait(30)
+        flag.unlink()
+        until(lambda: first["db"] is False)
+        restarted = worker(how)
+        outcome = restarted.wait(5)
+        assert not outcome
+        assert [(state.name, state.ready) for state in outcome.states] == [("db", False)]
+        # Later calls still block, and so does a script.
+        for health in (restarted, worker("")):
+            with pytest.raises(WaitTimeout):
+                health.wait(0.05)

@@ -11,12 +11,14 @@
 from __future__ import annotations
 
 from .. import net
+from ..engine import FAILED, OPEN, Outcome
 from ..errors import Masked, Mistake, OperatorError, closest
 from ..library import parsed, require_positive, wait_for
 from ..net import os
 from ..report import words
 from ..targets import ON_LOST, PORT, VARIABLE
 from ..targets.grammar import TARGETS_VARIABLE, leaves, lines, parse_all
+from . import family
 from .board import PROBES, Board
 from .health import DOWN, UP, Health, combined
 from .watcher import Listener, Watcher
@@ -28,7 +30,7 @@ if TYPE_CHECKING:
 
     from prometheus_client import Metric
 
-    from ..engine import Outcome, State
+    from ..engine import State
     from ..targets import Kind
     from ..targets.groups import Group
     from .board import Role
@@ -88,6 +90,7 @@ class Monitor:
         self._async_check = ""
         self._starting = net.Lock()
         self._closed = False
+        self._has_wrapped = False
         # A fork inherits this name, even if its parent ends at once. See `Board`.
         self._application = ""
         self._reset()
@@ -100,6 +103,7 @@ class Monitor:
         self._listener = Listener(self._changed or _log_change)
         # True if this process has yet to start its checks.
         self._must_check = False
+        self._has_waited = False
         self._serving: tuple[int, str, str] | None = None
         # The last result of `health`, and the time at which it is too old.
         self._known = Health()
@@ -249,11 +253,20 @@ class Monitor:
         """Start to watch, and block until all targets are ready, like `service_precheck.wait`.
 
         This does not wait for the application's own checks. They may depend on what the caller does next.
+
+        In a web application, the first call in a process does not block if the replica has already been ready.
+        The outcome is then false unless the targets are up.
         """
         if timeout is not None:
             require_positive(timeout=timeout)
         # The watcher logs what is down in the meantime.
-        self._start()
+        board = self._start()
+        is_starting = self._takes_requests() and not self._has_waited
+        self._has_waited = True
+        if is_starting and board.was_ready:
+            # The replica stays in service during an outage, so a new worker must answer requests.
+            self._refresh(board)
+            return self._known_outcome(min(timeout or FIRST_READ, FIRST_READ))
         outcome = wait_for(self._root, timeout)
         # The watcher has its own probes. The next read must not contradict this result.
         ready = {state.name for state in outcome.states if state.ready}
@@ -264,6 +277,25 @@ class Monitor:
 
         _await(self.health, agrees, CATCH_UP)
         return outcome
+
+    def _takes_requests(self) -> bool:
+        """Return True in a web application. A script loses nothing if it waits for the end of an outage."""
+        return bool(self._has_wrapped or (self._serving and self._serving[2]) or family.server())
+
+    def _known_outcome(self, patience: float) -> Outcome:
+        """Return what is known about the targets. Wait at most `patience` seconds for missing results."""
+        begun = net.monotonic()
+        names = {member.name for member in self._root.members}
+
+        def targets() -> Health:
+            known = self.health().dependencies
+            return Health(tuple(one for one in known if one.state.name in names), was_ready=True)
+
+        _await(targets, _is_complete, patience)
+        known = targets().dependencies
+        states = tuple(one.state for one in known)
+        is_ready = known and all(one.condition == UP or one.state.optional for one in known)
+        return Outcome(OPEN if is_ready else FAILED, net.monotonic() - begun, states)
 
     def serve(self, port: int, *, host: str = "", app: str = "") -> None:
         """Answer the probes of Kubernetes on this port, in a thread of one process of the pod.
@@ -332,6 +364,7 @@ class Monitor:
         from . import wrap
 
         wrapped: Application = wrap.wrapped(self, app)
+        self._has_wrapped = True
         return wrapped
 
     def start(self) -> Board:
