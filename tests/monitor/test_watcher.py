@@ -197,6 +197,16 @@ def test_application_with_a_full_queue() -> None:
             assert "too busy" in str(running.dependencies[0].state.verdict)
 
 
+def test_a_busy_unix_socket(tmp_path: Path) -> None:
+    """A full queue on a Unix socket also proves that the application runs."""
+    with socket.socket(socket.AF_UNIX) as listener:
+        listener.bind(f"{tmp_path}/s")
+        listener.listen(0)
+        with Running(f"unix://{tmp_path}/s") as running:
+            until(lambda: "too busy" in str(running.dependencies[0].state.verdict))
+            running.wait_for(UP)
+
+
 def test_a_doubtful_dependency_is_not_ready(sim: Simulation) -> None:
     """Everything must be ready at the same time. A dependency whose last probe has failed is not."""
     sim.script("a", lambda t: REFUSED if 9.0 < t < 60.0 else ACCEPTED)

@@ -137,10 +137,12 @@ class Watcher:
         if not verdict.ready:
             # The application runs, so there is time for somebody to repair even this.
             verdict = verdict.replace(final=False)
-        if verdict.cause == "connect-timeout" and _is_own_port(leaf.target):
+        if _is_busy(leaf.target, verdict):
             # Without a listener, the kernel would have refused at once. So the application runs, but its queue of new
             # connections is full. In an outage, this happens to all replicas, and they must not all leave.
-            verdict = ready(f"{leaf.target.host} listens, but is too busy to accept a connection")
+            verdict = ready(
+                f"{leaf.target.host or leaf.target.path} listens, but is too busy to accept a connection"
+            )
         was_settled = leaf.settled
         self._tree.note(leaf, verdict)
         failed = not leaf.settled and not (leaf.wanted and verdict.ready)
@@ -221,8 +223,12 @@ def _is_unfinished(verdict: Verdict) -> bool:
     return broke_off and verdict.retry_after is not None
 
 
-def _is_own_port(target: Target) -> bool:
-    """Return True for a plain port on this machine, such as that of the application."""
+def _is_busy(target: Target, verdict: Verdict) -> bool:
+    """Return True if a plain port or socket on this machine, such as that of the application, has a full queue."""
+    if target.scheme.name == "unix":
+        return verdict.cause == "overloaded"
+    if verdict.cause != "connect-timeout":
+        return False
     host = target.host
     is_here = host == "localhost" or (net.is_address(host) and net.is_local(host))
     return target.scheme.name == "tcp" and is_here
