@@ -293,6 +293,29 @@ def test_required_brokers(stopped: int, options: str, is_ready: bool, ask: Ask) 
 
 
 @pytest.mark.parametrize(
+    ("options", "is_ready"),
+    [
+        ("", True),
+        ("#topic=orders", True),
+        ("#brokers=2", True),
+        ("#brokers=3", False),
+        ("#brokers=3#topic=orders", False),
+    ],
+)
+def test_shared_address(options: str, is_ready: bool, ask: Ask) -> None:
+    """Brokers that advertise the same address count as one. They may still lead partitions, as in a proxy."""
+    with Broker({"ListOffsets": offsets("orders", 0, 0)}) as first, Broker() as other:
+        listed = [(node, first.host, first.port) for node in (1, 2, 3)]
+        orders = topic("orders", partition(0), partition(1, leader=2))
+        first.replies["Metadata"] = metadata([*listed, (4, other.host, other.port)], orders)
+        verdict = ask(f"kafka://{first.address}{options}")
+    assert verdict.cause == (None if is_ready else "too-few"), verdict.seen
+    if not is_ready:
+        assert f"1 and 3 at {first.address}, so the gate counts only 2 brokers" in verdict.seen
+        assert "advertised.listeners" in verdict.hint
+
+
+@pytest.mark.parametrize(
     ("listed", "options", "tried"),
     [(40_000, "", MOST_FAILED), (40_000, "#brokers=12", 12), (5, "", 5)],
 )

@@ -71,10 +71,14 @@ def _check_brokers(
 ) -> list[int]:
     """Check all brokers that lead a partition, then others until enough brokers have answered.
 
-    Return the IDs of the brokers that answered.
+    Return the IDs of the brokers that answered. Brokers that share an address count as one, because the
+    same broker may answer for all of them.
     """
     required = spec.brokers or (0 if leaders else 1)
     answered: list[int] = []
+    # The first broker that answered at each address.
+    nodes: dict[str, int] = {}
+    shared = ""
     failed = 0
     # Check the leaders first, and then the broker to which the probe is already connected.
     brokers = sorted(
@@ -87,8 +91,13 @@ def _check_brokers(
     )
     for number, broker in enumerate(brokers):
         leads = broker.node in leaders
-        if not leads and len(answered) >= required:
+        if not leads and len(nodes) >= required:
             break
+        address = host_port(broker.host.lower(), broker.port)
+        if address in nodes:
+            shared = f"brokers {nodes[address]} and {broker.node} at {printable(address)}"
+            if not leads:
+                continue
         pieces = 1 if leads else min(_SHARE, len(brokers) - number)
         try:
             _check_broker(
@@ -101,6 +110,11 @@ def _check_brokers(
                 raise
         else:
             answered.append(broker.node)
+            nodes.setdefault(address, broker.node)
+    if len(nodes) < required:
+        seen = f"{first.peer} advertises both {shared}, so the gate counts only {count(len(nodes), 'broker')}"
+        hint = "give each broker its own address in advertised.listeners; if a proxy serves them all, remove #brokers="
+        raise blocked("too-few", f"{seen}; {required} are required", hint)
     return answered
 
 
