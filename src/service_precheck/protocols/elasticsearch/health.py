@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 # A cluster sets these two blocks on itself. The IDs come from the classes GatewayService and
 # NoMasterBlockService.
 NOT_RECOVERED, NO_MASTER = "1", "2"
-WRITE_BLOCKS = ("read_only", "read_only_allow_delete", "write")
+WRITE_BLOCKS = ("metadata", "read_only", "read_only_allow_delete", "write")
 
 
 def check_state(spec: Spec, state: Json, name: str, peer: str) -> str:
@@ -39,7 +39,7 @@ def check_state(spec: Spec, state: Json, name: str, peer: str) -> str:
             raise blocked("not-ready", f"{peer}: index {shown} is closed", hint)
         for block, value in nested(indexes, index, "settings", "index", "blocks").items():
             if block in WRITE_BLOCKS and value in ("true", True):
-                write_blocks.append(f"{index} is {block}")
+                write_blocks.append(f"{index} has index.blocks.{block}")
     for number in blocks:
         block_of_cluster = nested(blocks, number)
         levels = block_of_cluster.get("levels")

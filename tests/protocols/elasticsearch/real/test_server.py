@@ -97,7 +97,7 @@ def test_the_version_is_listed(node: Node) -> None:
         ("#index=orders-*#index=alone", ": each of orders-*, alone is yellow ("),
         ("#writable", ", no cluster-wide block prevents writes"),
         ("#index=alone#writable", ", no block prevents writes to alone"),
-        ("#index=kept", ", writes are blocked: kept is read_only_allow_delete"),
+        ("#index=kept", ", writes are blocked: kept has index.blocks.read_only_allow_delete"),
     ],
 )
 def test_ready(node: Node, options: str, words: str, ask: Ask) -> None:
@@ -117,7 +117,7 @@ def test_ready(node: Node, options: str, words: str, ask: Ask) -> None:
         ("#index=gone", "missing-object", "has no index gone"),
         ("#index=alone#index=gone-*", "missing-object", "has no index gone-*"),
         ("#index=shut", "not-ready", "index shut is closed"),
-        ("#index=kept#writable", "read-only", "kept is read_only_allow_delete"),
+        ("#index=kept#writable", "read-only", "kept has index.blocks.read_only_allow_delete"),
     ],
 )
 def test_not_ready(node: Node, options: str, cause: str, words: str, ask: Ask) -> None:
@@ -146,6 +146,37 @@ def test_same_as_driver(node: Node, index: str, ask: Ask) -> None:
         written = node.request("PUT", document(node, index), {"state": "new"})
         writable = ask(target(node, f"#index={index}#writable"))
         assert writable.ready == (written[0] in (200, 201)), written
+
+
+def create(node: Node, index: str, block: str = "", **aliases: object) -> None:
+    """Create an index with one shard, and set a block on it."""
+    settings = {"number_of_shards": 1, "number_of_replicas": 0}
+    assert node.request("PUT", f"/{index}", {"settings": settings, "aliases": aliases})[0] == 200
+    if block:
+        set_block(node, index, block)
+
+
+def set_block(node: Node, index: str, block: str, *, value: bool = True) -> None:
+    assert node.request("PUT", f"/{index}/_settings", {f"index.blocks.{block}": value})[0] == 200
+
+
+def accepts_writes(node: Node, name: str) -> bool:
+    """Return whether the node accepts a new document for an index, an alias or a data stream."""
+    path = document(node, name).removesuffix("/1")
+    return node.request("POST", path, {"@timestamp": "2026-01-01"})[0] == 201
+
+
+def test_metadata_block(node: Node, ask: Ask) -> None:
+    """A block on the metadata of an index also prevents writes."""
+    create(node, "sealed", "metadata", seal={})
+    try:
+        verdict = ask(target(node, "#index=sealed#writable"))
+        assert not accepts_writes(node, "sealed")
+        assert ask(target(node, "#index=seal#writable")).cause == "read-only"
+    finally:
+        set_block(node, "sealed", "metadata", value=False)
+    assert verdict.cause == "read-only"
+    assert verdict.seen.endswith("writes are blocked: sealed has index.blocks.metadata")
 
 
 def test_read_only_cluster(node: Node, ask: Ask) -> None:
