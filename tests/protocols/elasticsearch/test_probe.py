@@ -14,7 +14,7 @@ from service_precheck.model import CAUSES
 from service_precheck.net.http1 import Response
 from service_precheck.protocols.elasticsearch import errors
 from service_precheck.protocols.elasticsearch.client import ServerError, quoted
-from service_precheck.protocols.elasticsearch.health import check_health, check_state
+from service_precheck.protocols.elasticsearch.health import check_health, check_state, check_writes
 from service_precheck.protocols.elasticsearch.options import Spec
 from service_precheck.targets import Target, grammar
 from tests.bed.asking import Ask
@@ -333,7 +333,7 @@ def test_writable(options: str, expected: list[str]) -> None:
     spec = spec_of(options)
     state: dict[str, object] = {"metadata": {"indices": {"a": {"state": "open"}}}}
     names = spec.indexes or [""] * len(expected)
-    assert [check_state(spec, state, name, PEER) for name in names] == expected
+    assert [check_writes(spec, state, name, PEER) for name in names] == expected
 
 
 @given(value=st.dictionaries(WORDS, JSON, max_size=5), spec=st.sampled_from(SPECS))
@@ -346,6 +346,7 @@ def test_any_reply(value: dict[str, object], spec: Spec) -> None:
         causes.add(error.verdict.cause)
     try:
         check_state(spec, value, "a", PEER)
+        check_writes(spec, value, "a", PEER)
     except NotReady as error:
         causes.add(error.verdict.cause)
     for status in (200, 401, 403, 408, 429, 503, 504):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from ...errors import blocked
 from ...model import printable
 from .client import count, nested, text
+from .options import is_pattern
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -18,10 +19,9 @@ WRITE_BLOCKS = ("metadata", "read_only", "read_only_allow_delete", "write")
 
 
 def check_state(spec: Spec, state: Json, name: str, peer: str) -> str:
-    """Check that an index is open and that no block prevents writes to it. Raises NotReady.
+    """Check that the cluster has a master, and that the index `name` exists and is open. Raises NotReady.
 
-    If `name` is empty, check only the blocks that apply to the whole cluster. Return the part of the ready
-    verdict that concerns blocks, which may be empty.
+    If `name` is empty, check only the cluster. Return a note for the ready verdict, which may be empty.
     """
     blocks = nested(state, "blocks", "global")
     if NO_MASTER in blocks:
@@ -31,12 +31,27 @@ def check_state(spec: Spec, state: Json, name: str, peer: str) -> str:
     indexes = nested(state, "metadata", "indices")
     if name and not indexes:
         raise blocked("missing-object", f"{peer} has no index {name}")
+    closed = [index for index in indexes if nested(indexes, index).get("state") == "close"]
+    if not closed:
+        return ""
+    shown = printable(closed[0], 80)
+    # A search with a pattern skips closed indexes.
+    if spec.writable or not is_pattern(name) or len(closed) == len(indexes):
+        hint = f"open it with `POST /{shown}/_open`"
+        raise blocked("not-ready", f"{peer}: index {shown} is closed", hint)
+    if len(closed) == 1:
+        return f"index {shown} is closed"
+    return f"index {shown} and {len(closed) - 1} more are closed"
+
+
+def check_writes(spec: Spec, state: Json, name: str, peer: str) -> str:
+    """Look for blocks that prevent writes to the cluster or to the index `name`.
+
+    Return a note for the ready verdict, which may be empty. Raises NotReady if the target requires writes.
+    """
+    blocks, indexes = nested(state, "blocks", "global"), nested(state, "metadata", "indices")
     write_blocks = []
     for index in indexes:
-        shown = printable(index, 80)
-        if nested(indexes, index).get("state") == "close":
-            hint = f"open it with `POST /{shown}/_open`"
-            raise blocked("not-ready", f"{peer}: index {shown} is closed", hint)
         for block, value in nested(indexes, index, "settings", "index", "blocks").items():
             if block in WRITE_BLOCKS and value in ("true", True):
                 write_blocks.append(f"{index} has index.blocks.{block}")

@@ -64,6 +64,11 @@ class Spec(Frozen):
         )
 
 
+def is_pattern(name: str) -> bool:
+    """Return whether a value of #index= is a pattern, and not the name of an index or an alias."""
+    return "*" in name or name == "_all"
+
+
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     errors = [*check_login(target), *check_tls_choice(target)]

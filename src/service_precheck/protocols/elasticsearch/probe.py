@@ -20,9 +20,9 @@ from ...model import Verdict, ready
 from ...targets import NOBODY, Scheme, Target
 from ...targets.security import try_tls_files, wants_tls
 from .client import MOST_STATE, Client, ServerError, quoted
-from .health import check_health, check_state
+from .health import check_health, check_state, check_writes
 from .login import read_login
-from .options import OPTIONS, Spec, check
+from .options import OPTIONS, Spec, check, is_pattern
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -53,6 +53,7 @@ def _check(client: Client, spec: Spec) -> str:
     for name in spec.indexes or ("",) * spec.writable:
         state = client.get(_state_path(name), MOST_STATE)
         notes.append(check_state(spec, state, name, client.peer))
+        notes.append(check_writes(spec, state, name, client.peer))
     health = client.get(_health_path(spec.indexes))
     return ", ".join(filter(None, (check_health(spec, health, client.peer), *notes)))
 
@@ -60,7 +61,8 @@ def _check(client: Client, spec: Spec) -> str:
 def _state_path(name: str) -> str:
     if not name:
         return "/_cluster/state/blocks?local=true&filter_path=blocks.global"
-    return f"/_cluster/state/metadata,blocks/{quoted(name)}?local=true&filter_path={_FIELDS}"
+    path = f"/_cluster/state/metadata,blocks/{quoted(name)}?local=true&filter_path={_FIELDS}"
+    return f"{path}&expand_wildcards=open,closed" if is_pattern(name) else path
 
 
 def _health_path(names: tuple[str, ...]) -> str:

@@ -97,6 +97,7 @@ def test_the_version_is_listed(node: Node) -> None:
         ("#index=orders-*#index=alone", ": each of orders-*, alone is yellow ("),
         ("#writable", ", no cluster-wide block prevents writes"),
         ("#index=alone#writable", ", no block prevents writes to alone"),
+        ("#index=*t", ", index shut is closed"),
         ("#index=kept", ", writes are blocked: kept has index.blocks.read_only_allow_delete"),
     ],
 )
@@ -117,6 +118,8 @@ def test_ready(node: Node, options: str, words: str, ask: Ask) -> None:
         ("#index=gone", "missing-object", "has no index gone"),
         ("#index=alone#index=gone-*", "missing-object", "has no index gone-*"),
         ("#index=shut", "not-ready", "index shut is closed"),
+        ("#index=shut*", "not-ready", "index shut is closed"),
+        ("#index=*t#writable", "not-ready", "index shut is closed"),
         ("#index=kept#writable", "read-only", "kept has index.blocks.read_only_allow_delete"),
     ],
 )
