@@ -250,6 +250,31 @@ def test_index_deleted_between_requests(pages: ScriptedHTTP, ask: Ask) -> None:
     ]
 
 
+@pytest.mark.parametrize(
+    ("name", "marks", "cause"),
+    [
+        ("logs", {}, None),
+        ("all", {"logs": {"is_write_index": True}, "other": {}}, None),
+        ("all", {"logs": {}}, "read-only"),
+        ("all", {}, "read-only"),
+    ],
+)
+def test_data_streams(
+    name: str, marks: dict[str, object], cause: str | None, pages: ScriptedHTTP, ask: Ask
+) -> None:
+    """Only the newest index of a data stream must accept writes. If the gate cannot identify it, all must."""
+    old = {"state": "open", "settings": {"index": {"blocks": {"write": "true"}}}}
+    indices = {
+        ".ds-logs-2026.01.02-1000000": {"state": "open"},
+        ".ds-logs-2026.01.02-999999": old,
+        "shrink-a1b2-.ds-logs-2026.01.01-000001": old,
+    }
+    aliases = {stream: {"aliases": {name: mark}} for stream, mark in marks.items()}
+    replies = [{"metadata": {"indices": indices}}, *[aliases] * (name == "all"), HEALTH]
+    pages.on("*", *map(reply, replies))
+    assert ask(f"elasticsearch://127.0.0.1:{pages.port}#index={name}#writable").cause == cause
+
+
 def test_pattern_with_many_indexes(pages: ScriptedHTTP, ask: Ask) -> None:
     """A pattern in #index may match 10,000 indexes.
 
@@ -333,7 +358,7 @@ def test_writable(options: str, expected: list[str]) -> None:
     spec = spec_of(options)
     state: dict[str, object] = {"metadata": {"indices": {"a": {"state": "open"}}}}
     names = spec.indexes or [""] * len(expected)
-    assert [check_writes(spec, state, name, PEER) for name in names] == expected
+    assert [check_writes(spec, state, name, ["a"], PEER) for name in names] == expected
 
 
 @given(value=st.dictionaries(WORDS, JSON, max_size=5), spec=st.sampled_from(SPECS))
@@ -346,7 +371,7 @@ def test_any_reply(value: dict[str, object], spec: Spec) -> None:
         causes.add(error.verdict.cause)
     try:
         check_state(spec, value, "a", PEER)
-        check_writes(spec, value, "a", PEER)
+        check_writes(spec, value, "a", ["a"], PEER)
     except NotReady as error:
         causes.add(error.verdict.cause)
     for status in (200, 401, 403, 408, 429, 503, 504):

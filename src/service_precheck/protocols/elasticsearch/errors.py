@@ -36,6 +36,14 @@ def explain(error: ServerError, *, logged_in: bool) -> NotReady:
                 "check the password; OpenSearch blocks an address for a while after failed logins"
             )
         return blocked(cause, seen, hint)
+    if status == 403 and kind == "cluster_block_exception":
+        return blocked("read-only", seen)
+    if cause == "forbidden" and error.seen.endswith("/_alias"):
+        hint = (
+            "to let #writable find the write index, grant the user `view_index_metadata` (Elasticsearch) "
+            "or `indices:admin/aliases/get` (OpenSearch) on the alias"
+        )
+        return blocked(cause, seen, hint)
     if cause == "forbidden":
         hint = "grant the user the cluster privilege `monitor`"
         if message.startswith("security_exception: no permissions for"):

@@ -44,14 +44,14 @@ def check_state(spec: Spec, state: Json, name: str, peer: str) -> str:
     return f"index {shown} and {len(closed) - 1} more are closed"
 
 
-def check_writes(spec: Spec, state: Json, name: str, peer: str) -> str:
-    """Look for blocks that prevent writes to the cluster or to the index `name`.
+def check_writes(spec: Spec, state: Json, name: str, written: list[str], peer: str) -> str:
+    """Look for blocks on the cluster, and on the indexes in `written`, which receive the writes to `name`.
 
     Return a note for the ready verdict, which may be empty. Raises NotReady if the target requires writes.
     """
     blocks, indexes = nested(state, "blocks", "global"), nested(state, "metadata", "indices")
     write_blocks = []
-    for index in indexes:
+    for index in written:
         for block, value in nested(indexes, index, "settings", "index", "blocks").items():
             if block in WRITE_BLOCKS and value in ("true", True):
                 write_blocks.append(f"{index} has index.blocks.{block}")

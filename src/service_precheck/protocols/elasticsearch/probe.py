@@ -7,7 +7,8 @@ documentation. The probe speaks HTTP/1.1 (RFC 9112), and opens a new connection 
    expects TLS may log whatever it receives, so the probe sends the login only to a server that speaks HTTP.
 2. `GET /_cluster/state`, for each index and for the option `writable`. The reply is limited to a few
    fields. It comes from the node that receives the request.
-3. `GET /_cluster/health`. The reply comes from the elected master. The server waits up to a second for a
+3. `GET /ALIAS/_alias`, for each alias if the target has the option `writable`.
+4. `GET /_cluster/health`. The reply comes from the elected master. The server waits up to a second for a
    master, but it never waits for a better status.
 
 The servers reply from memory, without using any shard. The probe does not send `GET /`, because servers
@@ -19,7 +20,7 @@ from __future__ import annotations
 from ...model import Verdict, ready
 from ...targets import NOBODY, Scheme, Target
 from ...targets.security import try_tls_files, wants_tls
-from .client import MOST_STATE, Client, ServerError, quoted
+from .client import MOST_STATE, Client, ServerError, nested, quoted
 from .health import check_health, check_state, check_writes
 from .login import read_login
 from .options import OPTIONS, Spec, check, is_pattern
@@ -27,6 +28,7 @@ from .options import OPTIONS, Spec, check, is_pattern
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from ...net.stream import Attempt
+    from .client import Json
 
 _FIELDS = "blocks.global,metadata.indices.*.state,metadata.indices.*.settings.index.blocks"
 
@@ -53,9 +55,22 @@ def _check(client: Client, spec: Spec) -> str:
     for name in spec.indexes or ("",) * spec.writable:
         state = client.get(_state_path(name), MOST_STATE)
         notes.append(check_state(spec, state, name, client.peer))
-        notes.append(check_writes(spec, state, name, client.peer))
+        written = _written(client, spec, name, nested(state, "metadata", "indices"))
+        notes.append(check_writes(spec, state, name, written, client.peer))
     health = client.get(_health_path(spec.indexes))
     return ", ".join(filter(None, (check_health(spec, health, client.peer), *notes)))
+
+
+def _written(client: Client, spec: Spec, name: str, indexes: Json) -> list[str]:
+    """Return the indexes whose blocks matter for writes to `name`. Raises ServerError, NotReady."""
+    if not name or name in indexes or is_pattern(name):
+        return list(indexes)
+    if not spec.writable:
+        # A note is not worth another request, which needs another permission.
+        return list(indexes) if len(indexes) == 1 else []
+    from .aliases import write_indexes
+
+    return write_indexes(client, name, indexes)
 
 
 def _state_path(name: str) -> str:
@@ -79,7 +94,7 @@ SCHEMES = (
         not_proves="that a search or a write succeeds",
         example="elasticsearch://search.logs#index=orders#status=green#nodes=3",
         cost="one request that the server answers from memory, and one more for each `index`; without `index`, "
-        "`writable` adds one request",
+        "`writable` adds one request; it also adds one for each alias",
         logins=("Basic", "ApiKey", "Bearer", "client certificate"),
         causes=(
             "auth-refused",

@@ -147,6 +147,35 @@ def test_permissions_for_an_index(client: Client, ask: Ask) -> None:
         assert client.status(login, "/orders/_search") == status
 
 
+def test_permissions_for_an_alias(client: Client, ask: Ask) -> None:
+    """To find the write index of an alias, the probe needs a permission for that alias."""
+    assert client.node.request("PUT", "/orders/_alias/current")[0] == 200
+    login = f"aliases:{PASSWORD}@"
+    client.node.add("aliases", PASSWORD, cluster=["cluster_monitor"])
+    assert ask(client.target(login, "#index=current")).ready
+    verdict = ask(client.target(login, "#index=current#writable"))
+    assert (verdict.cause, "`indices:admin/aliases/get`" in verdict.hint) == ("forbidden", True)
+    rights = {"current": ["indices:admin/aliases/get"]}
+    client.node.add("aliases", PASSWORD, cluster=["cluster_monitor"], index=rights)
+    verdict = ask(client.target(login, "#index=current#writable"))
+    assert verdict.ready, verdict.seen
+
+
+def test_data_stream(client: Client, ask: Ask) -> None:
+    """Only the newest index of a data stream must accept writes. The probe needs no permission for it."""
+    request = client.node.request
+    settings = {"settings": {"number_of_replicas": 0}}
+    template = {"index_patterns": ["events"], "data_stream": {}, "template": settings}
+    assert request("PUT", "/_index_template/events", template)[0] == 200
+    assert request("PUT", "/_data_stream/events")[0] == 200
+    rolled = request("POST", "/events/_rollover")[1]
+    for index, cause, status in (("old_index", None, 201), ("new_index", "read-only", 403)):
+        assert request("PUT", f"/{rolled[index]}/_settings", {"index.blocks.write": True})[0] == 200
+        verdict = ask(client.target(f"precheck:{PASSWORD}@", "#index=events#writable"))
+        assert verdict.cause == cause, verdict.seen
+        assert request("POST", "/events/_doc", {"@timestamp": "2026-01-01"})[0] == status
+
+
 def test_client_certificate(client: Client, authority: Authority, ask: Ask) -> None:
     """A client certificate works as a login.
 

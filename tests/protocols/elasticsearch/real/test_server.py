@@ -182,6 +182,26 @@ def test_metadata_block(node: Node, ask: Ask) -> None:
     assert verdict.seen.endswith("writes are blocked: sealed has index.blocks.metadata")
 
 
+def test_write_index_of_alias(node: Node, ask: Ask) -> None:
+    """An alias is writable exactly when it has a write index that accepts writes."""
+    create(node, "logs-1", "write", both={}, old={})
+    create(node, "logs-2", both={}, new={})
+    expected = {"both": "has no write index", "old": "logs-1 has index.blocks.write", "new": ""}
+    # Elasticsearch 5 does not have `is_write_index`.
+    if not isinstance(node, Elasticsearch5):
+        yes, no = {"is_write_index": True}, {"is_write_index": False}
+        create(node, "logs-3", "write", rolled={}, stuck=yes)
+        create(node, "logs-4", rolled=yes, stuck={}, unmarked=no)
+        expected |= {"rolled": "", "stuck": "logs-3 has", "unmarked": "has no write index"}
+        assert "blocked" not in ask(target(node, "#index=rolled")).seen
+    for alias, words in expected.items():
+        verdict = ask(target(node, f"#index={alias}#writable"))
+        assert verdict.cause == ("read-only" if words else None), verdict.seen
+        assert words in verdict.seen
+        assert verdict.ready == accepts_writes(node, alias)
+    assert ask(target(node, "#index=<alone>#writable")).ready
+
+
 def test_read_only_cluster(node: Node, ask: Ask) -> None:
     """If the whole cluster rejects writes, a target with #writable is `read-only`.
 
