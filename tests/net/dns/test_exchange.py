@@ -380,3 +380,16 @@ def test_a_missing_network_interface_is_local() -> None:
     verdict = failure(("fe80::1%nosuch0", 53)).verdict
     assert verdict.cause == "local"
     assert "was not looked up" in verdict.seen
+
+
+def test_a_referral_is_not_a_denial(names: ScriptedDNS) -> None:
+    """A server without recursion may only list other servers. This proves nothing about the name."""
+
+    def refer(wire: bytes, _: object) -> bytes:
+        # Move the record from the answer section to the authority section.
+        return wire[:6] + b"\0\0\0\1" + wire[10:]
+
+    names.script(NAME, Reply(records=[("example", "NS", "ns.example.")], edit=refer))
+    verdict = failure(names.address).verdict
+    assert verdict.cause == "resolver-failure"
+    assert "only a referral" in verdict.seen

@@ -123,6 +123,9 @@ class Servers:
         self, answer: message.Answer, server: Server, failed: dict[Server, tuple[str, str]]
     ) -> bool:
         """Return False if the server failed, or needs the query again without EDNS."""
+        if answer.is_referral():
+            failed[server] = ("resolver-failure", "returned only a referral to other DNS servers")
+            return False
         if answer.rcode in (message.NOERROR, message.NXDOMAIN):
             return True
         if answer.rcode in (message.FORMERR, message.NOTIMP) and server not in self._plain:

@@ -72,6 +72,11 @@ class Answer(Frozen):
                 return min(record.ttl, record.minimum)
         return None
 
+    def is_referral(self) -> bool:
+        """Return True if the server only lists other servers, which is not a denial (RFC 2308 section 2.2)."""
+        types = {record.rtype for record in self.authority}
+        return self.rcode == NOERROR and not self.answers and NS in types and SOA not in types
+
     def values(self, name: str, rtype: int) -> tuple[tuple[str, ...], str]:
         """Follow the aliases (CNAME) of `name`. Return the last name's values of type `rtype`, and that name.
 
