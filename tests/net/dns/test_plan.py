@@ -46,10 +46,11 @@ def test_names_that_a_cluster_can_contain_are_tried_at_each_poll(
     name: str, each: list[str], config: Config
 ) -> None:
     """Each poll tries the one or two full names that can exist in a cluster. Only some polls try the
-    others. A name that ends in `.svc` is never tried as written."""
+    others. A name that ends in `.svc` gets only the cluster's domain."""
     assert tried(name, config, EACH) == each
     assert tried(name, config, FOURTH) == ([] if name.endswith(".svc") else [name])
-    assert len(tried(name, config, SWEEP)) == len(config.search) - len(each)
+    others = 0 if name.endswith(".svc") else len(config.search) - len(each)
+    assert len(tried(name, config, SWEEP)) == others
 
 
 @pytest.mark.parametrize("name", ["db.prod.eu.example.com", "a.b.c.d", "_sql._tcp.db.prod.example"])

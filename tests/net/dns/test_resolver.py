@@ -522,3 +522,11 @@ def test_the_pace_of_queries_on_a_real_clock(names: ScriptedDNS) -> None:
     assert times[2] - times[1] >= 0.74
     assert all(b - a >= 0.024 for a, b in itertools.pairwise(times))
     assert len(times) >= 4
+
+
+@pytest.mark.parametrize("name", ["db.shop.svc", "10-0-0-9.shop.pod.cluster.local"])
+def test_a_name_of_the_cluster_never_counts_outside(names: ScriptedDNS, name: str) -> None:
+    """A name that ends in `.svc` or in the cluster's domain gets no suffix from outside the cluster."""
+    names.add(f"{name}.corp.example", "A", "203.0.113.1")
+    seen = verdict(pod(names, search=(*POD, "corp.example")), name)
+    assert (seen.cause, seen.stale, names.count()) == ("name-not-found", False, 1)

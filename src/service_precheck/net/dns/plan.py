@@ -46,7 +46,7 @@ def plan(name: str, config: Config, absolute: bool = False) -> tuple[Candidate, 
     zone = config.zone
     if absolute or name.endswith(".") or not config.search:
         return (Candidate(bare, "", EACH, trusted=True),)
-    if zone and bare.endswith(f".svc.{zone}"):
+    if zone and bare.endswith(f".{zone}"):
         return (Candidate(bare, "", EACH, trusted=True),)
     possible = _cluster_suffixes(bare, zone, config.search) if zone else config.search
     candidates = [
@@ -59,17 +59,18 @@ def plan(name: str, config: Config, absolute: bool = False) -> tuple[Candidate, 
         for suffix in config.search
         if len(bare) + len(suffix) < 253
     ]
-    likely = zone and any(candidate.when is EACH for candidate in candidates)
-    if likely and bare.endswith(".svc"):
+    likely = [candidate for candidate in candidates if zone and candidate.when is EACH]
+    if zone and bare.endswith(".svc"):
         # Only the cluster has names like this one.
-        return tuple(candidates)
-    outside = bool(zone) and not bare.endswith(f".{zone}")
+        if likely:
+            return tuple(likely)
+        candidates = [candidate for candidate in candidates if candidate.trusted]
     as_written = Candidate(
         bare,
         "",
         FOURTH if likely else EACH,
-        trusted=not outside,
-        service=_service(bare, config.namespace) if outside else "",
+        trusted=not zone,
+        service=_service(bare, config.namespace) if zone else "",
     )
     if bare.count(".") >= config.ndots:
         return (as_written, *candidates)
