@@ -456,10 +456,15 @@ def test_a_wildcard_stays_the_cause_between_sweeps(names: ScriptedDNS) -> None:
 @pytest.mark.parametrize("reply", [Reply("SERVFAIL"), Reply(silent=True)])
 def test_a_failed_wildcard_check_proves_nothing(names: ScriptedDNS, reply: Reply) -> None:
     """To find out whether a domain has a wildcard, the resolver looks up a random name in it. If that
-    query fails, the resolver accepts the real name."""
+    query fails, the name counts only with a final dot."""
     names.script("*.corp.example", reply)
     names.script("db.corp.example", Reply(records=[("A", "192.0.2.1")]))
-    assert find(pod(names, search=("corp.example",)), "db", within=0.6).values == ("192.0.2.1",)
+    for search in (("corp.example",), (*POD, "corp.example")):
+        resolver = pod(names, search=search)
+        seen = verdict(resolver, "db", within=0.6)
+        assert seen.cause == "resolver-failure"
+        assert "write db.corp.example. with a final dot" in seen.hint
+        assert find(resolver, "db.corp.example.").values == ("192.0.2.1",)
 
 
 def test_the_clusters_own_domain_needs_no_wildcard_check(names: ScriptedDNS) -> None:

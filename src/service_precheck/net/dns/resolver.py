@@ -72,6 +72,10 @@ class Found(Frozen):
         self._set(name=name, values=values, via=via, source=source, service=service, at=at, ttl=ttl)
 
 
+class _Doubt(NotReady):
+    """Raised if a candidate has values, but they may be those of a stranger's server."""
+
+
 class _Name:
     """What the resolver remembers about a target's name between polls."""
 
@@ -286,7 +290,7 @@ class _Poll:
             except NotReady as error:
                 obstacles.append((candidate, error))
                 cause = error.verdict.cause
-                if self._is_doubtful(candidate, cause):
+                if isinstance(error, _Doubt) or self._is_doubtful(candidate, cause):
                     self.memory.doubt = candidate.name, error
                 else:
                     if (doubt := self.memory.doubt) and doubt[0] == candidate.name:
@@ -310,8 +314,6 @@ class _Poll:
         If DNS fails for a name outside the cluster, the cluster's denials of that name prove nothing. But if
         the namespace exists, the name can only be that of a Service.
         """
-        if cause in ("wildcard", "ambiguous-name"):
-            return True
         if candidate.suffix or cause in ("name-not-found", "no-addresses"):
             return False
         if not candidate.service:
@@ -435,7 +437,7 @@ class _Poll:
             self.memory.last_query = net.monotonic()
 
     def _check(self, candidate: Candidate, rtype: int, values: tuple[str, ...], via: str) -> None:
-        """Raise NotReady if the answer may not be about the server that the target means."""
+        """Raise `_Doubt` if the answer may not be about the server that the target means."""
         from . import strangers
 
         if self.wildcard and candidate.suffix:
@@ -443,11 +445,14 @@ class _Poll:
         now = net.monotonic()
         genuine, until = self.memory.genuine
         if not self.wildcard and (set(values) != genuine or now >= until):
-            strangers.refuse_wildcard(candidate, rtype, (values, via), self._ask_aside)
+            try:
+                strangers.refuse_wildcard(candidate, rtype, (values, via), self._ask_aside)
+            except NotReady as error:
+                raise _Doubt(error.verdict) from error
             self.memory.genuine = set(values), now + SWEEP_EVERY
         service = candidate.service
         if service and not strangers.is_outside(service, self.config, self._ask_aside):
-            raise strangers.ambiguous(candidate.name, service, values)
+            raise _Doubt(strangers.ambiguous(candidate.name, service, values).verdict)
 
     def _ask_aside(self, name: str, rtype: int) -> message.Answer | None:
         """Return the answer to a query that must not delay the look-up for long, or None."""

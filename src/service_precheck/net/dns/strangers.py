@@ -47,15 +47,27 @@ def has_namespace(namespace: str, config: Config, ask: Ask) -> bool | None:
 def refuse_wildcard(candidate: Candidate, rtype: int, found: Values, ask: Ask) -> None:
     """Raise `wildcard` if a random name gets the same answer as the candidate.
 
-    For a name that was completed with a search domain, the random name is next to it. For a name as written, a
-    wildcard in somebody's own domain is normal. So there are two random names, under unrelated top-level domains.
-    If they get different answers, the DNS server invents an address for each name.
+    For a name that was completed with a search domain, the random name is next to it. If DNS fails for the random
+    name, this raises `resolver-failure`.
+
+    For a name as written, a wildcard in somebody's own domain is normal. So there are two random names, under
+    unrelated top-level domains. If they get different answers, the DNS server invents an address for each name.
+    DNS may fail for them, because many clusters cannot reach the Internet.
     """
     domains = (candidate.name.partition(".")[2],) if candidate.suffix else ("com", "org")
+    advice = f"if this server exists, write {candidate.name}. with a final dot"
     answers = [found]
     for domain in domains:
         random = f"precheck-{os.urandom(5).hex()}.{domain}"
-        answer = ask(random, rtype) if len(random) < 254 else None
+        if len(random) > 253:
+            return
+        answer = ask(random, rtype)
+        if answer is None and candidate.suffix:
+            raise blocked(
+                "resolver-failure",
+                f"{candidate.name} resolves, but DNS failed for a random name under {domain}",
+                f"the address may come from a wildcard record; {advice}",
+            )
         if answer is None or not answer.values(random, rtype)[0]:
             return
         answers.append(answer.values(random, rtype))
@@ -69,7 +81,7 @@ def refuse_wildcard(candidate: Candidate, rtype: int, found: Values, ask: Ask) -
         raise blocked(
             "wildcard",
             f"{candidate.name} resolves, but so does any other name{where}",
-            f"{source}; if this server exists, write {candidate.name}. with a final dot",
+            f"{source}; {advice}",
         )
 
 
