@@ -535,3 +535,10 @@ def test_a_name_of_the_cluster_never_counts_outside(names: ScriptedDNS, name: st
     names.add(f"{name}.corp.example", "A", "203.0.113.1")
     seen = verdict(pod(names, search=(*POD, "corp.example")), name)
     assert (seen.cause, seen.stale, names.count()) == ("name-not-found", False, 1)
+
+
+def test_a_wildcard_with_changing_addresses(names: ScriptedDNS) -> None:
+    """If random names get different addresses, a name's own address does not prove that it exists."""
+    turns = [Reply(records=[("A", f"203.0.113.{i}")]) for i in range(1, 9)]
+    names.script("*.corp.example", *turns)
+    assert verdict(pod(names, search=("corp.example",)), "db").cause == "wildcard"

@@ -47,14 +47,14 @@ def has_namespace(namespace: str, config: Config, ask: Ask) -> bool | None:
 def refuse_wildcard(candidate: Candidate, rtype: int, found: Values, ask: Ask) -> None:
     """Raise `wildcard` if a random name gets the same answer as the candidate.
 
-    For a name that was completed with a search domain, the random name is next to it. If DNS fails for the random
-    name, this raises `resolver-failure`.
+    For a name that was completed with a search domain, up to three random names are next to it. If their answers
+    differ, the wildcard's addresses change. If DNS fails for one of them, this raises `resolver-failure`.
 
     For a name as written, a wildcard in somebody's own domain is normal. So there are two random names, under
     unrelated top-level domains. If they get different answers, the DNS server invents an address for each name.
     DNS may fail for them, because many clusters cannot reach the Internet.
     """
-    domains = (candidate.name.partition(".")[2],) if candidate.suffix else ("com", "org")
+    domains = (candidate.name.partition(".")[2],) * 3 if candidate.suffix else ("com", "org")
     advice = f"if this server exists, write {candidate.name}. with a final dot"
     answers = [found]
     for domain in domains:
@@ -71,7 +71,9 @@ def refuse_wildcard(candidate: Candidate, rtype: int, found: Values, ask: Ask) -
         if answer is None or not answer.values(random, rtype)[0]:
             return
         answers.append(answer.values(random, rtype))
-    if _is_same(answers[0], answers[1]) or not _is_same(answers[1], answers[-1]):
+    if _is_same(answers[0], answers[1]) or not all(
+        _is_same(answers[1], one) for one in answers[2:]
+    ):
         where = f" under {domains[0]}" if candidate.suffix else ""
         source = (
             f"the search domain {candidate.suffix} has a wildcard record"
