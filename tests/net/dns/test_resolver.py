@@ -542,3 +542,10 @@ def test_a_wildcard_with_changing_addresses(names: ScriptedDNS) -> None:
     turns = [Reply(records=[("A", f"203.0.113.{i}")]) for i in range(1, 9)]
     names.script("*.corp.example", *turns)
     assert verdict(pod(names, search=("corp.example",)), "db").cause == "wildcard"
+
+
+def test_a_failure_in_the_cluster_does_not_lead_outside(names: ScriptedDNS) -> None:
+    """While DNS fails for a Service, a server with the same name in the node's domain does not replace it."""
+    names.script("*.local", Reply("SERVFAIL"))
+    names.add("db.corp.example", "A", "203.0.113.1")
+    assert verdict(pod(names, search=(*POD, "corp.example")), "db").cause == "resolver-failure"

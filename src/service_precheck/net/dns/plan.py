@@ -39,6 +39,11 @@ class Candidate(Frozen):
     ) -> None:
         self._set(name=name, suffix=suffix, when=when, trusted=trusted, service=service)
 
+    @property
+    def is_foreign(self) -> bool:
+        """True if the suffix is a search domain outside the cluster."""
+        return bool(self.suffix) and not self.trusted
+
 
 def plan(name: str, config: Config, absolute: bool = False) -> tuple[Candidate, ...]:
     """Return the candidates for `name` in the order in which the C library would try them."""

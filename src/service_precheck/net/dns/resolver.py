@@ -282,9 +282,13 @@ class _Poll:
     def _search(self, due: Iterable[Candidate]) -> Found | list[tuple[Candidate, NotReady]]:
         """Return the values of the first candidate that has any, or the reason why each has none."""
         obstacles: list[tuple[Candidate, NotReady]] = []
+        cluster_failed = False
         for candidate in due:
             if obstacles and net.monotonic() >= self.deadline:
                 break
+            if cluster_failed and candidate.is_foreign:
+                # The cluster may have this name, and then the target means that one.
+                continue
             try:
                 found = self._look_up(candidate)
             except NotReady as error:
@@ -301,6 +305,8 @@ class _Poll:
                 # stays silent.
                 if cause == "resolver-timeout":
                     break
+                if cause == "resolver-failure" and candidate.when is EACH and candidate.suffix:
+                    cluster_failed |= candidate.trusted
                 if cause != "resolver-failure" and self.memory.answered == candidate.name:
                     self.memory.answered = ""
             else:
