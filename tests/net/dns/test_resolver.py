@@ -549,3 +549,14 @@ def test_a_failure_in_the_cluster_does_not_lead_outside(names: ScriptedDNS) -> N
     names.script("*.local", Reply("SERVFAIL"))
     names.add("db.corp.example", "A", "203.0.113.1")
     assert verdict(pod(names, search=(*POD, "corp.example")), "db").cause == "resolver-failure"
+
+
+@pytest.mark.parametrize("reply", [Reply("SERVFAIL"), Reply(silent=True), Reply("NXDOMAIN")])
+def test_a_short_name_may_exist_in_the_nodes_domain(names: ScriptedDNS, reply: Reply) -> None:
+    """`db.corp.example` would make `db` ready. So while DNS fails for it, no poll proves that `db` is gone."""
+    names.script("db.corp.example", reply)
+    resolver = pod(names, search=(*POD, "corp.example"))
+    seen = [verdict(resolver, "db") for _ in range(5)]
+    assert {one.cause for one in seen} == {"name-not-found"}
+    assert seen[0].stale == seen[4].stale == (reply.rcode != "NXDOMAIN")
+    assert not verdict(resolver, "db.shop.svc").stale

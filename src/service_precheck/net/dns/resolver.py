@@ -81,7 +81,7 @@ class _Name:
 
     __slots__ = (
         *("answered", "denials", "doubt", "genuine", "last_query", "lock", "polls", "result"),
-        "swept",
+        *("missing", "swept"),
     )
 
     def __init__(self) -> None:
@@ -96,6 +96,8 @@ class _Name:
         self.answered = ""
         # A name that may exist although nothing else does, and the reason why it does not count.
         self.doubt: tuple[str, NotReady] | None = None
+        # The candidates that did not exist at their last look-up.
+        self.missing: set[str] = set()
         # The last values that did not come from a wildcard, and the time until which this is certain enough.
         self.genuine: tuple[set[str], float] = (set(), 0.0)
         self.denials: dict[tuple[str, int], Denials] = {}
@@ -266,9 +268,7 @@ class _Poll:
                 now = net.monotonic()
                 soon = min(self._useful(candidate) for candidate in each)
                 if not now < soon <= now + NEAR_EXPIRY or soon >= self.deadline:
-                    # Without an answer for each likely candidate, the target's name may still exist.
-                    likely = {one.name for one in self.candidates if one.when is not SWEEP}
-                    verdict = self._summary(found).verdict.replace(stale=not likely <= self.denied)
+                    verdict = self._summary(found).verdict.replace(stale=self._may_exist())
                     if now < self.deadline:
                         # This target's time limit did not end the look-up, so the result counts for others, too.
                         memory.result = now, verdict
@@ -278,6 +278,12 @@ class _Poll:
                     memory.lock.release()
             net.sleep(soon - now)
             due = each
+
+    def _may_exist(self) -> bool:
+        """Return True unless DNS denied each likely candidate now, and each foreign one at its last look-up."""
+        likely = {one.name for one in self.candidates if one.when is not SWEEP}
+        foreign = {one.name for one in self.candidates if one.is_foreign}
+        return not (likely <= self.denied and foreign <= self.memory.missing)
 
     def _search(self, due: Iterable[Candidate]) -> Found | list[tuple[Candidate, NotReady]]:
         """Return the values of the first candidate that has any, or the reason why each has none."""
@@ -289,11 +295,14 @@ class _Poll:
             if cluster_failed and candidate.is_foreign:
                 # The cluster may have this name, and then the target means that one.
                 continue
+            self.memory.missing.discard(candidate.name)
             try:
                 found = self._look_up(candidate)
             except NotReady as error:
                 obstacles.append((candidate, error))
                 cause = error.verdict.cause
+                if cause in ("name-not-found", "no-addresses"):
+                    self.memory.missing.add(candidate.name)
                 if isinstance(error, _Doubt) or self._is_doubtful(candidate, cause):
                     self.memory.doubt = candidate.name, error
                 else:
