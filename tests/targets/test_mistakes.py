@@ -446,3 +446,9 @@ def test_a_separator_with_two_meanings(text: str, right: str) -> None:
     (message,) = told(text)
     assert right in message
     assert "hidden" not in message
+
+
+@pytest.mark.parametrize("line", ["password: S3CRETPW", '- "apiKey": "S3CRETPW x"'])
+def test_a_secret_in_a_line_of_yaml_is_masked(line: str) -> None:
+    """Somebody may pass a YAML file to --from by mistake."""
+    assert "S3CRETPW" not in "".join(told(line))

@@ -91,6 +91,8 @@ _OPTION = re.compile(r"(?<!:)(?<=\w) +-(?!-?[nl]|-for|-selector)")
 # A secret outside of a URL's query: `DB_PASSWORD=x psql postgresql://db`, `jdbc:mysql://(host=db,password=x)/shop`.
 _NAMED = re.compile(r"(?:^|(?<=[ (,&;]))\w+=")
 _SECRET_NAMES = ("passw", "pwd", "secret", "token")
+# The start of a line of YAML or JSON that contains a secret: `password: x`, `- "apiKey": "x"`.
+_FIELD = re.compile(r"""(?i)(?=[^:]*(?:pass|pwd|secret|token|key))[\w\s"'{.-]+:\s+""")
 _GROUP = re.compile(r"\w+\(")
 _NEXT_URL = re.compile(r"(, ?)(?=[a-z+]{2,20}://)")
 # The @ in a filter, as in `#jsonpath=.items[?(@.name=="a")]`. It does not end a login: no host starts with a dot.
@@ -108,6 +110,8 @@ def mask(text: str, harmless: Collection[str] = ()) -> Masked:
     if _GROUP.match(text) and len(members := _NEXT_URL.split(text)) > 1:
         # A secret of one member does not reach into the next.
         return Masked("".join(mask(part, harmless) for part in members))
+    if field := _FIELD.match(text):
+        return Masked(f"{field[0]}***")
     flag = _OPTION.search(text.partition("#")[0])
     if flag and ":" not in text.partition(" ")[0]:
         # This is probably a command, such as `mysqladmin ping -pSECRET`.
