@@ -123,9 +123,9 @@ def targets(draw: st.DrawFn, common: tuple[Option, ...]) -> Target:
 
 
 def fits_under_not(target: Target) -> bool:
-    """Return False if the parser adds a flag to a target under `not`, or rejects its objects."""
+    """Return False if the parser adds a flag to a target under `not`, or rejects its options."""
     objects = [name for name, _ in target.given if name in target.scheme.objects]
-    return not target.scheme.not_implies and len(objects) < 2
+    return not target.scheme.not_implies and len(objects) < 2 and target.number("successes") == 1
 
 
 def groups(members: st.SearchStrategy[Node], table: tuple[Option, ...]) -> st.SearchStrategy[Node]:

@@ -452,3 +452,10 @@ def test_a_separator_with_two_meanings(text: str, right: str) -> None:
 def test_a_secret_in_a_line_of_yaml_is_masked(line: str) -> None:
     """Somebody may pass a YAML file to --from by mistake."""
     assert "S3CRETPW" not in "".join(told(line))
+
+
+@pytest.mark.parametrize("text", ["not(a:1#successes=5)", "not(any(a:1, b:1#successes=2))"])
+def test_successes_in_not_is_a_mistake(text: str) -> None:
+    """The gate would ignore the option, and open after the first proof."""
+    (message,) = told(text)
+    assert message.endswith("remove #successes")

@@ -82,6 +82,9 @@ class GroupReader:
         node = self._read_target(from_member(own) if depth else own)
         if self._negated and isinstance(node, Target) and can_be_gone(node):
             self._reject_several_objects(node, own)
+            if (node.number("successes") or 1) > 1:
+                wrong = "#successes has no effect in not(), because one proof that the target is gone is enough"
+                self._wrong(own, wrong, "remove #successes")
             return self._with_implied_flag(node, own)
         return node
 
