@@ -498,3 +498,15 @@ def test_a_verb_of_precheck(verb: str) -> None:
 def test_a_filter_does_not_reveal_a_password(text: str) -> None:
     """The @ of a filter does not end a login, but every other @ still may."""
     assert "secret99" not in told(text)
+
+
+@pytest.mark.parametrize("kind", ["CMD", "CMD-SHELL"])
+@pytest.mark.parametrize("command", ["redis-cli ping", "curl -f http://web/", "pg_isready"])
+def test_a_health_check_of_compose(kind: str, command: str) -> None:
+    """The first word of a health check does not change the translation of its command."""
+    right = told(*command.split()).partition("; ")[2]
+    assert right.startswith("write ")
+    assert told(kind, *command.split()).endswith(right)
+    assert told(kind, command).endswith(right)
+    assert told(f"{kind} {command}").endswith(right)
+    assert "written for a health check of Docker" in told(kind, "shop", "secret99")

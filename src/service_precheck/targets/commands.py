@@ -310,6 +310,12 @@ def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str]]:
     """
     if len(words) > _MOST_WORDS or max(len(text), sum(map(len, words))) > _LONGEST:
         return "", []
+    if len(words) > 1 and words[0] in ("CMD", "CMD-SHELL"):
+        # A script in one argument is a mistake of its own, which has the translation.
+        if not text and len(words) == 2 and " " in words[1]:
+            return "", []
+        label, translation = recognized(words[1:], text.partition(" ")[2])
+        return label or "a health check of Docker", translation
     path = next((word for word in words if not _ASSIGNMENT.fullmatch(word)), "")
     name = path.rpartition("/")[2].removesuffix(".sh")
     label = _OWNERS.get(name, name)
