@@ -510,3 +510,9 @@ def test_a_health_check_of_compose(kind: str, command: str) -> None:
     assert told(kind, command).endswith(right)
     assert told(f"{kind} {command}").endswith(right)
     assert "written for a health check of Docker" in told(kind, "shop", "secret99")
+
+
+@pytest.mark.parametrize("hosts", ["a:1, b:2, c:3", "a:1,b:2 ,c:3", "a:1 , b:2,c:3"])
+def test_a_variable_that_the_shell_has_split(hosts: str) -> None:
+    """The translation contains the hosts in all arguments."""
+    assert told(*f"WAIT_HOSTS={hosts}".split()).endswith("write a:1 b:2 c:3")
