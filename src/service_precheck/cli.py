@@ -195,7 +195,7 @@ def understand(
         root = parse_all(texts, variables, probed=probed)
     except OperatorError as error:
         mistakes += error.mistakes
-    mistakes = explained(mistakes, [*words, "--"] if command else words, texts, rows, program)
+    mistakes = explained(mistakes, arguments if command else words, texts, rows, program)
     if not mistakes and not texts and options.get("allow-empty") is not True:
         mistakes.append(_without_targets(sources, environment, program, rows))
     if mistakes:

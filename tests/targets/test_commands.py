@@ -516,3 +516,14 @@ def test_a_health_check_of_compose(kind: str, command: str) -> None:
 def test_a_variable_that_the_shell_has_split(hosts: str) -> None:
     """The translation contains the hosts in all arguments."""
     assert told(*f"WAIT_HOSTS={hosts}".split()).endswith("write a:1 b:2 c:3")
+
+
+def test_a_chain_of_tools_that_wait() -> None:
+    """The translation contains the targets of all tools, or there is none."""
+    chain = "wait-for-it.sh db:5432 {} -- ./wait-for-it.sh redis:6379 {} -- npm start -p secret99"
+    assert told(*chain.format("", "").split()).endswith("write db:5432 redis:6379 -- COMMAND")
+    assert "write db:5432 redis:6379, and end" in told(chain.format("", ""))
+    same = told(*chain.format("-t 9", "-t 9").split())
+    assert same.endswith("write --timeout 9s db:5432 redis:6379 -- COMMAND")
+    for options in ("-t 5", "--unknown"):
+        assert "db:5432" not in told(*chain.format("-t 9", options).split())

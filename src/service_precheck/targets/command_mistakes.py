@@ -11,7 +11,7 @@ import shlex
 
 from ..errors import Mistake, suggestion
 from . import FLAG
-from .commands import MIGRATION, checked, recognized
+from .commands import MIGRATION, checked, recognized, without_application
 from .tools import COMMAND
 
 TYPE_CHECKING = False
@@ -40,6 +40,7 @@ _VARIABLES = {
 
 def explain_arguments(arguments: Sequence[str], options: Mapping[str, Option]) -> Mistake | None:
     """Return a mistake if the gate's arguments are the command of another tool, after the gate's own `options`."""
+    arguments = without_application(arguments)
     start = 0
     while start < len(arguments) and arguments[start].startswith("--"):
         name, equals, _ = arguments[start].removeprefix("--").partition("=")

@@ -42,6 +42,8 @@ _SAME_TOOLS = {
     "wait_for": "k8s-wait-for",
     "zkCli": "zkServer",
 }
+# Tools that retry by themselves. Their `timeout` limits the whole wait.
+_WAITERS = ("dockerize", "wait4x", "wait-for-it", "wait-for-port")
 # The first arguments of wait4x and of k8s-wait-for. Their images run these programs, so people write no more. For
 # wait4x, the next argument must start with a certain text, because a host may have the same name.
 _OF_WAIT4X = {"http": "http", "tcp": ""}
@@ -146,8 +148,7 @@ def _translate(arguments: Sequence[str], grep: str = "") -> list[str]:
     if not words or _ASSIGNMENT.fullmatch(words[0]):
         raise Unknown
     path, *rest = words
-    tool = path.rpartition("/")[2].removesuffix(".sh")
-    tool = _SAME_TOOLS.get(tool, tool)
+    tool = _tool(path)
     if tool == "timeout" and len(rest) > 1:
         return [*_limit(rest[0]), *_translate(rest[1:], grep)]
     if tool == "npx" and rest and rest[0] in TOOLS:
@@ -155,7 +156,7 @@ def _translate(arguments: Sequence[str], grep: str = "") -> list[str]:
     if grep and (tool not in TOOLS or "--" in rest):
         raise Unknown
     if "--" in rest:
-        return [*_translate(words[: words.index("--")]), COMMAND]
+        return _chain(words[: words.index("--")], words[words.index("--") + 1 :])
     if _is_of_wait4x(path, rest):
         tool, rest = "wait4x", words
     if tool == "k8s-wait-for" or path in _OF_K8S_WAIT_FOR or tool == "kubectl":
@@ -190,8 +191,34 @@ def _translate(arguments: Sequence[str], grep: str = "") -> list[str]:
     targets = function(line)
     if not targets or not line.is_read():
         raise Unknown
-    whole = tool in ("dockerize", "wait4x", "wait-for-it", "wait-for-port")
-    return [*(_limit(line.get("timeout", "0")) if whole else []), *targets]
+    return [*(_limit(line.get("timeout", "0")) if tool in _WAITERS else []), *targets]
+
+
+def _tool(path: str) -> str:
+    """Return the usual name of a program."""
+    name = path.rpartition("/")[2].removesuffix(".sh")
+    return _SAME_TOOLS.get(name, name)
+
+
+def _chain(first: Sequence[str], command: Sequence[str]) -> list[str]:
+    """Translate `FIRST -- COMMAND`, where the command may wait for more targets."""
+    targets = _translate(first)
+    if not command or _tool(command[0]) not in _WAITERS:
+        return [*targets, COMMAND]
+    more = _translate(command)
+    limits = [[word for word in part if word.startswith("--timeout")] for part in (targets, more)]
+    if limits[0] != limits[1]:
+        # The gate has one time limit for all targets.
+        raise Unknown
+    return list(dict.fromkeys((*targets, *more)))
+
+
+def without_application(words: Sequence[str]) -> Sequence[str]:
+    """Return the words up to the `--` that starts the application, and not another tool that waits."""
+    for at, word in enumerate(words[:-1], 1):
+        if word == "--" and _tool(words[at]) not in _WAITERS:
+            return words[:at]
+    return words
 
 
 def _is_check(tool: str, rest: Sequence[str]) -> bool:
