@@ -80,7 +80,7 @@ def test_run_that_gives_up() -> None:
     """With -v, the gate writes an event for each attempt. The last event names the dependencies that
     are not ready, and the members of groups."""
     with Server(hang, opened=False) as server:
-        target = f"any({server.address}, file:///nowhere#name=file)#name=one of them"
+        target = f"any({server.address}, file:///nowhere#name=file)#name=one%20of%20them"
         done = run(target, "--output", "json", "-v", "--timeout", "500ms")
     found = events(done.stdout)
     attempts = [e for e in found if e["event"] == "attempt" and e["name"] == server.address]

@@ -527,3 +527,36 @@ def test_a_chain_of_tools_that_wait() -> None:
     assert same.endswith("write --timeout 9s db:5432 redis:6379 -- COMMAND")
     for options in ("-t 5", "--unknown"):
         assert "db:5432" not in told(*chain.format("-t 9", options).split())
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "file:///tmp/#name=tmp nope.invalid:5432",
+        "file:///tmp/#name=tmp db",
+        "a:1#name=a db:5432#name=b#optional",
+        "a:1#name=a mysql://app:secret99@db#role=primary",
+        "any(a, b)#name=web db",
+        "a:1#name=a any(b, c)",
+        "http://web#header=X-Key: secret99 db:5432",
+        "http://web#contains=ok redis://cache#optional",
+        "exec:///bin/echo#arg=a 10.0.0.1:80",
+    ],
+)
+def test_two_targets_on_a_folded_line(line: str) -> None:
+    """An option must not swallow the next target, because the gate would open without it."""
+    assert "one target per line (in YAML, use | instead of >)" in told(PRECHECK_TARGETS=line)
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "a:1#name=main%20db",
+        "any(a#name=a , b#name=b)",
+        "http://web#header=Host: shop:8080#contains=open at 12:30",
+        "exec:///bin/sh#arg=-c#arg=curl -f http://web",
+    ],
+)
+def test_spaces_that_belong_to_a_value(line: str) -> None:
+    """Values may contain spaces if no target seems to follow them."""
+    understand([line], {})

@@ -510,9 +510,36 @@ class Target(Frozen):
         for name, value in given:
             option = self.scheme.option(name)
             assert option is not None
-            text = option.shown(value) if masked else option.kind.write(value)
-            spelled += f"#{name}" if value is True else f"#{name}={quoted(text)}"
+            text = quoted(option.shown(value) if masked else option.kind.write(value))
+            if swallows_target(f"{name}={text}", spelled.rpartition("#")[2]):
+                text = text.replace(" ", "%20")
+            spelled += f"#{name}" if value is True else f"#{name}={text}"
         return spelled
+
+
+def swallows_target(option: str, previous: str) -> bool:
+    """Return True if the text of an option may contain the next target. `previous` is the option before it.
+
+    A folded text in YAML joins its lines with spaces. The gate would open without the targets in such a value.
+    """
+    name, _, value = option.partition("=")
+    if name == "query" or (previous.startswith("arg=-") and previous.endswith("c")):
+        # Queries and the scripts of `sh -c` may contain any word.
+        return False
+    if name in ("header", "metadata"):
+        value = value.partition(":")[2].lstrip()
+    # A wrong name does not keep the gate closed, and each word in it may be a host.
+    return any(name == "name" or _is_like_target(word) for word in value.split(" ")[1:])
+
+
+def _is_like_target(word: str) -> bool:
+    """Return True for a word that starts a URL or a group, and for `HOST:PORT`."""
+    host, _, port = word.rpartition(":")
+    return (
+        ("://" in word and word[0].isalpha())
+        or word.startswith(("all(", "any(", "atleast(", "not(", "quorum("))
+        or (port.isdecimal() and bool(host) and not host.replace(":", "").isdecimal())
+    )
 
 
 def _secrets_in(query: str, harmless: Collection[str]) -> Iterator[str]:

@@ -24,6 +24,7 @@ from . import (
     cut_password,
     quoted,
     schemes,
+    swallows_target,
 )
 from .groups import GROUP_OPTIONS, LONGEST, MOST_MISTAKES, Findings, Group, Node, leaves
 
@@ -500,6 +501,19 @@ def _options(
     """
     given: list[tuple[str, object]] = []
     rows = {option.name: option for option in table}
+    for previous, text in zip(("", *texts), texts, strict=False):
+        name = text.partition("=")[0]
+        if name not in rows or not swallows_target(text, previous):
+            continue
+        wrong = f"the value of #{name} contains a space, and perhaps another target after it"
+        right = (
+            "write one target per line (in YAML, use | instead of >) or per argument. "
+            "If the space belongs to the value, write it as %20"
+        )
+        findings.add(f"#{name}", wrong, right)
+        # The remaining options may belong to the other target.
+        findings.unread.update(rows)
+        return ()
     for text in texts:
         name, equals, encoded = text.partition("=")
         option = rows.get(name)

@@ -72,7 +72,7 @@ class Group(Frozen):
         return "".join(
             f"#{name}"
             if value is True
-            else f"#{name}={quoted(_ROWS[name].kind.write(value), b',)')}"
+            else f"#{name}={quoted(_ROWS[name].kind.write(value), b',) ')}"
             for name, value in self.given
         )
 

@@ -104,7 +104,7 @@ def _special_characters(before: str, after: str) -> bytes | None:
     connection string that its driver does not decode.
     """
     if "#" in before:
-        return b"$"
+        return b"$ "
     for_go = "://" not in before and ("@tcp(" in after or "@unix(" in after)
     if for_go or ("?" in before and before.startswith("jdbc:mariadb:")):
         # These drivers decode nothing, so an encoded password would be a wrong one.

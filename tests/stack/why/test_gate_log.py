@@ -24,7 +24,7 @@ def test_formats(tmp_path: Path, source: str) -> None:
             server.address,
             closed,
             f"{other}#optional",
-            f"http://{closed}/health#name=main api",
+            f"http://{closed}/health#name=main%20api",
         )
         done = run(*targets, option, "--timeout=2s", f"--termination-log={file}")
     lines = gate_log.read(done.stdout + done.stderr)
