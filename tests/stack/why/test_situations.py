@@ -781,3 +781,14 @@ def test_a_pod_with_an_old_subdomain() -> None:
     text = snapshot.text("shop")
     assert "mysql-0 still has the subdomain mysql-headless, although" in text
     assert "Next: kubectl delete pod mysql-0 " in text
+
+
+def test_last_words_with_only_a_cluster_ip() -> None:
+    """BusyBox's nc logs neither the name nor the port of the Service that refuses it."""
+    snapshot = Snapshot.of("81")
+    address = snapshot.one("Service", "rabbitmq")["spec"]["clusterIP"]
+    log = f"nc: can't connect to remote host ({address}): Connection refused\nfatal: could not start\n"
+    snapshot.logs = dict.fromkeys(snapshot.logs, log)
+    text = snapshot.text("worker")
+    assert text.startswith("worker is not up: the image registry.invalid/rabbitmq:4.0 cannot")
+    assert "because it cannot reach rabbitmq:\n" in text

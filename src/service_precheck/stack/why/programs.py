@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 
+from ...net import is_address
 from ...targets import Target
 from ...targets.groups import leaves
 from ..containers import command, variables
@@ -158,7 +159,12 @@ def _complaints(cluster: Cluster, container: Container, log: str) -> Iterator[tu
             is_peer = place.pod and host in unknown and container.must_end and container.is_looping
             if is_peer or (not service.selects(pod) if service else host in unknown):
                 seen.add(place)
-                yield from ((target, line) for target in _target(host, port))
+                name = host
+                if is_address(host) and not port:
+                    # An address without a port is not a target, but the name of its Service is.
+                    is_near = place.namespace == pod.namespace
+                    name = place.service if is_near else f"{place.service}.{place.namespace}.svc"
+                yield from ((target, line) for target in _target(name, port))
 
 
 def _weak_gate(cluster: Cluster, container: Container, target: Target) -> list[str]:
