@@ -792,3 +792,23 @@ def test_last_words_with_only_a_cluster_ip() -> None:
     text = snapshot.text("worker")
     assert text.startswith("worker is not up: the image registry.invalid/rabbitmq:4.0 cannot")
     assert "because it cannot reach rabbitmq:\n" in text
+
+
+@pytest.mark.parametrize(
+    ("selector", "needs", "command"),
+    [
+        ({"pool": "gpu"}, ", which needs pool=gpu", "get nodes --show-labels"),
+        ({}, "", "get daemonset/log-agent -o yaml"),
+    ],
+)
+def test_a_daemonset_that_fits_no_node(selector: Json, needs: str, command: str) -> None:
+    """Such a DaemonSet is a cause if the question names it. In a whole namespace, it may be unused."""
+    snapshot = Snapshot.of("86")
+    agent = snapshot.one("DaemonSet", "log-agent")
+    agent["spec"]["template"]["spec"]["nodeSelector"] = selector
+    agent["status"] = {"desiredNumberScheduled": 0, "observedGeneration": 1}
+    snapshot.objects = [agent]
+    text = snapshot.text("log-agent")
+    assert text.startswith(f"log-agent is not up: no node fits log-agent{needs}.\n")
+    assert f"Next: kubectl {command}    # then " in text
+    assert snapshot.answer().verdict == "up"

@@ -152,14 +152,18 @@ class Cluster:
         names = names or [name for name in workload.pods if name not in pods][:1]
         return [Subject(workload, name) for name in names or [""]]
 
-    def is_up(self, workload: Workload) -> bool:
-        """Return True if a workload is rolled out and does not crash, or if it has ended with success."""
+    def is_up(self, workload: Workload, asked: str = "") -> bool:
+        """Return True if a workload is rolled out and does not crash, or if it has ended with success.
+
+        A DaemonSet that fits no node may be unused. So it is up, unless `asked` is its name.
+        """
         if not workload.verdict.ready:
             return False
         if workload.kind == "Job" or text(workload.thing, "status", "phase") == "Succeeded":
             return True
         active = self.current_pods(workload)
-        needs_pods = number(workload.thing, "status", "desiredNumberScheduled", default=1)
+        nodes = number(workload.thing, "status", "desiredNumberScheduled", default=1)
+        needs_pods = nodes or workload.name == asked
         return all(pod.is_ready(self.now) for pod in active) and bool(active or not needs_pods)
 
     def events(self, about: Object, selector: str = "type=Warning") -> list[Event]:

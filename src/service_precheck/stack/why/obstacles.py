@@ -96,6 +96,14 @@ def rejected(cluster: Cluster, subject: Subject, message: str, time: float) -> S
     return Step(subject, f"cannot create a pod{age}", cause, (message,))
 
 
+def unlabelled(cluster: Cluster, workload: Workload, name: str, labels: str) -> Cause:
+    """Return the cause that no node fits a workload with a node selector. `name` is its name in the sentence."""
+    sentence = f"no node fits {name}, which needs {labels}"
+    command = cluster.command("", "get nodes --show-labels")
+    advice = f"then correct nodeSelector in {workload}"
+    return Cause("scheduling", sentence, (workload,), command, advice)
+
+
 def unbound(
     cluster: Cluster, claim: Object, user: Workload
 ) -> tuple[Cause, tuple[str, ...]] | None:
@@ -169,17 +177,9 @@ class Obstacles(Explainer):
             sentence += amount and f", which requests {amount}"
             advice = f"then lower the request in {self._workload}, or add a node"
             return self._cause("scheduling", sentence, advice, evidence=(message, amount))
-        if "affinity/selector" in message and (selector := part(spec, "nodeSelector")):
-            labels = as_selector(selector)
-            command = self._cluster.command("", "get nodes --show-labels")
-            advice = f"then correct nodeSelector in {self._workload}"
-            return self._cause(
-                "scheduling",
-                f"no node fits {self._name}, which needs {labels}",
-                advice,
-                command,
-                (message, labels),
-            )
+        if "affinity/selector" in message and (labels := as_selector(part(spec, "nodeSelector"))):
+            cause = unlabelled(self._cluster, self._workload, self._name, labels)
+            return replace(cause, evidence=(message, labels))
         return self._cause("scheduling", f"no node fits {self._name}")
 
     def _claim(self, volume: dict[str, object]) -> Step | None:

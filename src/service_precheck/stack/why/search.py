@@ -26,23 +26,26 @@ Steps = dict[Subject, list[Step]]
 def why(cluster: Cluster, question: str) -> Answer:
     """Explain `KIND/NAME`, `NAME`, or the whole namespace if the question is "". Raises OperatorError."""
     found = asked(cluster, question) if question else everything(cluster)
+    name = question.rpartition("/")[2]
     # In an answer, a Service takes the place of a workload.
     workloads = [Workload(found.thing)] if isinstance(found, Service) else found
-    known = _walk(cluster, _first_steps(cluster, found))
+    known = _walk(cluster, _first_steps(cluster, found, name))
     while cluster.fetch():
-        known = _walk(cluster, _first_steps(cluster, found))
+        known = _walk(cluster, _first_steps(cluster, found, name))
     down = [
-        one for one in workloads if (known if one.kind == "Service" else not cluster.is_up(one))
+        one
+        for one in workloads
+        if (known if one.kind == "Service" else not cluster.is_up(one, name))
     ]
     pods = ([] if one.kind == "Job" else cluster.pods_of(one) for one in down)
     ready = tuple(sum(pod.is_ready(cluster.now) for pod in own) for own in pods)
-    name, notes = question.rpartition("/")[2], tuple(cluster.requests.notes())
+    notes = tuple(cluster.requests.notes())
     return Answer(
         cluster.home, name, tuple(workloads), tuple(down), ready, _findings(cluster, known), notes
     )
 
 
-def _first_steps(cluster: Cluster, found: list[Workload] | Service) -> Steps:
+def _first_steps(cluster: Cluster, found: list[Workload] | Service, name: str) -> Steps:
     """Return the steps of the subjects in question that are not up."""
     if isinstance(found, Service):
         subject, place = Subject(Workload(found.thing)), Place(found.name, found.namespace)
@@ -58,7 +61,7 @@ def _first_steps(cluster: Cluster, found: list[Workload] | Service) -> Steps:
         ]
         return {subject: own} if own else {}
     first: Steps = {}
-    for workload in (one for one in found if not cluster.is_up(one)):
+    for workload in (one for one in found if not cluster.is_up(one, name)):
         subjects = cluster.subjects(workload)
         if isinstance(workload, Pod) and subjects[0].workload != workload:
             # The question is about this pod, and not about the others of its workload.

@@ -7,7 +7,6 @@ import re
 from collections import Counter
 from textwrap import wrap
 
-from ...kubernetes.objects import part
 from ...model import escaped
 from ..diagram import diagram
 from .answer import STARTING, UP, Cause, listed
@@ -66,8 +65,6 @@ def _ready(count: int) -> str:
 
 
 def _up(answer: Answer) -> str:
-    if answer.name and part(answer.workloads[0].thing, "status").get("desiredNumberScheduled") == 0:
-        return f"{answer.name} is not meant to run on any node."
     if answer.name:
         return f"{answer.name} is {'complete' if answer.workloads[0].kind == 'Job' else 'up'}."
     names = [one.name for one in answer.workloads]

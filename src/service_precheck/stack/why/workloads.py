@@ -5,9 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ...kubernetes.objects import number, part, text
+from ..objects import as_selector
 from . import gates, programs
 from .answer import STARTING, Cause, Step
-from .obstacles import Obstacles, rejected
+from .obstacles import Obstacles, rejected, unlabelled
 from .pods import time_of
 from .problems import WITHOUT_WORDS, Problems
 from .quotes import complaints
@@ -158,7 +159,11 @@ def _without_pods(cluster: Cluster, subject: Subject) -> Step:
         return replace(_off(cluster, subject, "is paused"), text="does not continue its rollout")
     command = cluster.command(workload.namespace, f"describe {workload}")
     if workload.kind == "DaemonSet" and cluster.is_up(workload):
-        cause = Cause("scheduling", f"no node fits the daemonset {name}", (workload,), command)
+        advice = "then compare its affinity and tolerations with the labels and taints of the nodes"
+        show = cluster.command(workload.namespace, f"get {workload} -o yaml")
+        cause = Cause("scheduling", f"no node fits {name}", (workload,), show, advice)
+        if labels := as_selector(part(workload.pod, "nodeSelector")):
+            cause = unlabelled(cluster, workload, name, labels)
         return Step(subject, "has no pods", cause)
     if (pods := cluster.pods_of(workload)) and pods[0].was_stopped:
         return Problems(cluster, pods[0]).other()
