@@ -812,3 +812,17 @@ def test_a_daemonset_that_fits_no_node(selector: Json, needs: str, command: str)
     assert text.startswith(f"log-agent is not up: no node fits log-agent{needs}.\n")
     assert f"Next: kubectl {command}    # then " in text
     assert snapshot.answer().verdict == "up"
+
+
+@pytest.mark.parametrize(
+    ("updated", "reason"), [(0, "api is paused"), (1, "http://api:80/v2 does not exist")]
+)
+def test_a_wrong_answer_from_an_old_pod(updated: int, reason: str) -> None:
+    """A paused rollout explains a 404, but only if it has pods left to replace."""
+    snapshot = waiting_for_api("http://api:80/v2: GET /v2 returned 404 Not Found [missing-object]")
+    api = snapshot.one("Deployment", "api")
+    api["spec"]["paused"] = True
+    api["status"]["updatedReplicas"] = updated
+    assert first_line(snapshot, "web") == f"web is not up: {reason}."
+    assert "GET /v2 returned 404" in snapshot.text("web")
+    assert len(snapshot.answer().findings) == 1

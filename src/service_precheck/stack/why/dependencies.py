@@ -18,7 +18,7 @@ from .answer import STARTING, Cause, Step, Subject
 from .lookups import NO_NAME
 from .pods import time_of
 from .quotes import without_values
-from .symptoms import Symptoms, described
+from .symptoms import WRONG_ANSWERS, Symptoms, described
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -134,6 +134,7 @@ class Dependencies:
 
     def _lead(self, name: str, to: Subject | Cause, line: Line) -> Lead:
         is_news = isinstance(to, Cause) and (to.kind != STARTING or line.cause == "starting")
+        is_news |= isinstance(to, Subject) and line.cause in WRONG_ANSWERS
         # The gate masks only its own secrets, but it may quote a server or a command.
         # In a line about Kubernetes, a name follows the word "secret".
         words = line.text.removeprefix(f"{line.name}: ").removesuffix(f" [{line.cause}]")

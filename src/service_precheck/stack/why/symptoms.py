@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 
 from ...errors import for_shell
-from ...kubernetes.objects import part, text
+from ...kubernetes.objects import number, part, text
 from ...protocols.kube.options import Spec
 from ...targets.groups import leaves
 from ..names import LOCAL
@@ -65,6 +65,8 @@ _OF_SERVER = (
     *("alarm", "no-leader", "no-quorum", "not-ready", "overloaded", "read-only", "starting"),
     *("unexpected-body", "unexpected-status"),
 )
+# With these causes, a web server has answered, but its next version may answer differently.
+WRONG_ANSWERS = ("missing-object", "unexpected-body", "unexpected-status")
 # With these causes, no server has accepted the connection. Other programs report no cause.
 _NO_CONNECTION = ("", "connect-timeout", "refused", "unreachable")
 # With these causes, a gate has read the objects of a `kube:` target.
@@ -147,7 +149,7 @@ class Symptoms:
     def _server(
         self, target: Target, service: Service, pods: list[Pod], cause: str
     ) -> Subject | Cause | None:
-        """Return why the ready pods behind a Service cannot be reached, or None."""
+        """Return why the ready pods behind a Service cannot be used, or None."""
         cluster, pod = self._cluster, pods[0]
         if target.port and cause in _NO_CONNECTION and (found := self._only_local(service)):
             return found
@@ -155,6 +157,8 @@ class Symptoms:
             return self._recovered(cluster.called(service))
         if cause == "connect-timeout":
             return self._policy(target.where(), pod)
+        if cause in WRONG_ANSWERS and target.scheme.name.startswith("http"):
+            return self._unfinished_rollout(service)
         if not target.port or cause not in ("", "refused"):
             return None
         server, port = cluster.subject(pod), services.target_port(service, target.port)
@@ -169,6 +173,15 @@ class Symptoms:
         # A loop that checks only the port would have ended if something listened there.
         is_refused = cause or (len(unprobed) == len(pod.main) and self._container.only_connects)
         return not_listening(cluster, pod, f"its port {port}") if is_refused else None
+
+    def _unfinished_rollout(self, service: Service) -> Subject | None:
+        """Return a subject behind a Service whose rollout has not replaced its old pods, or None."""
+        for one in self._cluster.behind(service):
+            status = part(one.thing, "status")
+            has_old_pods = number(status, "updatedReplicas") < number(status, "replicas")
+            if has_old_pods and one != self._waiter and not self._cluster.is_up(one):
+                return self._cluster.subjects(one)[0]
+        return None
 
     def _logs_refusal(self, target: Target, service: Service, pods: list[Pod]) -> bool:
         """Return True if a loop's log shows that a target has refused it although these pods were ready."""
