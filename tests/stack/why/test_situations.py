@@ -826,3 +826,14 @@ def test_a_wrong_answer_from_an_old_pod(updated: int, reason: str) -> None:
     assert first_line(snapshot, "web") == f"web is not up: {reason}."
     assert "GET /v2 returned 404" in snapshot.text("web")
     assert len(snapshot.answer().findings) == 1
+
+
+def test_anti_affinity() -> None:
+    """If each node already has a pod that this one avoids, the advice lists the ways out."""
+    snapshot = Snapshot.of("58")
+    for pod in (x for x in snapshot.objects if x["kind"] == "Pod" and "nodeName" not in x["spec"]):
+        condition(pod, "PodScheduled")["message"] = (
+            "0/2 nodes are available: 2 node(s) didn't match pod anti-affinity rules."
+        )
+    assert first_line(snapshot).endswith(" rules out every node.")
+    assert "get pods -o wide    # then add a node, run fewer replicas, or " in snapshot.text()
