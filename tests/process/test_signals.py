@@ -192,7 +192,9 @@ def test_a_signal_while_a_service_is_probed(
 ) -> None:
     """A signal ends the gate during an attempt with any protocol, with and without TLS (faults 38, 39)."""
     with ExitStack() as stack:
-        gates = [stack.enter_context(Gate(way(recording, authority, stack))) for _ in range(5)]
+        # A short exchange can end before the last signal. The missing file then keeps the gate closed.
+        targets = [way(recording, authority, stack) for _ in range(5)]
+        gates = [stack.enter_context(Gate(target, "file:///no/such/file")) for target in targets]
         for gate in gates:
             await_handlers(gate)
             time.sleep(random.uniform(0.0, 0.1))

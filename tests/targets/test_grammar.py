@@ -51,6 +51,10 @@ TEXTS = st.text(
 )
 URL = "".join(sorted(set(string.printable) - set(string.whitespace) - set("#?")))
 TAILS = st.text(URL, max_size=30).filter(lambda tail: "$" not in tail)
+# An @ in the name of a parameter looks like the end of a password, so it is a mistake.
+QUERIES = TAILS.filter(
+    lambda tail: all("@" not in one.partition("=")[0] for one in tail.split("&"))
+)
 PATHS = st.text(st.characters(exclude_characters="\0", exclude_categories=["Cs"]), max_size=30)
 
 
@@ -113,7 +117,7 @@ def targets(draw: st.DrawFn, common: tuple[Option, ...]) -> Target:
         # Most protocols allow at most one word in the path, so an empty path is likely here.
         parts["path"] = draw(st.just("/") | TAILS.map("/{}".format))
         # The parser replaces a driver's parameters with options.
-        parts["query"] = "" if scheme.name in schemes.DRIVERS else draw(st.just("") | TAILS)
+        parts["query"] = "" if scheme.name in schemes.DRIVERS else draw(st.just("") | QUERIES)
         parts["user"] = draw(st.just("") | TEXTS)
         parts["password"] = draw(st.just("") | TEXTS)
     given = draw(given_options((*scheme.options, *common)))
