@@ -406,6 +406,7 @@ def test_no_secrets_in_the_output(tmp_path: Path, output: str) -> None:
         ("job-wr", "migrate"),
         ("tcp", "b:80"),
         ("b:80", "-t", "30", "--", "serve"),
+        ("wait-for-it.sh", "b:80", "--", "wait-for-it.sh", "c:80", "--", "serve"),
     ],
 )
 def test_the_message_of_the_gate(words: tuple[str, ...]) -> None:

@@ -237,9 +237,9 @@ def gate(
         parse_all(known, values, probed=False)
     except OperatorError as error:
         mistakes += error.mistakes
-    shown = explained(
-        mistakes, [*words, "--"] if "--" in command(container) else words, texts, rows
-    )
+    whole = command(container)
+    after = whole[whole.index("--") :] if "--" in whole else []
+    shown = explained(mistakes, [*words, *after], texts, rows)
     # The arguments of another tool are not targets, even if they look like hosts.
     return Gate(options, tuple(targets) if shown == mistakes else (), tuple(shown), unknown)
 
