@@ -120,6 +120,10 @@ from tests.kubernetes.scripted import ApiServer, listed
             "kube://pod/a#jsonpath=.status.conditions[?(@.type=='Ready')].status:False",
             "filters are not supported; write #condition=Ready:False",
         ),
+        (
+            "kube://pod/a#jsonpath=.status.conditions[?(@.type=='Ready')].reason:Done",
+            "filters are not supported; write #condition=NAME",
+        ),
     ],
 )
 def test_mistake_is_explained(text: str, wrong: str) -> None:

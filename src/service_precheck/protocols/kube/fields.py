@@ -32,7 +32,9 @@ def read_path(text: str) -> object:
         return JSON.read(text)
     import re
 
-    found = re.search(r"""type *== *['"]?([\w./-]+)(?:.*[=:]['"]?(False|Unknown))?""", text)
+    # A condition says nothing about its other fields, such as the reason.
+    status = r"""type *== *['"]?([\w./-]+)['"]?\)\]\.status(?:.*[=:]['"]?(False|Unknown))?"""
+    found = re.search(status, text)
     meant = ":".join(filter(None, found.groups())) if found else "NAME"
     raise Wrong(f"filters are not supported; write #condition={meant}")
 
