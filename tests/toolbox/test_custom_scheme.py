@@ -91,7 +91,7 @@ def broken_package(folder: Path, module: str) -> dict[str, str]:
         ("import no_such_driver", "ModuleNotFoundError: No module named 'no_such_driver'"),
         ("1 / 0", "ZeroDivisionError"),
         ("", "AttributeError"),
-        ("SMTP = 'smtp'", "broken:SMTP is not a Scheme; report this to its authors"),
+        ("SMTP = 'smtp'", "broken:SMTP is not a Scheme"),
         (
             (
                 "from service_precheck.plugin import Scheme\n"
@@ -108,6 +108,7 @@ def test_a_package_that_does_not_load(tmp_path: Path, module: str, words: str) -
     done = run("smtp://mail.shop", command=PIP, env=environment)
     assert done.status == 2, done.stderr
     assert f"the package that adds smtp:// does not load: {words}" in done.stderr
+    assert ("install it with its dependencies" in done.stderr) == ("no_such_driver" in module)
     completion = run("completion", "bash", command=PRECHECK, env=environment)
     assert completion.status == 0, completion.stderr
     assert "target:http)" in completion.stdout
