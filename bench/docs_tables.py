@@ -10,6 +10,7 @@ results of the benchmark:
 | `airflow`       | the figures of Airflow's measure, from `docs/benchmarks/cluster.json`       |
 | `airflow:KEY`   | what a user saw in that measure: the note of the row `airflow/KEY`          |
 | `monitor`       | the medians of the monitor's measure, from `docs/benchmarks/results.json`   |
+| `compared`      | some medians of the gate and wait4x, from `docs/benchmarks/results.json`    |
 """
 
 from __future__ import annotations
@@ -22,12 +23,22 @@ import yaml
 from bench.__main__ import PAGES as RESULTS
 from bench.cluster import PAGES, outcome, stories, ways
 from bench.results import Row, number
+from bench.rivals import GATE, WAIT4X
 from tools import docs_tables
 from tools.docs_tables import DOCS, code, table
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
+
+# The rows of the table `compared`. They include those in which wait4x is better.
+COMPARED = (
+    *("memory/port", "memory/https-roots", "many/100/memory"),
+    *("cpu/port", "cpu/https-roots", "services-cpu/postgresql", "services-cpu/postgresql-tls"),
+    *("waiting-cpu", "many/closed"),
+    *("services-lateness/postgresql", "lateness/name/2", "lateness/port/2", "lateness/name/60"),
+    *("many/1000/late", "dead/first", "queries/a.b", "connects"),
+)
 
 
 def main(arguments: Sequence[str] = ()) -> int:
@@ -41,6 +52,8 @@ def content(mark: str, docs: Path) -> str:
         return ended(docs)
     if mark == "cluster:given":
         return given()
+    if mark == "compared":
+        return compared(docs)
     if mark == "monitor":
         return medians(RESULTS.read(docs / "benchmarks")[1]["monitor"].rows)
     if mark.partition(":")[0] == "airflow":
@@ -66,6 +79,19 @@ def medians(rows: list[Row]) -> str:
         figures = (number(row.figure(name)) if name in row.samples else "" for name in programs)
         lines.append((row.label, *figures))
     return table(("", *programs), lines)
+
+
+def compared(docs: Path) -> str:
+    """Return a table that compares the gate with the full build of wait4x."""
+    _, sections = RESULTS.read(docs / "benchmarks")
+    rows = {row.key: row for section in sections.values() for row in section.rows}
+    lines = []
+    for row in (rows[key] for key in COMPARED):
+        # A run without the full build has no ratio.
+        ratio = row.ratio(GATE, WAIT4X)
+        theirs = ("", "") if ratio is None else (number(row.figure(WAIT4X)), f"{ratio:.0%}")
+        lines.append((row.label, number(row.figure(GATE)), *theirs))
+    return table(("", GATE, WAIT4X, "ratio"), lines)
 
 
 def given() -> str:
