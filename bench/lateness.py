@@ -74,10 +74,12 @@ def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
         count = len(short) + len(middle) + len(long)
         ports = stack.enter_context(Ports(scene.world, count))
         steps: Steps = []
-        # Start the long waits first and the short ones in groups of eight, so that few programs start at once.
+        # The launcher notices no exit while it starts programs, so few programs must start at once. Start the
+        # longer waits one after another, and then the short ones in groups of eight.
         for place, after in enumerate([*long, *middle, *short]):
-            wave = max(0, place - len(long) - len(middle)) // 8
-            begins = 0.2 * (place % 8) + 10.0 * wave + draw.uniform(0, 0.2)
+            wave, turn = divmod(place - len(long) - len(middle), 8)
+            begins = 0.3 * place if wave < 0 else 10.0 * (wave + bool(long)) + 0.2 * turn
+            begins += draw.uniform(0, 0.2)
             name = f"db-{place}.db.shop"
             for kind, target, up in (
                 (NAME, name, lambda name=name: scene.publish(name)),
