@@ -289,10 +289,8 @@ class Prober:
         else:
             # The author of a scheme needs the line in the probe, even if our code raised the exception.
             probe = getattr(leaf.target.scheme.probe, "__code__", None)
-            seen, owner = (
-                f"a defect in the scheme {scheme}://: {origin(error, probe)}",
-                f"{scheme}://",
-            )
+            owner = f"{scheme}://"
+            seen = f"a defect in the scheme {owner}: {origin(error, probe)}"
         if self._on_defect is not None and seen not in self._defects:
             self._defects.add(seen)
             with leaf.secrets:
