@@ -20,7 +20,7 @@ from ..targets import ON_LOST, PORT, VARIABLE
 from ..targets.grammar import TARGETS_VARIABLE, leaves, lines, parse_all
 from . import family
 from .board import PROBES, Board
-from .health import DOWN, UP, Health, combined
+from .health import DOWN, Health, combined
 from .watcher import Listener, Watcher
 
 TYPE_CHECKING = False
@@ -173,9 +173,7 @@ class Monitor:
             parts += board.read_checks() or [Health()]
         now = net.monotonic()
         known = combined([part.at(now) for part in parts])
-        if known.was_ready and all(
-            one.condition == UP or one.state.optional for one in known.dependencies
-        ):
+        if known.was_ready and known.is_up:
             board.mark_ready()
         self._known = Health(known.dependencies, board.was_ready)
         self._expires = now + MEMORY
@@ -292,10 +290,9 @@ class Monitor:
             return Health(tuple(one for one in known if one.state.name in names), was_ready=True)
 
         _await(targets, _is_complete, patience)
-        known = targets().dependencies
-        states = tuple(one.state for one in known)
-        is_ready = known and all(one.condition == UP or one.state.optional for one in known)
-        return Outcome(OPEN if is_ready else FAILED, net.monotonic() - begun, states)
+        known = targets()
+        states = tuple(one.state for one in known.dependencies)
+        return Outcome(OPEN if states and known.is_up else FAILED, net.monotonic() - begun, states)
 
     def serve(self, port: int, *, host: str = "", app: str = "") -> None:
         """Answer the probes of Kubernetes on this port, in a thread of one process of the pod.

@@ -148,6 +148,11 @@ class Health(Frozen):
         return Health(tuple(one.expired() for one in self.dependencies), self.was_ready)
 
     @property
+    def is_up(self) -> bool:
+        """True if the last probe of each required dependency has succeeded."""
+        return all(one.condition == UP or one.state.optional for one in self.dependencies)
+
+    @property
     def status(self) -> str:
         """The status of the replica: `pass`, `warn` or `fail`.
 
