@@ -194,9 +194,14 @@ def _translate(arguments: Sequence[str], grep: str = "") -> list[str]:
     return [*(_limit(line.get("timeout", "0")) if tool in _WAITERS else []), *targets]
 
 
+def _program(path: str) -> str:
+    """Return the name of a program or a script."""
+    return path.rpartition("/")[2].removesuffix(".sh")
+
+
 def _tool(path: str) -> str:
     """Return the usual name of a program."""
-    name = path.rpartition("/")[2].removesuffix(".sh")
+    name = _program(path)
     return _SAME_TOOLS.get(name, name)
 
 
@@ -343,8 +348,7 @@ def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str]]:
             return "", []
         label, translation = recognized(words[1:], text.partition(" ")[2])
         return label or "a health check of Docker", translation
-    path = next((word for word in words if not _ASSIGNMENT.fullmatch(word)), "")
-    name = path.rpartition("/")[2].removesuffix(".sh")
+    name = _program(next((word for word in words if not _ASSIGNMENT.fullmatch(word)), ""))
     label = _OWNERS.get(name, name)
     if (name, *words[1:2]) in _OF_APPLICATIONS:
         return label, []
