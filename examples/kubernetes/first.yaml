@@ -1,3 +1,4 @@
+---
 # A first try: a pod that waits for a service that does not exist yet.
 #
 #     kubectl apply -f first.yaml

@@ -1,3 +1,4 @@
+---
 # A pod that meets the Pod Security level "restricted". The gate reads its targets from a ConfigMap. The
 # targets include a group and a page that needs a token. The tests run the gate with the same memory limit.
 apiVersion: v1

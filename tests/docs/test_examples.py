@@ -119,6 +119,13 @@ def test_you_can_use_another_image(folder: Path) -> None:
     assert printed == before.replace(f"image: {IMAGE}\n", f"image: {OTHER_IMAGE}\n")
 
 
+def test_sed_cannot_join_two_objects() -> None:
+    """Our commands print several files as one text. So each file must start a new YAML document."""
+    files = sorted((EXAMPLES / "kubernetes").glob("*.yaml"))
+    assert len(files) > 1
+    assert [path.name for path in files if not path.read_text().startswith("---\n")] == []
+
+
 def test_you_can_use_your_own_repository_with_flux() -> None:
     """The command on Flux's page replaces the address of the repository and the namespace."""
     folder = EXAMPLES / "kubernetes" / "flux"

@@ -55,7 +55,7 @@ def test_the_examples_are_healthy() -> None:
     assert [
         line for line in done.stdout.splitlines() if "warning: " in line or "error: " in line
     ] == [
-        f"{EXAMPLES}/first.yaml:8: warning: pod/first: it waits for the name cache, which resolves even if no pod of service/cache runs; write cache:80"
+        f"{EXAMPLES}/first.yaml:9: warning: pod/first: it waits for the name cache, which resolves even if no pod of service/cache runs; write cache:80"
     ]
 
 
