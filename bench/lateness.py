@@ -310,7 +310,7 @@ def negative_cache(field: Field, *, quick: bool) -> Iterator[Row]:
         late,
         paired=False,
         note=f"The cache remembers for {keeps} s that a name is missing. The time starts when the cache first "
-        "returns the name's address to another client.",
+        "returns the name's address to another client. A program that exits before that has the time 0.",
     )
     yield Row("cached/queries", "DNS queries from start to exit", "queries", sent, paired=False)
 

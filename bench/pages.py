@@ -143,7 +143,7 @@ def header(machine: Machine) -> str:
         f"{machine['system']}. [How we measure](README.md) explains the rows and columns.\n",
         "Each cell shows the median of all runs, with the minimum and the maximum in parentheses. The last",
         "column shows the goal for service-precheck, and whether it is met. If there is no goal, the column",
-        "compares service-precheck with wait4x.\n",
+        "compares service-precheck with wait4x, if that took part.\n",
     ]
     lines += [f"- {name}: {version}" for name, version in rivals.items()]
     return "\n".join(lines) + "\n"

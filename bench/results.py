@@ -117,6 +117,8 @@ class Row:
                 continue
             value, met = found
             shown = f"{value:.3g} times that" if goal.against else self._amount(number(value))
+            if not met and f"{value:.3g}" == f"{goal.limit:.3g}":
+                shown = "just above the goal"
             texts.append(f"goal: {aim}; measured: {shown}; {'met' if met else '**missed**'}")
         return texts
 

@@ -176,6 +176,12 @@ def test_goals_have_the_right_result() -> None:
     assert "**missed**" in table([row])
 
 
+def test_rounding_does_not_hide_why_a_goal_is_missed() -> None:
+    """Otherwise, the page would show the same figure for the goal and the result, and then "missed"."""
+    row = Row("k", "t", "ms", {"ours": [1.001], "theirs": [1.0]}, Goal(1.0, "theirs"))
+    assert row.verdicts()[0].endswith("measured: just above the goal; **missed**")
+
+
 def test_rows_keep_their_samples_in_json() -> None:
     """A row of results does not change if you write it to JSON and read it back."""
     most = Goal(3.0, subject="a", figure="max")
