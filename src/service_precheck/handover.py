@@ -5,28 +5,25 @@ from __future__ import annotations
 import errno
 
 from . import signals
-from .net import os
+from .net import child_environment, os
 from .report import output
 
 NOT_FOUND, NOT_EXECUTABLE = 127, 126
 # The folders that execvp(3) searches if PATH is not set.
-DEFAULT_PATH = b"/bin:/usr/bin"
+DEFAULT_PATH = "/bin:/usr/bin"
 
 
 def become(command: tuple[str, ...]) -> int:
     """Replace this process with `command`. If `command` cannot run, return 126 or 127, as shells do."""
     signals.end_children()
     signals.restore_handlers()
-    environment = _original_environment()
+    environment = child_environment()
     program = command[0]
     if "/" in program:
         candidates = [program]
     else:
-        path = environment.get(b"PATH", DEFAULT_PATH)
-        candidates = [
-            f"{folder or '.'}/{program}"
-            for folder in path.decode("utf-8", "surrogateescape").split(":")
-        ]
+        path = environment.get("PATH", DEFAULT_PATH)
+        candidates = [f"{folder or '.'}/{program}" for folder in path.split(":")]
     status, reason = NOT_FOUND, errno.ENOENT
     for candidate in candidates:
         try:
@@ -43,16 +40,3 @@ def become(command: tuple[str, ...]) -> int:
     hint = "; a script must begin with a line like #!/bin/sh" if reason == errno.ENOEXEC else ""
     output.write(output.STDERR, f"service-precheck: {shown}: {os.strerror(reason)}{hint}\n")
     return status
-
-
-def _original_environment() -> dict[bytes, bytes]:
-    """Return the environment with which the gate was started.
-
-    Python may have added LC_CTYPE to its own copy (PEP 538).
-    """
-    try:
-        with open("/proc/self/environ", "rb") as file:
-            pairs = [pair.partition(b"=") for pair in file.read().split(b"\0") if pair]
-    except OSError:
-        return dict(os.environ)
-    return {name: value for name, equals, value in pairs if equals}

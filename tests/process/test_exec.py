@@ -62,6 +62,21 @@ def test_the_environment_is_unchanged(start: list[str]) -> None:
     assert "EMPTY=\0" in gated
 
 
+@pytest.mark.parametrize("start", [START, PIP], ids=["lean", "pip"])
+@pytest.mark.parametrize("locale", [{}, {"LC_CTYPE": "C"}, {"LC_CTYPE": "C.UTF-8"}])
+def test_a_check_gets_the_same_environment(
+    start: list[str], locale: dict[str, str], tmp_path: Path
+) -> None:
+    """The program of an `exec:` target gets the same variables as the command after `--`."""
+    env = {"LANG": "C", "ODD": os.fsdecode(b"\xff\xfe=x"), **locale}
+    copy = tmp_path / "environ"
+    check = f"exec:///bin/cp#arg=/proc/self/environ#arg={copy}"
+    done = run("-q", check, "--", "cmp", "/proc/self/environ", str(copy), command=start, env=env)
+    assert done.status == 0, done.stdout + done.stderr
+    found = [pair for pair in copy.read_bytes().split(b"\0") if pair.startswith(b"LC_CTYPE=")]
+    assert found == [f"{name}={value}".encode() for name, value in locale.items()]
+
+
 @pytest.mark.parametrize(
     "file", ["limits", "oom_score_adj", "personality", "timerslack_ns", "coredump_filter", "cgroup"]
 )

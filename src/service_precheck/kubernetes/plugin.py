@@ -191,7 +191,7 @@ class Plugin:
                 raise NotReady(failure.verdict.replace(retry_after=left))
         self._login = self._failed = None
         self._began = net.monotonic()
-        environment = {**net.environment(), **dict(self._environment)}
+        environment = {**net.child_environment(), **dict(self._environment)}
         try:
             self._run = Command(
                 self._path, self._arguments, environment, self._hint, separate_errors=True

@@ -12,7 +12,7 @@ import _signal
 from ..command import Command, keep_variables
 from ..errors import NotReady, blocked, suggestion
 from ..model import Verdict, printable, ready
-from ..net import environment
+from ..net import child_environment
 from ..targets import TEXT, Option, Scheme, Target, quoted
 
 TYPE_CHECKING = False
@@ -45,7 +45,7 @@ def check(target: Target) -> tuple[str, ...]:
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the command exits with status 0 before the deadline."""
     path = target.path
-    variables = environment()
+    variables = child_environment()
     keep_variables(variables)
     command = Command(path, target.texts("arg"), variables)
     try:
