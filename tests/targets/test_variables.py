@@ -135,6 +135,7 @@ def test_commands_keep_the_syntax_of_their_shell() -> None:
             "no shell has replaced the variable after the $ ('$HOST:$PORT'); write '$(HOST):$(PORT)'",
         ),
         ("${HOST:-x}", "write '$(HOST)'"),
+        ("${HOST:-x}", "the gate supports neither defaults nor patterns in variables"),
         ("mysql://app:$WORD@db", "('mysql://app:$WORD@db'); write 'mysql://app:$(WORD)@db'"),
         ("http://api/${TENANT}/x", "write 'http://api/$(TENANT)/x'"),
     ],

@@ -482,6 +482,8 @@ class Explainer:
         """Explain a variable such as `$DB_HOST` or `${DB_PORT:-5432}`, which only a shell replaces."""
         corrected = re.sub(r"\$\{(\w+)[^}]*\}|\$(\w+)", r"$(\1\2)", self._text)
         wrong = "no shell has replaced the variable after the $"
+        if re.search(r"\$\{\w+[^\w}]", self._text):
+            wrong += ", and the gate supports neither defaults nor patterns in variables"
         right = "write $(NAME), which service-precheck replaces itself"
         # The default in `${NAME:-DEFAULT}` may be a secret, but the corrected text does not contain it.
         self._findings.add(self._text, wrong, right, suggestion(corrected), of=corrected)
