@@ -18,7 +18,7 @@ from tests.bed.asking import Ask
 # Each command, and the arguments that do the same.
 TRANSLATIONS = """
 nc -z db 5432 | db:5432
-nc -zvw2 $DB_HOST ${DB_PORT:-5432} | $(DB_HOST):$(DB_PORT)
+nc -zvw2 $DB_HOST ${DB_PORT} | $(DB_HOST):$(DB_PORT)
 nc -zU /run/x.sock | unix:///run/x.sock
 nc -nz 10.0.0.1 5432 | 10.0.0.1:5432
 nc -zU $SOCKET | unix://$(SOCKET)
@@ -73,7 +73,7 @@ PGPASSWORD=$WORD psql -h db -U app -d shop -c "select 1;" | postgresql://db/shop
 PGPASSWORD=s3cret psql -h db -U app | postgresql://db#user=app#password-file=PATH
 psql postgresql://app:secret99@db/shop -c "select 1" | postgresql://app:***@db/shop
 etcdctl --endpoints=http://a:2379,http://b:2379 endpoint health | etcd://a:2379,b:2379
-wait-on tcp:5432 tcp:db:5432 http-get://api/x -t 30000 | localhost:5432 db:5432 http://api/x
+wait-on tcp:5432 tcp:db:5432 http-get://api/x -t 30000 | --timeout 30000ms localhost:5432 db:5432 http://api/x
 curl -s http://x > /dev/null | http://x#status=200-599
 until nc -z db 5432 | db:5432
 mysqladmin ping -h db --silent | mysql://db
@@ -133,21 +133,19 @@ sh -c "until [ $(curl -s -w '%{http_code}' http://x) = 204 ]; do sleep 1; done" 
 sh -c 'while [[ "$(curl -s -w %{http_code} http://x)" != 200 ]]; do sleep 1; done' | http://x#status=200
 sh -c "until curl -s https://x | grep -q 'missing authentication credentials'; do sleep 1; done" | 'https://x#status=401#contains=missing authentication credentials'
 curl -k --cacert /x https://x | https://x#insecure#status=200-599
-wait-port -t 5000 :3000 | localhost:3000
+wait-port -t 5000 :3000 | --timeout 5000ms localhost:3000
 rabbitmq-diagnostics -q ping | amqp://localhost
 rabbitmqctl await_startup | amqp://localhost
 kafka-topics.sh --bootstrap-server kafka:9092 --list | kafka://kafka:9092
-cub kafka-ready -b kafka:9092 3 60 | kafka://kafka:9092#brokers=3
-cub zk-ready zookeeper:2181 60 | zookeeper://zookeeper:2181
+cub kafka-ready -b kafka:9092 3 60 | --timeout 60s kafka://kafka:9092#brokers=3
+cub zk-ready zookeeper:2181 60 | --timeout 60s zookeeper://zookeeper:2181
 sh -c "echo ruok | nc -w 2 zk 2181 | grep imok" | zookeeper://zk:2181
 zkServer.sh status | zookeeper://localhost
 mc ready local | s3://localhost:9000
-mc alias set x http://minio:9000 me secret99 | s3://minio:9000#user=me#password-file=PATH
 temporal operator cluster health --address temporal:7233 | temporal://temporal:7233
 tctl --address temporal:7233 cluster health | temporal://temporal:7233
 influx ping --host http://influxdb:8086 | influxdb://influxdb:8086
 cqlsh db 9042 -u app -p secret99 -e "describe keyspaces" | cassandra://db:9042#user=app#password-file=PATH
-clickhouse-client --host clickhouse -q "select 1" | http://clickhouse:8123/ping
 grpc_health_probe -addr=api:50051 -service=a.B -tls | grpcs://api:50051#service=a.B
 npx wait-on tcp:5432 | localhost:5432
 npx prisma migrate status | exec:///usr/local/bin/npx#arg=prisma#arg=migrate#arg=status#attempt-timeout=60s
@@ -169,7 +167,7 @@ nslookup db.shop 10.0.0.10 | db.shop#server=10.0.0.10
 curl -fL -u me:$PW http://x | http://x#user=me#password-env=PW#redirects=any
 curl --retry 9 http://x | http://x#status=200-407#status=409-428#status=430-499
 curl -f --retry 9 -m 30 http://x | http://x#status=200-399#attempt-timeout=30s
-wget -T 20 http://x | http://x#redirects=any#attempt-timeout=20s
+wget -T 20 -O /dev/null http://x | http://x#redirects=any#attempt-timeout=20s
 curl -kL http://x | http://x#status=2xx#status=400-599#redirects=any
 curl -f $API_URL/health | $(API_URL)/health#status=200-399
 curl --max-time 5 http://db:3306 | mysql://db:3306
@@ -179,6 +177,12 @@ wait-for-port --timeout=5 --host=x --state=inuse 19530 | --timeout 5s x:19530
 flask db current | exec:///usr/local/bin/flask#arg=db#arg=current#attempt-timeout=60s
 etcdctl endpoint health | etcd://localhost:2379
 wait-for-port --state free 80 | not(localhost:80)
+curl -f -X GET $API_HOST:8080/health | http://$(API_HOST):8080/health#method=GET#status=200-399
+sh -c 'set -eu; echo start; until nc -z a 1; do echo "$(date) no" >&2; sleep 1; done; echo up' | a:1
+sh -c "until nc -z a 1; do :; done && until nc -z b 2 </dev/null; do sleep 1; done && ./start" | a:1 b:2 -- COMMAND
+sh -c "until kubectl wait --for=condition=complete job/a --timeout=5s; do sleep 1; done" | kube://job/a
+sh -c "until wget -S --spider http://x 2>&1 | grep '200 OK'; do sleep 1; done" | http://x#status=200#redirects=any
+sh -c "nc -z a 1 && nc -z b 2" | a:1 b:2
 """
 PAIRS = [line.rsplit(" | ", 1) for line in TRANSLATIONS.strip().split("\n")]
 
@@ -278,6 +282,7 @@ def test_a_migration_is_not_a_target(command: str) -> None:
     [
         "kubectl get pods",
         "nc -l 80",
+        "psql -h db >tables.txt",
         "timeout 120 sh -c 'until ./check secret99; do sleep 3; done'",
         "timeout -s KILL 120 ./check",
         "for i in $(seq 30); do nc -z db 5432 && break; sleep 1; done",
@@ -343,6 +348,92 @@ def test_a_command_without_translation(command: str) -> None:
     page = "see 'What you have, what you write' in the documentation (docs/arriving.md)"
     assert told(*shlex.split(command)).endswith(f" (argument 1); {page}")
     assert told(command).endswith(f" (argument 1); {page}")
+
+
+# Each of these scripts does something that no target does.
+LOSSES = """
+until nc -z ${DB_HOST:-db} ${DB_PORT:-5432}; do sleep 1; done
+until curl -f http://a/${PAGE%.html}; do sleep 1; done
+until curl -f http://a/$1; do sleep 1; done
+until curl -f http://a/`hostname`; do sleep 1; done
+until nslookup $(hostname); do sleep 1; done
+until redis-cli -h a -a '$secret99' ping; do sleep 1; done
+until python check.py $STAGE; do sleep 1; done
+until curl -f "$API/health"; do sleep 1; done
+until curl -f $SECURITY_SERVER/health; do sleep 1; done
+until etcdctl --endpoints=$ENDPOINTS endpoint health; do sleep 1; done
+until psql $CONNECTION -c 'select 1'; do sleep 1; done
+until curl -sf -X PUT http://a/i; do sleep 1; done
+until curl -sf -X POST http://a/i; do sleep 1; done
+until curl -sf -X $METHOD http://a/i; do sleep 1; done
+until curl -sf http://a/h > /etc/app/config.json; do sleep 1; done
+until curl -sf http://a/h 2>>/tmp/log; do sleep 1; done
+until psql -h db < schema.sql; do sleep 1; done
+until wget http://a/config.json; do sleep 1; done
+until mc alias set x http://minio:9000 me secret99; do sleep 1; done
+until nc -z db 5432; do ./start-tunnel; sleep 1; done
+until nc -z db 5432; do echo "$(./start-tunnel -f)"; done
+until nc -z db 5432; do echo x > /tmp/waiting; done
+until nc -z db 5432; do echo x | ./notify; done
+until nc -z db 5432; do sleep 1; done | ./notify
+until nc -z db 5432; do sleep 1; done; exit 1
+./start-tunnel; until nc -z db 5432; do sleep 1; done
+HOST=db; until nc -z $HOST 5432; do sleep 1; done
+until nc -z a 1; do sleep 1; done; ./start-tunnel; until nc -z b 2; do sleep 1; done
+until [ -e /lock ]; do sleep 1; done; until [ ! -e /lock ]; do sleep 1; done
+until nc -z a 1; nc -z b 2; do sleep 1; done
+until nc -z a 1; echo tried; do sleep 1; done
+while ! nc -z a 1 && nc -z b 2; do sleep 1; done
+while [ ! -e /a ] && [ -e /b ]; do sleep 1; done
+until echo hello > /dev/tcp/a/1 && nc -z b 2; do sleep 1; done
+until wait-for-it db:5432 -- ./start; do sleep 1; done
+nc -z a 1; nc -z b 2
+nc -z db 5432 || exit 0
+wait-for-it a:1 -t 5 && nc -z b 2
+timeout 60 wait-for-it a:1 -t 5
+timeout 60 wait-for-it a:1 -- ./start
+curl -f --retry 10 --retry-max-time 60 http://a/h
+curl -f -m $LIMIT http://a/h
+curl -f http://a/h http://b/h
+curl -f 'http://a/h[1-3]'
+curl -f -H 'Accept:' http://a/h
+curl -f -w '%output{/tmp/status}%{http_code}' http://a/h
+curl -v http://a/h 2>&1 | grep Connected
+curl http://a/h | grep 'a  b'
+curl http://db:3306 | grep MariaDB
+[ $(curl -s http://a/count) = 200 ]
+nc -z db 6379 | grep PONG
+mysqladmin ping -h db -u app -psecret99 | grep alive
+echo ruok | nc -u zk 2181
+PGPASSWORD=secret99 psql $DATABASE_URL
+AWS_ACCESS_KEY_ID=other aws s3 ls s3://uploads
+pg_isready -d $DATABASE_URL
+clickhouse-client --host clickhouse -q 'select 1'
+rabbitmqctl await_startup -t 60
+ping -w 60 db
+test -e /shared/*.done
+bash -lc 'nc -z $HOST 5432'
+wait4x exec 'nc -z a 1 && nc -z b 2' --invert-check
+wait4x http http://a --expect-status-code 200 --expect-status-code 204
+kubectl wait --for=condition=a --for=condition=b pod/web
+"""
+
+
+@pytest.mark.parametrize("script", LOSSES.strip().split("\n"))
+def test_a_translation_loses_nothing(script: str) -> None:
+    """If a target would do less than a script, or something else, the message shows none."""
+    assert told("sh", "-c", script).endswith("(docs/arriving.md)")
+
+
+def test_a_bearer_in_another_header() -> None:
+    """`#token-file=` would send the token in the header Authorization."""
+    assert "#header-file=X-Key=PATH" in told("curl", "-H", "X-Key: Bearer secret99", "http://x")
+
+
+@pytest.mark.parametrize("name", ["WAIT_AFTER", "WAIT_TIMEOUT", "DEPENDENCY_CONTAINER"])
+def test_a_variable_without_translation(name: str) -> None:
+    """The targets of the other variables would be only a part of what the tool does."""
+    assert told(WAIT_HOSTS="db:5432", **{name: "30"}).endswith("(docs/arriving.md)")
 
 
 @pytest.mark.parametrize(

@@ -36,6 +36,12 @@ _VARIABLES = {
     "DEPENDENCY_JOBS_JSON": "kube://{0}job{1}",
     "DEPENDENCY_POD_JSON": "kube://{0}pod{1}#min=1",
 }
+# Other variables of these tools, which have no translation.
+_UNTRANSLATED = (
+    *("WAIT_AFTER", "WAIT_AFTER_HOSTS", "WAIT_BEFORE", "WAIT_BEFORE_HOSTS", "WAIT_COMMAND"),
+    *("WAIT_HOSTS_TIMEOUT", "WAIT_TIMEOUT"),
+    *("DEPENDENCY_CONFIG", "DEPENDENCY_CONTAINER", "DEPENDENCY_CUSTOM_RESOURCE"),
+)
 
 
 def explain_arguments(arguments: Sequence[str], options: Mapping[str, Option]) -> Mistake | None:
@@ -109,7 +115,7 @@ def explain_variables(environment: Mapping[str, str]) -> Mistake | None:
             where = f"{namespace}/" if colon else ""
             targets.append(form.format(place) if "{}" in form else form.format(where, thing))
     try:
-        targets = checked(targets)
+        targets = [] if any(map(environment.get, _UNTRANSLATED)) else checked(targets)
     except ValueError:
         targets = []
     return _mistake("another tool", targets, ", ".join(names))

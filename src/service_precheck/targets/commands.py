@@ -1,7 +1,8 @@
 """Translate commands and short scripts, such as `until nc -z db 5432; do sleep 1; done`, into targets.
 
 This module finds the tools in a command, and `tools` translates the arguments of each. Both understand the usual, plain
-forms. They do not parse every shell script. `command_mistakes` shows the translations in messages.
+forms. They do not parse every shell script, and they show no target unless it does all that the command does.
+`command_mistakes` shows the translations in messages.
 
 A translation is a list: the targets, perhaps with `--timeout 30s` and `-- COMMAND` among them.
 """
@@ -13,9 +14,9 @@ import shlex
 from contextlib import suppress
 
 from ..errors import OperatorError
-from . import DURATION, Wrong, schemes
+from . import schemes
 from .services import program
-from .tools import COMMAND, TOOLS, VARIABLE, Line, Unknown, login
+from .tools import COMMAND, TOOLS, VARIABLE, Line, Unknown, login, time_limit
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -93,33 +94,39 @@ _MOST_WORDS, _LONGEST = 500, 4096
 # An argument that contains a secret, or that comes before one.
 _SECRET = re.compile(r"(?i)pass|secret|token|://.*@|^-p.")
 _ASSIGNMENT = re.compile(r"(\w+)=(.*)", re.DOTALL)
-# Variables before a command that its translation also uses, or does not need. Others may change what it checks.
-_KNOWN_VARIABLES = ("AWS_ACCESS_KEY_ID=", "AWS_SECRET_ACCESS_KEY=", "ETCDCTL_API=", "PGPASSWORD=")
+# Passwords before a command, which its translation can use. Other variables may change what it checks.
+_PASSWORDS = ("AWS_SECRET_ACCESS_KEY=", "PGPASSWORD=")
 # What tools print if they succeed.
-_ANSWERS = ("PONG", "SERVING", "alive", "imok")
+_ANSWERS = {"grpc_health_probe": "SERVING", "redis-cli": "PONG", "zkServer": "imok"}
 # Bash opens a connection for `</dev/tcp/db/5432`.
 _CONNECTION = re.compile(
     r"(?:\(\s*)?(?:echo|:|cat|exec \d)?\s*(?:<\s*/dev/null)?\s*[<>]+\s*"
     r"/dev/tcp/([^/\s]+)/([^\s;)'\"]+)(?:\s*\))?"
 )
 # ZooKeeper answers `imok` if somebody sends it `ruok`.
-_ZOOKEEPER = re.compile(
-    r"echo\s+\W?ruok\W?\s*\|\s*nc\b(?:\s+-\S+(?:\s+\d+(?=\s))?)*\s+(\S+)\s+(\S+)"
-)
+_ZOOKEEPER = re.compile(r"echo\s+\W?ruok\W?\s*\|\s*nc(?: -[vN]| -[qw] ?\d+)* ([^\s-]\S*) ([^\s;]+)")
 # A comparison of the status that curl prints: `[ $(curl -w "%{http_code}" URL) = 200 ]`.
 _STATUS = re.compile(
     r"(until|while)?\s*\[+\s*[\"']?\$\((curl\s[^()]*)\)[\"']?\s*(-eq|-ne|==?|!=)\s*[\"']?(\d{3})[\"']?\s*\]+"
 )
 # What people write after the command of a health check.
-_EXIT = re.compile(r"\s*\|\|\s*(?:exit(?:\s+\d+)?|false)\s*;?\s*$")
+_EXIT = re.compile(r"\s*\|\|\s*(?:exit(?:\s+[1-9]\d*)?|false)\s*;?\s*$")
 # The gate looks up a name without a suffix in its own namespace first.
 _OWN_NAMESPACE = re.compile(
     r"\.\$\(cat \S+/serviceaccount/namespace\)(?:\.svc(?:\.cluster\.local)?)?"
 )
 # A condition in parentheses: `until (nc -z db 5432)`.
 _SUBSHELL = re.compile(r"\b(until|while !) ?\(([^()]*)\)")
-# A redirection, or else a text in quotes, which may contain the same characters.
-_REDIRECTION = re.compile(r"""('[^']*'|"[^"]*")|(?:\s\d|\s?&)?>>?\s*(?:&\d|[^\s;|&]+)""")
+# A text in quotes, a redirection that only hides or moves messages, or the sign of another redirection.
+_REDIRECTION = re.compile(
+    r"""('[^']*'|"[^"]*")|(?:\s\d|\s?&)?(?:>>?|<)\s*(?:&[12]|/dev/null)(?![^\s;|&)])|([<>])"""
+)
+# Parts of a script that lose their meaning when we split it into words: a `$` in single quotes, unless another shell
+# gets it, several spaces in the pattern of grep, and error messages that grep searches for more than a status.
+_LITERAL_DOLLAR = re.compile(r"""-\w*c '[^']*'|"[^"]*"|('[^']*\$[\w{][^']*')|'[^']*'""")
+_ODD_GREP = re.compile(r"""grep[^;|&\n'"]*['"][^'"]*(?:  |\t)|2>&1 ?\| ?grep(?![^;|&]*\b\d{3}\b)""")
+# Commands that change nothing and always succeed.
+_IDLE = re.compile(r"(?:echo|printf)(?: .*)?|date(?: \+.*)?|:|true|set(?: -[euxo]+| pipefail)+")
 # Patterns for the text before a variable, and the values that the variable may have there. The first match counts.
 _STAND_INS = (
     (r"^|^not\(", ("x", "https://x", "postgresql://x")),
@@ -140,17 +147,26 @@ class _Migration(Exception):
 def _translate(arguments: Sequence[str], grep: str = "") -> list[str]:
     """Return the translation of a command, in whose output `grep` may look for a pattern. Raises Unknown."""
     words = list(arguments)
-    if words and words[0].startswith(_KNOWN_VARIABLES):
+    if words[:1] == ["ETCDCTL_API=3"]:
+        return _translate(words[1:], grep)
+    if words and words[0].startswith(_PASSWORDS):
         name, _, value = words[0].partition("=")
         # The assignment is gone with the command, so the target must read its value instead.
         assigned, own = login("", f"${name}"), login("", value)
-        return [one.replace(assigned, own) for one in _translate(words[1:], grep)]
+        targets = _translate(words[1:], grep)
+        if not any(assigned in one for one in targets):
+            raise Unknown
+        return [one.replace(assigned, own) for one in targets]
     if not words or _ASSIGNMENT.fullmatch(words[0]):
         raise Unknown
     path, *rest = words
     tool = _tool(path)
     if tool == "timeout" and len(rest) > 1:
-        return [*_limit(rest[0]), *_translate(rest[1:], grep)]
+        targets = _translate(rest[1:], grep)
+        if any(one.startswith("--") for one in targets):
+            # The gate has one time limit, which does not apply to the application.
+            raise Unknown
+        return [*time_limit(rest[0]), *targets]
     if tool == "npx" and rest and rest[0] in TOOLS:
         return _translate(rest, grep)
     if grep and (tool not in TOOLS or "--" in rest):
@@ -186,12 +202,13 @@ def _translate(arguments: Sequence[str], grep: str = "") -> list[str]:
     elif tool == "[":
         rest = [word for word in rest if word not in ("]", "]]")]
     line = Line(rest, values, flags, grep)
-    if grep in _ANSWERS:
+    if grep == _ANSWERS.get(tool):
         line.ignore("grep")
+    limit = time_limit(line.get("timeout", "0")) if tool in _WAITERS else []
     targets = function(line)
     if not targets or not line.is_read():
         raise Unknown
-    return [*(_limit(line.get("timeout", "0")) if tool in _WAITERS else []), *targets]
+    return [*limit, *targets]
 
 
 def _program(path: str) -> str:
@@ -242,17 +259,6 @@ def _is_of_wait4x(word: str, rest: Sequence[str]) -> bool:
     return bool(places) and word in _OF_WAIT4X and places[0].startswith(_OF_WAIT4X[word])
 
 
-def _limit(text: str) -> list[str]:
-    """Return our option for a time limit. For other tools, 0 means that there is none."""
-    if re.fullmatch("0+[smh]?", text):
-        return []
-    try:
-        DURATION.read(text)
-    except Wrong:
-        raise Unknown from None
-    return [f"--timeout {text}{'s' * text.isdecimal()}"]
-
-
 def _kubectl(words: Sequence[str]) -> list[str]:
     scheme = schemes.load("kube")
     assert scheme is not None
@@ -264,63 +270,102 @@ def _kubectl(words: Sequence[str]) -> list[str]:
 
 
 def translate_script(text: str) -> list[str]:
-    """Translate the conditions of a script's loops, or a script without loops."""
+    """Translate a script that has only loops before its application, or only checks with `&&` between them."""
+    commands = _commands(text)
+    if not any(words[0] in ("until", "while") for _, words in commands):
+        targets = [one for _, words in commands for one in _pipeline(words)]
+        # After `;`, the earlier result does not count. A time limit would apply to all targets.
+        if len(commands) > 1 and (
+            any(before != "&&" for before, _ in commands[1:])
+            or any(one.startswith("--") for one in targets)
+        ):
+            raise Unknown
+        return targets
+    loops: list[list[str]] = []
+    while commands and (commands[0][1][0] in ("until", "while") or _is_idle(commands[0][1])):
+        if _is_idle(commands[0][1]):
+            del commands[0]
+        else:
+            loops.append(_loop(commands))
+    targets = [one for loop in loops for one in loop]
+    # The gate does nothing before or between its checks, and it cannot pause after them.
+    if not loops or any(words[0] in ("exit", "sleep", "until", "while") for _, words in commands):
+        raise Unknown
+    if len(loops) > 1 and any(one.startswith("not(") or "#absent" in one for one in targets):
+        # The script waits for one state after another, but the gate needs all at the same time.
+        raise Unknown
+    return [*targets, *([COMMAND] if commands else [])]
+
+
+def _commands(text: str) -> list[tuple[str, list[str]]]:
+    """Return the words of each command in a script, with the `;` or `&&` before it."""
+    if _ODD_GREP.search(text) or any(_LITERAL_DOLLAR.findall(text)):
+        raise Unknown
     # The patterns would take long to search in many spaces.
     text = re.sub(r"\s+", lambda spaces: "\n" if "\n" in spaces[0] else " ", text)
     text = _EXIT.sub("", _OWN_NAMESPACE.sub("", text))
-    text = _ZOOKEEPER.sub(r"zkCli -server \1:\2", _CONNECTION.sub(r" nc \1 \2", text))
+    # The folder shows `_is_idle` that `echo hello >/dev/tcp/db/5432` is not only a message.
+    text = _ZOOKEEPER.sub(r"zkCli -server \1:\2", _CONNECTION.sub(r" /dev/tcp/nc \1 \2", text))
     text = _STATUS.sub(_with_status, text)
-    # People also write `until [ -f FILE ]` as `while [ ! -f FILE ]`.
-    text = re.sub(r"\bwhile\s+(\[\[?|test)\s+!", r"until \1", text)
-    text = VARIABLE.sub(r"${\1\2\3}", _REDIRECTION.sub(r"\1", text).replace("\n", ";"))
-    text = _SUBSHELL.sub(r"\1 \2 ", text)
+    text = re.sub(r"\bwhile\s+(\[\[?|test)\s+!", r"while ! \1", text)
+    text = _REDIRECTION.sub(_without_redirection, text).replace("&&\n", "&& ")
+    text = _SUBSHELL.sub(r"\1 \2 ", VARIABLE.sub(r"${\1\2\3}", text.replace("\n", ";")))
     lexer = shlex.shlex(text, posix=True, punctuation_chars=";&|()")
     lexer.whitespace_split = True
     lexer.commenters = ""
-    commands: list[list[str]] = [[]]
+    commands: list[tuple[str, list[str]]] = [(";", [])]
     for word in lexer:
-        if word in (";", "&&"):
-            commands.append([])
-        elif word in ("||", "&", "(", ")", "$("):
+        if word == "&&" or set(word) == {";"}:
+            commands.append((word, []))
+        elif word != "|" and re.fullmatch(r"[;&|()]+", word):
             raise Unknown
         else:
-            commands[-1].append(word)
-    inside: list[list[str]] = []
-    outside: list[list[str]] = []
-    body: list[list[str]] = []
-    part = outside
-    for words in filter(None, commands):
-        start = 1 if words[0] == "until" else 2 if words[:2] == ["while", "!"] else 0
-        if start:
-            part = inside
-        elif words[0] == "do":
-            part, start = body, 1
-        elif words[0] == "done":
-            part, start = outside, 1
-        part.append(words[start:])
-    if not inside:
-        return [target for words in outside for target in _pipeline(words)]
-    if any(words[:1] == ["sleep"] for words in outside):
-        # The gate cannot pause before or after its checks.
+            commands[-1][1].append(word)
+    return [(before, words) for before, words in commands if words]
+
+
+def _without_redirection(found: re.Match[str]) -> str:
+    if found[2]:
+        # The gate neither reads nor writes this file.
         raise Unknown
-    if any(words[:1] in (["break"], ["exit"]) for words in body):
+    return found[1] or ""
+
+
+def _is_idle(words: Sequence[str]) -> bool:
+    """Return True for a command that at most prints a message, and runs no other command for it."""
+    text = " ".join(words)
+    return bool(_IDLE.fullmatch(text)) and not re.search(r"\||`|\$\((?!date\b)|/dev/tcp/", text)
+
+
+def _loop(commands: list[tuple[str, list[str]]]) -> list[str]:
+    """Remove the first loop from `commands`, and translate its condition. Its body may only print and sleep."""
+    _, first = commands.pop(0)
+    if first[0] == "while" and first[1:2] != ["!"]:
         raise Unknown
-    # A message in a condition always succeeds.
-    inside = [words for words in inside if "|" in words or words[:1] not in (["echo"], ["printf"])]
-    if not inside:
+    conditions = [first[1 if first[0] == "until" else 2 :]]
+    # In `while ! A && B`, the `!` applies only to A.
+    while commands and commands[0][0] == "&&" and first[0] == "until":
+        conditions.append(commands.pop(0)[1])
+    if commands and commands[0][1][0] != "do":
+        raise Unknown
+    while commands and (words := commands.pop(0)[1]) != ["done"]:
+        words = words[words[0] == "do" :]
+        if words and not _is_idle(["echo", *words[1:]] if words[0] == "sleep" else words):
+            raise Unknown
+    targets = [one for words in conditions if not _is_idle(words) for one in _pipeline(words)]
+    if not targets or COMMAND in targets:
         raise Unknown
     # In a loop, a time limit such as that of `timeout 5 COMMAND` belongs to one attempt.
-    targets = [one for words in inside for one in _pipeline(words) if one[:2] != "--"]
-    command = any(words and words[0] not in ("echo", "set") for words in outside)
-    return [*targets, *([COMMAND] if command else [])]
+    return [re.sub("#timeout=[^#]*", "", one) for one in targets if not one.startswith("--")]
 
 
 def _with_status(found: re.Match[str]) -> str:
     """Write a comparison of curl's status as a command: `until curl URL | grep 200`."""
     loop, command, operator, status = found.groups()
-    if (loop == "while") != (operator in ("-ne", "!=")):
+    if (loop == "while") != (operator in ("-ne", "!=")) or "_code}" not in command:
         return found[0]
-    return f"{'until ' if loop else ''}{command} | grep {status}"
+    start = {"until": "until ", "while": "while ! "}.get(loop, "")
+    return f"{start}{command} | grep {status}"
 
 
 def _pipeline(words: list[str]) -> list[str]:
@@ -355,7 +400,7 @@ def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str]]:
     if re.match(r"for (\w+ in |\(\()", " ".join(words)):
         # Such a loop gives up after some attempts, and the script may then continue.
         return "a shell", []
-    operators = [word for word in words if re.fullmatch(r"[12]?[|&;<>]+1?", word)]
+    operators = [word for word in words if re.fullmatch(r"[12]?[|&;<>]+1?|[12&]?>[^\s<]+", word)]
     if operators or name in ("until", "while"):
         # Somebody has copied a line of a script into a list of arguments.
         text = text or " ".join(word if word in operators else shlex.quote(word) for word in words)
@@ -398,8 +443,10 @@ def checked(translation: Sequence[str]) -> list[str]:
         if text.startswith("--"):
             shown.append(text)
             continue
-        target = text if text.startswith("exec:") else VARIABLE.sub(r"$(\1\2\3)", text)
-        if not _may_be_valid(target):
+        # Only a shell can expand the rest. The arguments of `exec:` keep even plain variables as they are.
+        rest = text if text.startswith("exec:") else VARIABLE.sub("", text)
+        target = VARIABLE.sub(r"$(\1\2\3)", text)
+        if re.search("[$`]", rest) or not _may_be_valid(target):
             raise Unknown
         # Without a scheme, it is a name, or starts with a variable that contains a URL.
         names = [target.partition("://")[0]] if "://" in target else ["dns", "https", "postgresql"]

@@ -3,7 +3,8 @@
 Each function here translates one tool, or several that are alike. `TOOLS` lists all of them with their options.
 
 A translation must account for each argument. `Line` notes which arguments a function has read. If any other remains,
-and is not in `_UNIMPORTANT`, the command has no translation.
+and is not in `_UNIMPORTANT`, the command has no translation. Wrong advice is worse than none, so a function raises
+`Unknown` if in doubt.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ import re
 from getopt import GetoptError, gnu_getopt
 
 from ..net import is_address
-from . import quoted, schemes
+from . import DURATION, Wrong, quoted, schemes
 from .services import usual_scheme
 
 TYPE_CHECKING = False
@@ -29,16 +30,15 @@ _SAME_OPTIONS = {
     "pass": "password",
     "username": "user",
 }
-# Options that change only the output or the timing of a tool, or that the gate does not need.
+# Options that change only the output of a tool, or the timing of its attempts. A limit for the whole wait matters.
 _UNIMPORTANT = frozenset(
     (
-        *("attempt", "backoff-policy", "compressed", "connect-timeout", "count", "deadline"),
-        *("errexit", "interval", "json", "list", "log", "login", "max-time", "no-auth-warning"),
-        *("no-color", "no-password", "no-verbose", "nounset", "quiet", "recursive"),
-        *("request-timeout", "retry", "retry-all-errors", "retry-connrefused", "retry-delay"),
-        *("retry-max-time", "rpc-timeout", "show-error", "silent", "spider", "strict", "timeout"),
-        *("trace", "tries", "tuples-only", "verbose", "wait-for-dns", "wait-retry-interval"),
-        "zero",
+        *("attempt", "backoff-policy", "compressed", "connect-timeout", "count", "errexit"),
+        *("interval", "json", "list", "log", "no-auth-warning", "no-color", "no-password"),
+        *("no-verbose", "nounset", "quiet", "recursive", "request-timeout", "retry"),
+        *("retry-all-errors", "retry-connrefused", "retry-delay", "rpc-timeout", "show-error"),
+        *("silent", "spider", "strict", "trace", "tries", "tuples-only", "verbose"),
+        *("wait-for-dns", "wait-retry-interval", "zero"),
     )
 )
 # Queries that succeed as soon as the login works.
@@ -46,8 +46,8 @@ _ANY_QUERY = re.compile(
     r"(?i)|select (1|now\(\)|version\(\))|select \S+ from system\.local|show (databases|status|version)"
     r"|desc(ribe)? (cluster|keyspaces)|status|exit|quit|\\(q|l|conninfo)"
 )
-# A variable as shells and Kubernetes write it.
-VARIABLE = re.compile(r"\$(?:\{(\w+)[^}]*\}|(\w+)|\((\w+)\))")
+# A plain variable as shells and Kubernetes write it. `${PORT:-80}`, `$1` and `$(hostname)` have no translation.
+VARIABLE = re.compile(r"\$(?:\{([A-Za-z_]\w*)\}|([A-Za-z_]\w*)|\(([A-Z_][A-Z_\d]*)\))")
 
 
 class Unknown(ValueError):
@@ -143,6 +143,17 @@ def login(user: str, password: str | None) -> str:
     return f"{options}#password-{f'env={name}' if name else 'file=PATH'}"
 
 
+def time_limit(text: str) -> list[str]:
+    """Return our option for a time limit. For other tools, 0 means that there is none."""
+    if re.fullmatch("0+[smh]?", text):
+        return []
+    try:
+        DURATION.read(text)
+    except Wrong:
+        raise Unknown from None
+    return [f"--timeout {text}{'s' * text.isdecimal()}"]
+
+
 def _text(value: str) -> str:
     """Return a value as a target writes it. A variable stays a variable."""
     return value if VARIABLE.fullmatch(value) else quoted(value)
@@ -155,7 +166,14 @@ def _path(name: str) -> str:
 def _is_url(word: str) -> bool:
     """Return True for a URL, and for a word that starts with a variable such as `$DATABASE_URL`."""
     variable = VARIABLE.match(word)
-    return "://" in word or bool(variable and re.search("UR[IL]|DSN", variable[0]))
+    return "://" in word or bool(variable and re.search("(UR[IL]|DSN)(?![A-Z])", variable[0]))
+
+
+def _schemeless(place: str) -> str:
+    """Return a text that needs a scheme before it. Raises Unknown if it starts with a variable that may have one."""
+    if place.startswith("$") and not re.match(r"[^:/]*HOST[^:/]*:", place):
+        raise Unknown
+    return place
 
 
 def _statement(query: str) -> str:
@@ -259,9 +277,8 @@ def _pg_isready(line: Line) -> list[str]:
     database = line.get("database")
     if url := re.fullmatch(r"\w+://(?:.*@)?([^/?]+)[^?]*", database):
         return [f"postgresql://{url[1]}"]
-    if _is_url(database):
-        return [database]
-    return [] if "=" in database else [_postgresql(line)]
+    # With a whole URL, the gate would log in.
+    return [] if _is_url(database) or "=" in database else [_postgresql(line)]
 
 
 def _psql(line: Line) -> list[str]:
@@ -270,6 +287,8 @@ def _psql(line: Line) -> list[str]:
     table = _table(line.get("command")).lower()
     user = line.get("user") or line.word()
     if not _is_url(database):
+        if "host" not in line:
+            _schemeless(database)
         target = _postgresql(line, _path(database))
         return [] if "=" in database else [target + login(user or "USER", "$PGPASSWORD") + table]
     if user or ("://" in database and not re.search("@|user=", database)):
@@ -327,6 +346,8 @@ def _s3(line: Line) -> list[str]:
     else:
         raise Unknown
     scheme, _, server = line.get("endpoint-url", "https://s3.amazonaws.com").partition("://")
+    if scheme not in ("http", "https"):
+        raise Unknown
     where = f"{server.rstrip('/')}/{path}"
     if path and "endpoint-url" not in line:
         # AWS's DNS servers find the region of a bucket if it is in the host's name.
@@ -361,18 +382,17 @@ def _cassandra(line: Line) -> list[str]:
     return [f"cassandra://{where}{line.login()}{'#tls' * ('ssl' in line)}"]
 
 
-def _clickhouse(line: Line) -> list[str]:
-    if _table(line.get("query")) or line.get("port", "9000") != "9000":
-        raise Unknown
-    return [f"http://{line.get('host', 'localhost')}:8123/ping"]
+def _clickhouse(_line: Line) -> list[str]:
+    """Return no target, because the gate does not speak the native protocol of ClickHouse."""
+    return []
 
 
 def _cub(line: Line) -> list[str]:
     """Translate the commands that Confluent's images use to wait."""
-    command, what, _time_limit = line.word(), line.word(), line.word()
+    command, what, limit = line.word(), line.word(), time_limit(line.word("0"))
     if command == "kafka-ready" and "bootstrap-servers" in line:
-        return [f"kafka://{line.get('bootstrap-servers')}#brokers={what or 1}"]
-    return [f"zookeeper://{what}"] if command == "zk-ready" else []
+        return [*limit, f"kafka://{line.get('bootstrap-servers')}#brokers={what or 1}"]
+    return [*limit, f"zookeeper://{what}"] if command == "zk-ready" else []
 
 
 def _grpc(line: Line) -> list[str]:
@@ -391,17 +411,8 @@ def _kafka(line: Line) -> list[str]:
 
 
 def _minio(line: Line) -> list[str]:
-    """Translate `mc ready` and `mc alias set`. The alias `local` exists from the start."""
-    if line.take("ready", "local"):
-        return ["s3://localhost:9000"]
-    if not line.take("alias", "set"):
-        raise Unknown
-    _alias, url, user, password = line.word(), line.word(), line.word(), line.word()
-    scheme, _, place = url.partition("://")
-    options = login(user, password or None) + "#insecure" * (
-        "insecure" in line and scheme == "https"
-    )
-    return [f"{scheme.replace('http', 's3')}://{place}{options}"] if place else []
+    """Translate `mc ready` for the alias `local`, which exists from the start. `mc alias set` writes a file."""
+    return ["s3://localhost:9000"] if line.take("ready", "local") else []
 
 
 def _temporal(line: Line) -> list[str]:
@@ -419,7 +430,7 @@ def _zookeeper(line: Line) -> list[str]:
 
 
 def _etcd(line: Line) -> list[str]:
-    hosts = line.get("endpoints", "localhost:2379")
+    hosts = _schemeless(line.get("endpoints", "localhost:2379"))
     if "https://" in hosts or not line.take("endpoint", "health"):
         raise Unknown
     return [f"etcd://{hosts.replace('http://', '')}"]
@@ -433,7 +444,8 @@ def _wait_on(line: Line) -> list[str]:
     if not all(":" in place or _is_url(place) for place in places):
         # For wait-on, a name alone is a file.
         raise Unknown
-    return [place.removeprefix("tcp:") for place in places]
+    limit = time_limit(f"{line.get('timeout')}ms") if "timeout" in line else []
+    return [*limit, *(place.removeprefix("tcp:") for place in places)] if places else []
 
 
 def _curl(line: Line) -> list[str]:
@@ -446,6 +458,9 @@ def _curl(line: Line) -> list[str]:
 
 
 def _wget(line: Line) -> list[str]:
+    if "output" not in line and "spider" not in line:
+        # The gate does not save the page.
+        raise Unknown
     return _pages(line, "", line.get("timeout"), follows=True)
 
 
@@ -453,6 +468,12 @@ def _pages(line: Line, statuses: str, limit: str, *, follows: bool) -> list[str]
     """Translate `curl` and `wget`. The command waits `limit` seconds for a page, and `follows` redirects, or not."""
     if line.get("output", "-") not in ("-", "/dev/null"):
         # The gate does not save the page.
+        raise Unknown
+    if line.get("request", "GET") not in ("GET", "HEAD", "OPTIONS"):
+        # A loop ends after one success, but the gate may repeat a request that changes data.
+        raise Unknown
+    urls = [*line.all("url"), *line.words()]
+    if len(urls) != 1 or not re.fullmatch(r"\d*|[0-4]\.\d+", limit):
         raise Unknown
     tls = f"#ca={line.get('cacert')}" if "cacert" in line else ""
     tls = "#insecure" if "insecure" in line else tls
@@ -465,7 +486,10 @@ def _pages(line: Line, statuses: str, limit: str, *, follows: bool) -> list[str]
         options += login(user, password)
     for header in line.all("header"):
         name, _, value = header.partition(":")
-        if value.strip().lower().startswith("bearer "):
+        if not value.strip():
+            # This removes a header, or reads headers from a file.
+            raise Unknown
+        if name.lower() == "authorization" and value.strip().lower().startswith("bearer "):
             options += "#token-file=PATH"
         else:
             options += f"#header-file={name}=PATH"
@@ -475,15 +499,13 @@ def _pages(line: Line, statuses: str, limit: str, *, follows: bool) -> list[str]
     assert http is not None
     if limit.isdecimal() and int(limit[:9]) > http.attempt_timeout:
         options += f"#attempt-timeout={limit}s"
-    targets = []
-    for url in map(_page, (*line.all("url"), *line.words())):
-        server = re.fullmatch(r"http://([^/@]+:(\d+))/?", url)
-        if server and (scheme := usual_scheme(server[2])):
-            # People use curl to test the port of a database.
-            targets.append(f"{scheme}://{server[1]}")
-        else:
-            targets.append(url + tls * (not url.startswith("http://")) + options)
-    return targets
+    url = _page(urls[0])
+    server = re.fullmatch(r"http://([^/@]+:(\d+))/?", url)
+    if server and (scheme := usual_scheme(server[2])):
+        # People use curl to test the port of a database.
+        expects = any(name in line for name in ("grep", "header", "unix-socket", "user"))
+        return [] if expects else [f"{scheme}://{server[1]}"]
+    return [url + tls * (not url.startswith("http://")) + options]
 
 
 def _statuses(*, fails: bool, follows: bool) -> str:
@@ -497,7 +519,10 @@ def _expectation(line: Line, statuses: str) -> str:
     """Return the options for the pattern that grep looks for in the output of curl or wget, and for the status."""
     pattern = line.get("grep")
     sources = [name for name in ("head", "include", "server-response") if name in line]
-    sources += [text for text in line.all("write-out") if "_code}" in text]
+    if "write-out" in line:
+        if not re.fullmatch(r"%\{(http|response)_code\}(\\n)?", line.get("write-out")):
+            raise Unknown
+        sources.append("write-out")
     status = re.fullmatch(r"(?:HTTP/\S+ )?(\d{3})(?: \w+)?", pattern)
     if status and sources:
         return f"#status={status[1]}"
@@ -513,16 +538,22 @@ def _expectation(line: Line, statuses: str) -> str:
 def _page(url: str) -> str:
     """Return the URL of a page as curl reads it."""
     url = url.partition("#")[0]
-    return url if _is_url(url) else f"http://{url}"
+    if re.search(r"\{|\[\w+-", VARIABLE.sub("", url)):
+        # curl expands `{a,b}` and `[1-3]` into several URLs.
+        raise Unknown
+    return url if _is_url(url) else f"http://{_schemeless(url)}"
 
 
 def _wait4x(line: Line) -> list[str]:
     kind, places = line.word(), line.words()
     if kind == "http":
-        options = "".join(f"#status={status}" for status in line.all("expect-status-code"))
-        options = options or _statuses(fails=False, follows=True)
-        options += "".join(f"#contains={_literal(text)}" for text in line.all("expect-body-regex"))
-        options += "".join(f"#json={quoted(path)}" for path in line.all("expect-body-json"))
+        status, text, path = (
+            line.get(f"expect-{name}") for name in ("status-code", "body-regex", "body-json")
+        )
+        if not re.fullmatch(r"[\w.-]*", path):
+            raise Unknown
+        options = f"#status={status}" if status else _statuses(fails=False, follows=True)
+        options += (text and f"#contains={_literal(text)}") + (path and f"#json={path}")
         options += "#insecure" if "insecure-skip-tls-verify" in line else ""
         places = [f"{_page(place)}{options}" for place in places]
     elif kind == "dns" and len(places) == 2:
@@ -536,10 +567,12 @@ def _wait4x(line: Line) -> list[str]:
     elif kind == "temporal" and places[:1] == ["server"]:
         places = [f"temporal://{place}" for place in places[1:]]
     elif kind == "mysql":
-        places = [place if "://" in place else f"mysql://{place}" for place in places]
+        places = [place if _is_url(place) else f"mysql://{_schemeless(place)}" for place in places]
     elif kind not in ("kafka", "mongodb", "postgresql", "rabbitmq", "redis", "tcp"):
         raise Unknown
-    return [f"not({place})" for place in places] if "invert-check" in line else places
+    # For other kinds, a failed check does not mean that the service is gone.
+    inverts = kind == "tcp" and "invert-check" in line
+    return [f"not({place})" for place in places] if inverts else places
 
 
 def _literal(pattern: str) -> str:
@@ -555,6 +588,9 @@ def _test(line: Line) -> list[str]:
         return [f"unix://{line.get('socket')}"]
     endings = {"exists": "", "file": "#min-size=0", "folder": "/", "size": "#min-size=1"}
     kind = next((kind for kind in endings if kind in line), "exists")
+    if re.search(r"[*?[]", line.get(kind)):
+        # A shell expands these characters.
+        raise Unknown
     path = re.sub("[ #%]", lambda found: quoted(found[0]), line.get(kind))
     target = f"file://{path.removesuffix('/') if kind == 'folder' else path}{endings[kind]}"
     # `test ! -s` fails for a folder, but `not(...)` would be ready.
@@ -572,7 +608,7 @@ _CQLSH = "user/u password/p connect-timeout request-timeout"
 _POSTGRESQL = "host/h port/p username/U dbname/d"
 _REDIS = "host/h port/p socket/s pass/a user db/n url/u cacert"
 _CURL = (
-    "cacert connect-timeout header/H max-time/m output/o request/X retry retry-delay retry-max-time unix-socket url "
+    "cacert connect-timeout header/H max-time/m output/o request/X retry retry-delay unix-socket url "
     "user/u write-out/w"
 )
 _CURL_FLAGS = (
@@ -589,7 +625,7 @@ _WGET_FLAGS = "no-check-certificate no-verbose quiet/q spider server-response/S"
 TOOLS: dict[str, tuple[str, str, Callable[[Line], list[str]]]] = {
     "[": ("socket/S exists/e file/f folder/d size/s", "", _test),
     "aws": ("endpoint-url bucket key", "recursive", _s3),
-    "clickhouse-client": ("host/h port query/q", "", _clickhouse),
+    "clickhouse-client": ("", "", _clickhouse),
     "cqlsh": (f"{_CQLSH} execute/e keyspace/k", "ssl", _cassandra),
     "cub": ("bootstrap-servers/b", "", _cub),
     "curl": (_CURL, _CURL_FLAGS, _curl),
@@ -600,18 +636,18 @@ TOOLS: dict[str, tuple[str, str, Callable[[Line], list[str]]]] = {
     "grpc_health_probe": ("addr service connect-timeout rpc-timeout", "tls", _grpc),
     "influx": ("host", "", _influxdb),
     "kafka-topics": ("bootstrap-server", "list", _kafka),
-    "mc": ("", "insecure json quiet/q", _minio),
+    "mc": ("", "json quiet/q", _minio),
     "mongosh": ("host port eval", "quiet", _mongodb),
     "mysql": (f"{_MYSQL} database/D execute/e", "silent/s", _mysql),
     "mysqladmin": (_MYSQL, "silent/s", _mysqladmin),
     "nc": ("attempt/w interval/i", "zero/z verbose/v numeric/n unix/U", _nc),
     "nslookup": ("type", "", _nslookup),
     "pg_isready": (f"{_POSTGRESQL} attempt/t", "quiet/q", _pg_isready),
-    "ping": ("count/c interval/i attempt/W deadline/w", "quiet/q numeric/n", _ping),
+    "ping": ("count/c interval/i attempt/W", "quiet/q numeric/n", _ping),
     "psql": (f"{_POSTGRESQL} command/c", "no-password/w quiet/q tuples-only/tA", _psql),
-    "rabbitmq-diagnostics": ("timeout/t", "quiet/q silent/s", _amqp),
+    "rabbitmq-diagnostics": ("", "quiet/q silent/s", _amqp),
     "redis-cli": (_REDIS, "tls no-auth-warning", _redis),
-    "sh": ("command/c", "errexit/e trace/x login/l nounset/u", _shell),
+    "sh": ("command/c", "errexit/e trace/x nounset/u", _shell),
     "temporal": ("address", "", _temporal),
     "wait-for-it": ("host/h port/p timeout/t", "strict/s quiet/q", _wait_for_it),
     "wait-for-port": ("host/h state/s timeout/t", "", _wait_for_port),

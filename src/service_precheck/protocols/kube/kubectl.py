@@ -91,6 +91,8 @@ def _read(line: list[str]) -> tuple[list[str], dict[str, str]]:
         if name[:2] in _VALUES and name[2:]:
             # In `-lapp=web`, the value follows the short name.
             name, equals, value = word[:2], "=", word[2:].removeprefix("=")
+        if _VALUES.get(name) in given:
+            raise ValueError(f"a second {name} has no translation")
         if name in _VALUES:
             given[_VALUES[name]] = value if equals else next(rest, "")
         elif value not in ("", "true"):
