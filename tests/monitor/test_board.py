@@ -123,7 +123,7 @@ def test_other_checks(board: Callable[..., Board], monkeypatch: pytest.MonkeyPat
 def test_applications(
     board: Callable[..., Board], shared: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Unrelated applications share only the probes. A new master continues the application of the old one."""
+    """Unrelated applications share nothing. A new master continues the application of the old one."""
     running = {"shell", "old", "new", "blog", "worker"}
     monkeypatch.setattr(family, "runs", running.__contains__)
 
@@ -137,8 +137,9 @@ def test_applications(
     old.post_checks(KNOWN)
     old.mark_ready()
     blog = start("blog", "shell")
-    assert (blog.read(), blog.read_checks(), blog.was_ready) == (KNOWN, [], False)
-    assert start("new", "old", "shell").read_checks() == [KNOWN]
+    assert (blog.read(), blog.read_checks(), blog.was_ready) == (Health(), [], False)
+    new = start("new", "old", "shell")
+    assert (new.read(), new.read_checks()) == (KNOWN, [KNOWN])
     running.remove("old")
     assert start("worker", "new", server="new").was_ready
     running -= {"new", "worker"}
@@ -158,6 +159,7 @@ def test_end_of_a_program(board: Callable[..., Board], monkeypatch: pytest.Monke
     second.close()
     monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "10.96.0.1")
     container = board()
+    container.post(KNOWN)
     container.mark_ready()
     container.close()
     third = board()
@@ -305,7 +307,8 @@ def test_damaged_file(board: Callable[..., Board], shared: Path, data: bytes) ->
     """Nothing is known if a file is damaged."""
     first, second = board(), board()
     first.post(KNOWN)
-    next(shared.glob(f"*/{PROBES}")).write_bytes(data)
+    (path,) = (path for path in shared.glob(f"*/{PROBES}*") if not path.suffix)
+    path.write_bytes(data)
     assert second.read() == Health()
 
 

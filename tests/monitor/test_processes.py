@@ -446,3 +446,36 @@ sys.exit(7)
     program.stdin.close()
     done = program.wait(20)
     assert (done.status, done.stderr) == (7, "")
+
+
+# An application with three workers. It prints each change.
+REPORTER = """
+import os, signal
+from service_precheck import Monitor
+
+os.environ.pop("KUBERNETES_SERVICE_HOST", None)
+health = Monitor(every=0.1, changed=lambda state: os.write(1, b"up " if state.ready else b"down "))
+for _ in range(3):
+    if os.fork() == 0:
+        health.start()
+        os.write(2, b"started ")
+        break
+signal.pause()
+"""
+
+
+def test_each_application_reports_changes(enter: Enter, tmp_path: Path) -> None:
+    """Applications with the same targets do not silence each other. Each reports a change once."""
+    flag, pod = tmp_path / "flag", enter(Pod())
+    env = {"PYTHONPATH": str(SOURCE), "PRECHECK_TARGETS": f"file://{flag}"}
+    command = [sys.executable, "-c", REPORTER]
+    programs = [enter(Gate(command=command, env=env, inside=[pod])) for _ in range(2)]
+    for program in programs:
+        program.wait_output("started " * 3)
+    expected = ""
+    for word, act in (("down ", flag.touch), ("up ", flag.unlink), ("down ", flag.touch)):
+        expected += word
+        for program in programs:
+            program.wait_output(expected)
+            assert program.stdout == expected
+        act()

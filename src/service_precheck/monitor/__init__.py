@@ -2,7 +2,7 @@
 
 `Monitor` is the interface for Python applications. `precheck monitor` uses it, too. Each process has a few parts:
 
-    watcher   probes dependencies, in one process of the pod
+    watcher   probes dependencies, in one process of the application
     board     tells the other processes what it found
     pages     answers the probes of Kubernetes, Prometheus and people, from one process of the pod
     checks    the application's own functions, which run in every process
@@ -60,8 +60,8 @@ class Monitor:
     """Watches dependencies while the application runs.
 
     `every` is the time between two probes of a dependency, in seconds. `changed` is a function that receives the
-    state of each dependency that is lost or comes back. One process of the pod calls it. By default, it logs a
-    warning. Without targets, the monitor reads them from the variable `PRECHECK_TARGETS`, one per line.
+    state of each dependency that is lost or comes back. One process of the application calls it. By default, it logs
+    a warning. Without targets, the monitor reads them from the variable `PRECHECK_TARGETS`, one per line.
 
     The monitor probes nothing until you call `serve` or `wait`, start an application that `wrap` returned, or read
     a result: `monitor[name]`, `status` or `states`.
@@ -419,7 +419,7 @@ class Monitor:
             return board
 
     def _probe(self, board: Board) -> None:
-        """Watch the dependencies of the pod."""
+        """Watch the dependencies of the application."""
         before = board.read().at(net.monotonic())
         self._watcher = self._watch(board, self._root, "monitor", board.post, before)
 

@@ -6,7 +6,7 @@ next process takes over at once.
 
 | file       | contains                                                  | who locks `FILE.lock`                     |
 |------------|-----------------------------------------------------------|-------------------------------------------|
-| `probes`   | what is known about the dependencies                      | the process that probes them              |
+|`probes-...`| what is known about the dependencies                      | the process that probes them              |
 | `8081`     | (does not exist)                                          | the process that serves pages on the port |
 | `own-...`  | what one process knows about the application's own checks | that process                              |
 | `ready-...`| nothing; exists once everything has been ready            |                                           |
@@ -14,8 +14,8 @@ next process takes over at once.
 | `of-...`   | nothing; names a server whose workers use the folder      |                                           |
 | `in-...`   | (a link from a process to the name of its application)    |                                           |
 
-Several applications may share the probes. But the files about checks and readiness belong to one application. In a pod,
-all processes with the same checks count as one application.
+Several applications may use one folder. Each has its own probes, checks and readiness, because only the process that
+probes reports changes. In a pod, all processes with the same checks count as one application.
 
 The locks are those of flock(2). With the locks of fcntl(2), two processes could not wait for each other. A child
 process inherits the locks, so it must close the board of its parent.
@@ -62,8 +62,8 @@ class Board:
     """The files of all processes that watch the same dependencies. These processes have the same `user` and `key`.
 
     `checks` identifies the application's own checks. Only processes with the same checks and the same `application`
-    share `was_ready` and the results of checks. A fork passes the `application` of its parent. Only processes with
-    the same `secrets` share roles and what they know about the dependencies. Any thread may use a board.
+    share `was_ready` and the results of probes and checks. A fork passes the `application` of its parent. Processes
+    with different `secrets` share nothing. Any thread may use a board.
     """
 
     def __init__(
@@ -89,6 +89,7 @@ class Board:
         # The end of the names of this application's files.
         self._ours = f"{_digest(checks)}{self._login}@{self.application}"
         self._own = f"{OWN}{os.urandom(8).hex()}-{self._ours}"
+        self._probes = f"{PROBES}-{self._ours}"
         self._ready = f"ready-{self._ours}"
         self._left = f"left-{self._ours}"
 
@@ -145,8 +146,11 @@ class Board:
             # `library` expects that a thread with a name from `net.spawn` ends soon. This one may never end.
             net.start_thread(self._take_over, (later,))
 
+    def _lock_of(self, role: str) -> str:
+        return self._probes if role == PROBES else role + self._login
+
     def _begin(self, name: str, begin: Callable[[], None]) -> bool:
-        lock = name + self._login
+        lock = self._lock_of(name)
         if not self._lock(lock, fcntl.LOCK_NB):
             return False
         try:
@@ -168,7 +172,7 @@ class Board:
 
     def _take_over(self, roles: list[Role]) -> None:
         for name, begin in roles:
-            self._lock(name + self._login)
+            self._lock(self._lock_of(name))
             pause = SHORTEST
             while not self._closed:
                 try:
@@ -224,7 +228,7 @@ class Board:
 
     def post(self, health: Health) -> None:
         """Tell the others what is known about the dependencies. Only the process that probes them calls this."""
-        self._write(PROBES + self._login, health, PROBES + self._login)
+        self._write(self._probes, health, self._probes)
 
     def post_checks(self, health: Health) -> None:
         """Tell the others what this process knows about its own checks."""
@@ -257,7 +261,7 @@ class Board:
 
     def read(self) -> Health:
         """Return what is known about the dependencies."""
-        return self._load(PROBES + self._login) or Health()
+        return self._load(self._probes) or Health()
 
     def read_checks(self) -> list[Health]:
         """Return what each running process of the application knows about its own checks.
