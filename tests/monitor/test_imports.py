@@ -14,7 +14,7 @@ MORE = {"_json", "_sha256", "_sha2", "atexit", "fcntl"}
 OWN = {
     *("library", "protocols", "protocols.tcp", "report.jsonlines", "report.words"),
     *("monitor", "monitor.board", "monitor.family", "monitor.forks", "monitor.health"),
-    *("monitor.pages", "monitor.server", "monitor.watcher"),
+    *("monitor.app", "monitor.pages", "monitor.server", "monitor.watcher"),
     "net.digests",
 }
 

@@ -449,3 +449,71 @@ def test_wait_in_a_restarted_worker(how: str, tmp_path: Path) -> None:
         for health in (restarted, worker("")):
             with pytest.raises(WaitTimeout):
                 health.wait(0.05)
+
+
+def test_every_worker_knows_the_port_of_the_application(caplog: pytest.LogCaptureFixture) -> None:
+    """Reads and metrics agree with the pages. The log reports a loss once, and is silent about the start."""
+    port = free_port()
+
+    def all_see(status: str, up: bool) -> bool:
+        def seen(health: Monitor) -> tuple[object, ...]:
+            ready = next(health.collect()).samples[0].value
+            return health.status(), health["app"], ready, [one.name for one in health.states()]
+
+        return all(seen(one) == (status, up, up, ["db", "app"]) for one in workers)
+
+    with ExitStack() as stack:
+        app = stack.enter_context(Occupant())
+        app.shut()
+        workers = [stack.enter_context(closing(Monitor(TARGET, every=0.1))) for _ in range(3)]
+        for health in workers:
+            health.serve(port, app=app.address)
+        until(lambda: all_see("fail", up=False))
+        app.open()
+        until(lambda: all_see("pass", up=True))
+        assert not caplog.messages
+        app.shut()
+        until(lambda: all_see("fail", up=False) and "down: app: " in caplog.text)
+        workers.pop(0).close()
+        until(lambda: b'"refused"' in page(port))
+        app.open()
+        until(lambda: all_see("pass", up=True) and "up: app: " in caplog.text)
+    assert (caplog.text.count("down: "), caplog.text.count("up: ")) == (1, 1)
+
+
+def test_port_that_never_opens(
+    caplog: pytest.LogCaptureFixture, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The log reports a wrong `app=`, but not while `wait` may block the start. `wait` ignores this port."""
+    monkeypatch.setattr("service_precheck.monitor.app.GRACE", 0.05)
+    monkeypatch.setattr("service_precheck.monitor.CATCH_UP", 600)
+    flag = tmp_path / "flag"
+    with closing(Monitor(f"file://{flag}#name=db", every=0.1)) as health:
+        health.serve(free_port(), app=":1")
+        until(lambda: health.health().dependencies[-1].probes > 5)
+        assert "down: app" not in caplog.text
+        flag.touch()
+        assert health.wait(30)
+        until(lambda: "down: app: " in caplog.text)
+        assert (health.status(), list(health)) == ("fail", ["db", "app"])
+
+
+def test_restart_before_the_port_opens(caplog: pytest.LogCaptureFixture) -> None:
+    """The results of an earlier process do not make the replica ready, and the new start is not a loss."""
+    port = free_port()
+    # The first monitor keeps the files, as a pod does.
+    with Occupant() as app, closing(Monitor(TARGET)) as other:
+        other.wait(30)
+        with closing(Monitor(TARGET)) as old:
+            old.serve(port, app=app.address)
+            until(lambda: old.status() == "pass" and old["app"] is True)
+        app.shut()
+        until(lambda: not page(port))
+        with closing(Monitor(TARGET)) as new:
+            new.serve(port, app=app.address)
+            until(lambda: bool(page(port)))
+            assert (new.status(), other.status()) == ("fail", "pass")
+            until(lambda: new["app"] is False)
+            app.open()
+            until(lambda: new.status() == "pass")
+    assert not caplog.messages

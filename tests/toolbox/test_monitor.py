@@ -39,7 +39,7 @@ OWN = {
     *("library", "monitor", "toolbox", "toolbox.monitor", "toolbox.targets", "net.digests"),
     *(
         f"monitor.{part}"
-        for part in ("board", "family", "forks", "health", "pages", "server", "watcher")
+        for part in ("app", "board", "family", "forks", "health", "pages", "server", "watcher")
     ),
     *("protocols", "protocols.dns", "protocols.tcp", "report.jsonlines", "report.words"),
 }

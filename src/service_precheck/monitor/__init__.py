@@ -5,6 +5,7 @@
     watcher   probes dependencies, in one process of the application
     board     tells the other processes what it found
     pages     answers the probes of Kubernetes, Prometheus and people, from one process of the pod
+    app       probes the application's own port, in the process that serves the pages
     checks    the application's own functions, which run in every process
 """
 
@@ -19,8 +20,9 @@ from ..report import words
 from ..targets import ON_LOST, PORT, VARIABLE
 from ..targets.grammar import TARGETS_VARIABLE, leaves, lines, parse_all
 from . import family
+from .app import App, has_verdict
 from .board import PROBES, Board
-from .health import DOWN, Health, combined
+from .health import Health, combined
 from .watcher import Listener, Watcher
 
 TYPE_CHECKING = False
@@ -44,9 +46,7 @@ if TYPE_CHECKING:
 # Look for news from other processes after this many seconds, or more rarely. An application may ask several times for
 # each of its requests.
 MEMORY = 0.02
-# Probe the application's own port after this many seconds, or more often.
-APP = 2.0
-# Wait at most this many seconds for the first probe of that port before answering any request.
+# Wait at most this many seconds for the first probe of the application's port before answering any request.
 FIRST_PROBE = 0.5
 # If a read starts the monitor, wait at most this many seconds for the first results.
 FIRST_READ = 1.0
@@ -105,7 +105,8 @@ class Monitor:
         self._must_check = False
         self._has_waited = False
         self._serving: tuple[int, str, str] | None = None
-        # The last result of `health`, and the time at which it is too old.
+        self._app: App | None = None
+        # The last result of `_without_app`, and the time at which it is too old.
         self._known = Health()
         self._expires = 0.0
 
@@ -129,16 +130,17 @@ class Monitor:
         raise KeyError(f"there is no dependency {mask(name)!r}; {right}")
 
     def __contains__(self, name: object) -> bool:
-        """Return True if a target or a check has this name, even if it is down."""
+        """Return True if a dependency has this name, even if it is down."""
         return name in self._names()
 
     def __iter__(self) -> Iterator[str]:
-        """Yield the names of the targets and checks."""
+        """Yield the names of the targets, the checks and the application's port."""
         return iter(self._names())
 
     def _names(self) -> list[str]:
         checks = () if self._checks is None else self._checks.root().members
-        return [member.name for member in (*self._root.members, *checks)]
+        app = () if self._app is None else self._app.root.members
+        return [member.name for member in (*self._root.members, *checks, *app)]
 
     def status(self) -> str:
         """Return `pass`, `warn` or `fail`. Only with `fail`, the replica is unready."""
@@ -158,6 +160,12 @@ class Monitor:
 
     def health(self) -> Health:
         """Return everything that is known. This never probes anything, and does not start the monitor."""
+        known = self._without_app()
+        board, app = self._board, self._app
+        return known if board is None or app is None else combined([known, app.health(board)])
+
+    def _without_app(self) -> Health:
+        """Return what is known about the targets and the checks."""
         board = self._board
         if board is not None and self._expires < net.monotonic():
             self._refresh(board if board.user == os.geteuid() else self._start())
@@ -165,9 +173,7 @@ class Monitor:
 
     def _refresh(self, board: Board) -> None:
         """Find out what the watchers of all processes know together."""
-        # `close` may run at the same time.
-        watcher = self._watcher
-        parts = [board.read() if watcher is None else watcher.health()]
+        parts = [self._targets(board)]
         if self._checks is not None:
             # As long as no process runs the checks, they have not been ready.
             parts += board.read_checks() or [Health()]
@@ -177,6 +183,11 @@ class Monitor:
             board.mark_ready()
         self._known = Health(known.dependencies, board.was_ready)
         self._expires = now + MEMORY
+
+    def _targets(self, board: Board) -> Health:
+        # `close` may run at the same time.
+        watcher = self._watcher
+        return board.read() if watcher is None else watcher.health()
 
     def collect(self) -> Iterator[Metric]:
         """Yield the metrics of `/metrics` for prometheus_client: `prometheus_client.REGISTRY.register(health)`."""
@@ -250,7 +261,7 @@ class Monitor:
     def wait(self, timeout: float | None = None) -> Outcome:
         """Start to watch, and block until all targets are ready, like `service_precheck.wait`.
 
-        This does not wait for the application's own checks. They may depend on what the caller does next.
+        This does not wait for the application's own checks or its port. They may depend on what the caller does next.
 
         In a web application, the first call in a process does not block if the replica has already been ready.
         The outcome is then false unless the targets are up.
@@ -273,7 +284,7 @@ class Monitor:
             usable = {one.state.name for one in health.dependencies if one.usable}
             return ready <= usable and (health.was_ready or self._checks is not None)
 
-        _await(self.health, agrees, CATCH_UP)
+        _await(self._without_app, agrees, CATCH_UP)
         return outcome
 
     def _takes_requests(self) -> bool:
@@ -325,30 +336,37 @@ class Monitor:
             from ..targets.masking import mask
 
             raise _mistake(f"host={mask(host)!r}", "is not an IP address", "write host='127.0.0.1'")
-        app_root = _parsed_app(str(app), self._names()) if app else None
+        address = net.host_port(host, port) if host else str(port)
+        own = App(_parsed_app(str(app), self._names()), address) if app else None
 
         def begin() -> None:
-            parts = [self.health]
-            server = Server(lambda: combined([part() for part in parts]), port, host)
+            server = Server(self.health, port, host)
             server.open()
-            if app_root is not None:
-                every = min(self._every, APP)
-                watcher = Watcher(app_root, every, _ignore, _ignore, Health())
-                parts.append(watcher.health)
-                self._run(watcher, "app")
-                # Otherwise, a replica would become unready when another process takes over.
-                _await(watcher.health, _has_verdict, FIRST_PROBE)
+            # This may run before `_serve` returns.
+            self._app = own
+            self._watch_app()
             self._run(server, "pages")
 
         is_first = self._board is None
         try:
-            self._start((net.host_port(host, port) if host else str(port), begin))
+            self._start((address, begin))
         except (OSError, OperatorError):
             # Nothing probes yet. So the next call must start everything.
             if is_first:
                 self._stop()
             raise
-        self._serving = port, host, app
+        self._serving, self._app = (port, host, app), own
+
+    def _watch_app(self) -> None:
+        """Probe the application's port, unless there is none, or this process already does."""
+        board, app = self._board, self._app
+        if board is None or app is None or app.watcher is not None:
+            return
+        watcher = app.new_watcher(board, self._every, self._report, lambda: self._targets(board))
+        self._run(watcher, "app")
+        # Otherwise, a replica would become unready when another process takes over.
+        _await(watcher.health, has_verdict, FIRST_PROBE)
+        app.watcher = watcher
 
     def wrap(self, app: Application) -> Application:
         """Let an ASGI or WSGI application also answer `/livez` and `/readyz`, before all middleware.
@@ -436,15 +454,15 @@ class Monitor:
             # This also records that everything has been ready.
             self._refresh(board)
 
-        def changed(dependency: Dependency) -> None:
-            self._listener.tell(dependency.state)
-
         before = Health(before.dependencies, board.was_ready)
-        watcher = Watcher(root, self._every, posted, changed, before)
+        watcher = Watcher(root, self._every, posted, self._report, before)
         # The replica cannot be ready before the first results. So the other watchers must know of this one.
         post(watcher.health())
         self._run(watcher, name)
         return watcher
+
+    def _report(self, dependency: Dependency) -> None:
+        self._listener.tell(dependency.state)
 
     def _run(self, part: Watcher | Server, name: str) -> None:
         self._parts.append(part)
@@ -579,19 +597,11 @@ def _log_change(state: State) -> None:
         logging.getLogger("service_precheck").warning("%s", line)
 
 
-def _ignore(_: object) -> None: ...
-
-
 def _is_complete(health: Health) -> bool:
     """Return True if each dependency has a result, and the status reflects these results."""
     needed = [one.usable for one in health.dependencies if not one.state.optional]
     is_decided = health.was_ready or False in needed
     return is_decided and all(one.usable is not None for one in health.dependencies)
-
-
-def _has_verdict(health: Health) -> bool:
-    """Return True if everything has been ready, or something is down."""
-    return health.was_ready or any(one.condition == DOWN for one in health.dependencies)
 
 
 def _await(

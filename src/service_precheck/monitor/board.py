@@ -8,6 +8,7 @@ next process takes over at once.
 |------------|-----------------------------------------------------------|-------------------------------------------|
 |`probes-...`| what is known about the dependencies                      | the process that probes them              |
 | `8081`     | (does not exist)                                          | the process that serves pages on the port |
+| `app-...`  | what that process knows about the application's own port  |                                           |
 | `own-...`  | what one process knows about the application's own checks | that process                              |
 | `ready-...`| nothing; exists once everything has been ready            |                                           |
 | `left-...` | the failed checks that keep the replica out of service    |                                           |
@@ -38,6 +39,8 @@ from .health import LAYOUT, UNKNOWN, Health, combined, plain, restored
 FOLDER = "/tmp" if sys.platform == "darwin" else "/dev/shm"
 # The names of two roles. The third kind of role is a port, as `PORT` or `ADDRESS:PORT`.
 PROBES, OWN = "probes", "own-"
+# The start of the name of the file about the application's port.
+APP = "app-"
 # The start of the name of a server's file. See `family.server`.
 SERVER = "of-"
 # The start of the name of a process's link to its application.
@@ -239,11 +242,25 @@ class Board:
         if left != (self._load(self._left) or Health()):
             self._write(self._left, left, self._own)
 
+    def post_app(self, key: str, health: Health) -> None:
+        """Tell the others what is known about the application's port. Only the process with the pages calls this."""
+        name = self._app_file(key)
+        self._write(name, health, name)
+
+    def read_app(self, key: str) -> Health:
+        """Return what is known about the application's port."""
+        return self._load(self._app_file(key)) or Health()
+
+    def _app_file(self, key: str) -> str:
+        return f"{APP}{_digest(key)}-{self._ours}"
+
     def _write(self, name: str, health: Health, role: str) -> None:
         """Replace a file. The new file has the name of a role, so no other process writes it at the same time."""
         value: Any = plain(health)
         try:
-            self._lock(role)
+            # The lock of the pages already protects the file about the application's port.
+            if not role.startswith(APP):
+                self._lock(role)
             self._replace(name, f"{role}.new", marshal.dumps(value, FORMAT))
         except OSError:
             # /dev/shm is full. What the other processes know expires.

@@ -47,7 +47,8 @@ class Watcher:
 
     `post` receives everything that is known, soon after each probe and after each interval. `changed` receives each
     dependency that is down or came back. Neither may block or raise an exception. `before` is what an earlier watcher
-    of the same dependencies knew.
+    of the same dependencies knew. At the start, a failure reaches neither `changed` nor the history while `is_early`
+    returns True.
     """
 
     def __init__(
@@ -57,7 +58,9 @@ class Watcher:
         post: Callable[[Health], None],
         changed: Callable[[Dependency], None],
         before: Health,
+        is_early: Callable[[], bool] = lambda: False,
     ) -> None:
+        self._is_early = is_early
         self._every = every
         self._post = post
         self._changed = changed
@@ -192,6 +195,10 @@ class Watcher:
             seconds=before.seconds + took,
         )
         turned = condition != UNKNOWN and (condition == DOWN) is not was_down
+        if turned and condition == DOWN and not self._was_ready and self._is_early():
+            turned, after = False, after.replace(since=None)
+        elif condition == UP and after.since is None:
+            after = after.replace(since=now)
         if turned and state.verdict is not None:
             change = Change(now, condition, state.cause, state.verdict.seen)
             changes = (*before.changes, change)[-MOST_CHANGES:]

@@ -1,0 +1,70 @@
+"""The application's own port, which `serve` receives as `app=`.
+
+The process that serves the pages probes this port, and the others read its results. The port decides whether the
+replica is ready now. But it does not count for `wait` or `Board.was_ready`, because it may open only after `wait`.
+"""
+
+from __future__ import annotations
+
+from .. import net
+from .health import DOWN, Health
+from .watcher import Watcher
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ..targets.groups import Group
+    from .board import Board
+    from .health import Dependency
+
+# Probe the port after this many seconds, or more often.
+EVERY = 2.0
+# A closed port is normal at the start. Report it only this many seconds after the targets have become ready.
+GRACE = 15.0
+
+
+class App:
+    """The port in `root`. `pages` is the address of the pages that depend on it."""
+
+    def __init__(self, root: Group, pages: str) -> None:
+        self.root = root
+        self._key = f"{pages} {root}"
+        # The watcher, if this process probes the port.
+        self.watcher: Watcher | None = None
+
+    def health(self, board: Board) -> Health:
+        """Return what is known about the port."""
+        watcher = self.watcher
+        known = board.read_app(self._key) if watcher is None else watcher.health()
+        return known.at(net.monotonic())
+
+    def new_watcher(
+        self,
+        board: Board,
+        every: float,
+        changed: Callable[[Dependency], None],
+        targets: Callable[[], Health],
+    ) -> Watcher:
+        """Return a watcher that continues the history of the last one. `targets` returns the other results."""
+        begun = net.monotonic()
+
+        def is_early() -> bool:
+            nonlocal begun
+            if not targets().was_ready:
+                begun = net.monotonic()
+            return net.monotonic() < begun + GRACE
+
+        def post(health: Health) -> None:
+            # Until then, the results of the last watcher are better.
+            if has_verdict(health):
+                board.post_app(self._key, health)
+
+        # After a restart, the port must open again before the replica is ready.
+        before = Health(self.health(board).dependencies)
+        return Watcher(self.root, min(every, EVERY), post, changed, before, is_early)
+
+
+def has_verdict(health: Health) -> bool:
+    """Return True if everything has been ready, or something is down."""
+    return health.was_ready or any(one.condition == DOWN for one in health.dependencies)
