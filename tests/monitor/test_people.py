@@ -64,6 +64,8 @@ def test_first_sentence_before_the_replica_is_ready() -> None:
         ((new,), "No news about db, so"),
         ((DB, WEB), "db is down (since 0:02), so"),
         ((WEB,), "web is up, but"),
+        # The application may open its port only when the database is up.
+        ((DB, one("app", DOWN, 3, leaves=True)), "db and app are down (the first since 0:02), so"),
     ):
         sentence = f"{reason} this replica does not serve requests yet."
         assert first_sentence(Health(dependencies)) == sentence

@@ -144,8 +144,10 @@ def html(health: Health) -> str:
     others = [one for one in health.dependencies if one.condition == UP]
     problems = [one for one in health.dependencies if one.condition != UP]
     # The dependency that failed first may be the reason for the others.
-    problems.sort(key=lambda one: (_urgency(one), _since(one) or now))
-    worst = [one for one in problems if _urgency(one) == _urgency(problems[0])] or others
+    problems.sort(key=lambda one: (_urgency(one, health), _since(one) or now))
+    worst = [
+        one for one in problems if _urgency(one, health) == _urgency(problems[0], health)
+    ] or others
     condition = worst[0].condition if worst else UNKNOWN
     colour = DOUBTFUL if condition == DOWN and worst[0].state.optional else condition
     what = _text(_what(worst, len(health.dependencies)))
@@ -172,9 +174,10 @@ def html(health: Health) -> str:
     return "".join(parts)
 
 
-def _urgency(one: Dependency) -> tuple[bool, bool, int]:
+def _urgency(one: Dependency, health: Health) -> tuple[bool, bool, int]:
     """Return the position of a problem. Those that make the replica unready come first, and optional ones last."""
-    decides = one.leaves and one.condition == DOWN
+    # A new replica waits for all required dependencies.
+    decides = one.condition == DOWN and (one.leaves or not health.was_ready)
     return one.state.optional, not decides, ORDER.index(one.condition)
 
 
