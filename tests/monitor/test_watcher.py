@@ -161,6 +161,18 @@ def test_three_failures_in_a_row(sim: Simulation) -> None:
     assert watched.changes == [(22, False), (42, True)]
 
 
+def test_new_cause_during_an_outage(sim: Simulation) -> None:
+    """The watcher reports each cause once per outage, so causes that alternate do not fill the log."""
+    full = Verdict("overloaded", "too many connections")
+    outage = (REFUSED, REFUSED, REFUSED, full, REFUSED, full)
+    sim.returns("a", ACCEPTED, *outage, ACCEPTED, *outage)
+    watched = Watched(sim, "x://a")
+    (one,) = watched.run(200.0).dependencies
+    assert [change.cause for change in one.changes] == [None, REFUSED.cause, "overloaded"] * 2
+    assert [usable for _, usable in watched.changes] == [False, False, True, False, False]
+    assert one.since == one.changes[-2].at
+
+
 def test_blip(sim: Simulation) -> None:
     """If one probe in ten fails, the dependency is never down, and nobody is told."""
     sim.script("a", fails_at(9, of=10))

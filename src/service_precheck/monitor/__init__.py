@@ -60,8 +60,9 @@ class Monitor:
     """Watches dependencies while the application runs.
 
     `every` is the time between two probes of a dependency, in seconds. `changed` is a function that receives the
-    state of each dependency that is lost or comes back. One process of the application calls it. By default, it logs
-    a warning. Without targets, the monitor reads them from the variable `PRECHECK_TARGETS`, one per line.
+    state of each dependency that is lost, fails with a new cause, or comes back. One process of the application calls
+    it. By default, it logs a warning. Without targets, the monitor reads them from the variable `PRECHECK_TARGETS`,
+    one per line.
 
     The monitor probes nothing until you call `serve` or `wait`, start an application that `wrap` returned, or read
     a result: `monitor[name]`, `status` or `states`.

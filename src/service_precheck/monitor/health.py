@@ -19,7 +19,7 @@ PASS, WARN, FAIL = "pass", "warn", "fail"
 
 
 class Change(Frozen):
-    """A dependency went down or came back. `at` is the time in seconds since 1970."""
+    """A dependency went down, had a new cause, or came back. `at` is the time in seconds since 1970."""
 
     __slots__ = ("at", "cause", "condition", "seen")
     at: float

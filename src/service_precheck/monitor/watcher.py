@@ -46,9 +46,9 @@ class Watcher:
     """Watches the dependencies in a group. Call `run` in a thread of its own.
 
     `post` receives everything that is known, soon after each probe and after each interval. `changed` receives each
-    dependency that is down or came back. Neither may block or raise an exception. `before` is what an earlier watcher
-    of the same dependencies knew. At the start, a failure reaches neither `changed` nor the history while `is_early`
-    returns True.
+    dependency that is down, has a new cause, or came back. Neither may block or raise an exception. `before` is what an
+    earlier watcher of the same dependencies knew. At the start, a failure reaches neither `changed` nor the history
+    while `is_early` returns True.
     """
 
     def __init__(
@@ -199,28 +199,44 @@ class Watcher:
             turned, after = False, after.replace(since=None)
         elif condition == UP and after.since is None:
             after = after.replace(since=now)
-        if turned and state.verdict is not None:
+        has_new_cause = condition == DOWN and was_down and _has_new_cause(node, after)
+        if (turned or has_new_cause) and state.verdict is not None:
             change = Change(now, condition, state.cause, state.verdict.seen)
             changes = (*before.changes, change)[-MOST_CHANGES:]
-            after = after.replace(since=now, changes=changes)
+            after = after.replace(since=now if turned else after.since, changes=changes)
         self._dependencies[node] = after
         is_news = condition != before.condition or state.cause != before.state.cause
         self._next_post = min(self._next_post, net.monotonic() + (0 if is_news else TOGETHER))
-        if turned and (was_down or condition == DOWN):
+        if has_new_cause or (turned and (was_down or condition == DOWN)):
             self._changed(after)
 
     def _condition(self, node: Node, before: Dependency, was_down: bool | None) -> str:
         if node.value is True:
             return UP
-        leaves = tuple(_leaves(node))
-        if any(leaf.verdict is None or 0 < leaf.successes < leaf.needed for leaf in leaves):
-            # The next probes of these leaves may still make the dependency ready.
+        if _is_undecided(node):
             return before.condition
         doubtful = any(
             not leaf.settled and (self._failures[leaf] < FAILURES or _is_own_problem(leaf))
-            for leaf in leaves
+            for leaf in _leaves(node)
         )
         return DOUBTFUL if doubtful and was_down is False else DOWN
+
+
+def _is_undecided(node: Node) -> bool:
+    """Return True if some leaves have no verdict yet, or need more successes."""
+    return any(leaf.verdict is None or 0 < leaf.successes < leaf.needed for leaf in _leaves(node))
+
+
+def _has_new_cause(node: Node, dependency: Dependency) -> bool:
+    """Return True if the history of this outage lacks the current cause. Causes that alternate must not fill the log."""
+    if dependency.cause is None or _is_undecided(node):
+        return False
+    for change in reversed(dependency.changes):
+        if change.condition != DOWN:
+            break
+        if change.cause == dependency.cause:
+            return False
+    return True
 
 
 def _is_unfinished(verdict: Verdict) -> bool:
