@@ -183,3 +183,11 @@ def test_connecting_to_another_host() -> None:
         attempt = Attempt(net.monotonic() + 5.0, Shared())
         with security.connect(target, attempt, "127.0.0.1", server.port) as connection:
             assert connection.peer == server.address
+
+
+@pytest.mark.parametrize("tls", [security.STARTTLS, security.TLS], ids=["starttls", "flag"])
+def test_the_tls_variant_of_a_scheme_that_has_tls_options(tls: Option) -> None:
+    """The variant always uses TLS, so it has no `#tls`. It has each other option once."""
+    secure = scheme("mail", tls).over_tls("mails", "mails://a", security.TLS_OPTIONS)
+    expected = (*security.LOGIN_OPTIONS, security.ON_AUTH_REFUSED, *security.TLS_OPTIONS)
+    assert secure.options == expected

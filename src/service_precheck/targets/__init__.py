@@ -292,11 +292,16 @@ class Scheme(Frozen):
     ) -> Scheme:
         """Return a new scheme `name`, which speaks the protocol of this one over TLS.
 
+        It has the options of this scheme except `tls`, and those in `options` that this scheme lacks.
         `changes` replaces other fields, such as `port`.
         """
         row = {field: getattr(self, field) for field in self.__slots__}
         row["proves"] = f"{self.proves}, over TLS with a trusted certificate"
-        row["options"] = (*self.options, *options)
+        # Compare by identity: two different options with one name are a mistake, which a test reports.
+        unique = {
+            id(option): option for option in (*self.options, *options) if option.name != "tls"
+        }
+        row["options"] = tuple(unique.values())
         row |= {"name": name, "example": example, "plain": self.name, "floor": 0.1, **changes}
         return Scheme(**row)
 
