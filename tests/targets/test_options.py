@@ -141,7 +141,9 @@ def test_each_table_of_options_is_complete(name: str) -> None:
     read again."""
     scheme = load(name)
     table = (*scheme.options, *COMMON)
-    assert len({option.name for option in table}) == len(table)
+    names = [option.name for option in table]
+    duplicates = sorted({one for one in names if names.count(one) > 1})
+    assert not duplicates, f"{name}:// has duplicate options; remove or rename them: {duplicates}"
     for option in table:
         assert option.name == option.name.lower()
         assert option.meaning
