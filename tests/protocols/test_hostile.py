@@ -83,7 +83,7 @@ def speaks_tls(name: str) -> bool:
         return RECORDINGS[name].speaks_tls
     scheme, _, tls = name.partition("+")
     options = {option.name for option in scheme_of(scheme).options}
-    return bool(tls) or ("ca" in options and "tls" not in options)
+    return bool(tls or scheme_of(scheme).plain) or ("ca" in options and "tls" not in options)
 
 
 def many(name: str, most: int) -> int:
