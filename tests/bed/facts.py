@@ -80,12 +80,16 @@ def all_facts() -> dict[str, Facts]:
     return facts
 
 
+def folder_of(scheme: str) -> str:
+    """Return the name of a scheme's folder in `tests/protocols`."""
+    # The module `grpc.probe` belongs to the folder `grpc`, and `grpc.temporal` to `temporal`.
+    return schemes.BUILT_IN[scheme].removesuffix(".probe").rpartition(".")[2]
+
+
 def facts_of(scheme: str) -> Facts:
     """Return the facts about a scheme's protocol or service. Return empty facts if it has no folder in the
     tests."""
-    # The module `grpc.probe` belongs to the folder `grpc`, and `grpc.temporal` to `temporal`.
-    name = schemes.BUILT_IN[scheme].removesuffix(".probe").rpartition(".")[2]
-    return all_facts().get(name, Facts())
+    return all_facts().get(folder_of(scheme), Facts())
 
 
 def check_version(scheme: str, server: str) -> None:

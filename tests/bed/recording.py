@@ -39,6 +39,7 @@ from service_precheck.errors import NotReady, OperatorError
 from service_precheck.net.stream import Attempt, Shared
 from service_precheck.targets import Scheme, Target, grammar, schemes
 from service_precheck.targets.security import TLS as TLS_FIRST
+from tests.bed.facts import folder_of
 from tests.bed.sockets import Behaviour, Connection, Server
 from tests.bed.tls import TLS, Authority, Certificate
 
@@ -136,7 +137,7 @@ class Recording:
             [(sender, data.hex()) for sender, data in steps] for steps in self.connections
         ]
         stored = {"target": self.target, "port": self.port, "connections": connections}
-        path_of(self.name).parent.mkdir(exist_ok=True)
+        path_of(self.name).parent.mkdir(parents=True, exist_ok=True)
         path_of(self.name).write_text(json.dumps(stored, indent=1) + "\n")
 
 
@@ -383,6 +384,10 @@ if __name__ == "__main__":
         name, text, address, *more = sys.argv[1:]
         if "-env=" in text or "-file=" in text:
             sys.exit("a replay has only the recording, so write the password in the URL")
+        scheme = text.partition("://")[0]
+        if scheme in schemes.BUILT_IN and name.partition("-")[0] != (folder := folder_of(scheme)):
+            wrong = f"the name {name} does not start with the name of the scheme's test folder"
+            sys.exit(f"{wrong}; write {folder} or {folder}-SUFFIX")
         host, _, port = address.rpartition(":")
         record(name, text, host, int(port), *more).save()
     except NotReady as error:

@@ -19,7 +19,7 @@ from service_precheck.model import CAUSES, Verdict
 from service_precheck.targets import Scheme, Target, schemes
 from service_precheck.targets.grammar import parse
 from tests.bed.asking import Ask
-from tests.bed.facts import Lie, facts_of
+from tests.bed.facts import Lie, facts_of, folder_of
 from tests.bed.mutation import mutate
 from tests.bed.recording import all_recordings, at, play, steady_random
 from tests.bed.sockets import Behaviour, Server, close, flood, hang, reset, say
@@ -301,9 +301,14 @@ def test_every_service_is_recorded(name: str) -> None:
     these recordings as well.
     """
     own = [recording for recording in RECORDINGS.values() if recording.scheme.name == name]
-    assert own, f"python -m tests.bed.recording {name} ... creates one"
+    command = f"python -m tests.bed.recording {folder_of(name)}"
+    # The recording of a TLS variant is derived from the recording without TLS.
+    plain = scheme_of(name).plain or name
+    assert own, f"{name} has no recording; run {command} '{plain}://{{place}}' HOST:PORT"
     if scheme_of(name).option("ca") is not None:
-        assert any(recording.speaks_tls for recording in own), "none of them uses TLS"
+        assert any(recording.speaks_tls for recording in own), (
+            f"no recording of {name} uses TLS; run {command}-tls '{name}://{{place}}#ca={{ca}}' HOST:PORT"
+        )
 
 
 recorded = pytest.mark.parametrize("name", RECORDINGS)

@@ -1,0 +1,18 @@
+"""Tests of the recordings that the shared tests replay, and of the command that makes them."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from pathlib import Path
+
+
+def test_a_wrong_name_is_explained() -> None:
+    """The command suggests a name that works, before it connects to the server."""
+    words = ("-m", "tests.bed.recording", "rediss", "rediss://{place}#ca={ca}", "127.0.0.1:1")
+    root = Path(__file__).parents[2]
+    done = subprocess.run(
+        [sys.executable, *words], cwd=root, capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 1
+    assert done.stderr.endswith("; write redis or redis-SUFFIX\n")
