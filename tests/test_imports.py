@@ -16,7 +16,6 @@ from pathlib import Path
 import pytest
 
 from service_precheck.targets import schemes
-from tests.bed.facts import facts_of
 from tests.bed.pages import ScriptedHTTP, page
 from tests.bed.process import SOURCE
 from tests.bed.recording import Recording, all_recordings, play
@@ -193,10 +192,7 @@ def test_a_service_loads_what_its_facts_list(
 ) -> None:
     """Besides the modules that every target needs, a service's target loads exactly those in the
     `facts.py` of its tests. With TLS, it also loads the modules for TLS."""
-    name = recording.name
-    known = facts_of(recording.scheme.name).loads
-    expected = known.get(name) or known.get(name.removesuffix("-tls"))
-    assert expected, f"add {name} to `loads` in the protocol's facts.py; see tests/bed/facts.py"
+    expected = recording.loads()
     own, builtin = expected.own - CORE, expected.builtin
     if recording.speaks_tls:
         own, builtin = own | {"net.tls"}, builtin | {"_ssl"}

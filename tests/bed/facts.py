@@ -47,7 +47,11 @@ class Lie:
 
 @dataclass(frozen=True)
 class Facts:
-    """The facts about one protocol. The keys of `loads` and `lies` are the names of recordings."""
+    """The facts about one protocol.
+
+    The keys of `loads` and `lies` are the names of recordings. Each recording needs an entry in both. Only
+    a recording named `NAME-tls` may have none: it then uses the entries of the recording without TLS.
+    """
 
     # The names and versions of the servers that the tests run, like "MariaDB 10.11".
     tested: tuple[str, ...] = ()

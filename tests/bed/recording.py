@@ -29,19 +29,21 @@ import socket
 import ssl
 import sys
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from random import Random
-from typing import Any
+from typing import Any, TypeVar
 
 from service_precheck import net
 from service_precheck.errors import NotReady, OperatorError
 from service_precheck.net.stream import Attempt, Shared
 from service_precheck.targets import Scheme, Target, grammar, schemes
 from service_precheck.targets.security import TLS as TLS_FIRST
-from tests.bed.facts import folder_of
+from tests.bed.facts import Lie, Loads, facts_of, folder_of
 from tests.bed.sockets import Behaviour, Connection, Server
 from tests.bed.tls import TLS, Authority, Certificate
+
+T = TypeVar("T")
 
 FOLDER = Path(__file__).parents[1] / "protocols"
 
@@ -101,6 +103,23 @@ class Recording:
     def speaks_tls(self) -> bool:
         """True if any part of the exchange uses TLS."""
         return any(BEGIN_TLS in steps for steps in self.connections)
+
+    def loads(self) -> Loads:
+        """Return this recording's entry in `Facts.loads`."""
+        return self._entry("loads", facts_of(self.scheme.name).loads)
+
+    def lies(self) -> tuple[Lie, ...]:
+        """Return this recording's entry in `Facts.lies`."""
+        return self._entry("lies", facts_of(self.scheme.name).lies)
+
+    def _entry(self, field: str, entries: Mapping[str, T]) -> T:
+        name = self.name
+        if name not in entries and name.endswith("-tls"):
+            name = self.scheme.plain or name.removesuffix("-tls")
+        assert name in entries, (
+            f"add {name} to `{field}` in the protocol's facts.py; see tests/bed/facts.py"
+        )
+        return entries[name]
 
     def in_tls(self) -> Recording | None:
         """Return a recording of the same exchange over TLS. Return None if connections of this scheme

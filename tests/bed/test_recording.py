@@ -6,6 +6,10 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
+from tests.bed.recording import Recording
+
 
 def test_a_wrong_name_is_explained() -> None:
     """The command suggests a name that works, before it connects to the server."""
@@ -16,3 +20,9 @@ def test_a_wrong_name_is_explained() -> None:
     )
     assert done.returncode == 1
     assert done.stderr.endswith("; write redis or redis-SUFFIX\n")
+
+
+def test_a_missing_entry_in_the_facts_is_explained() -> None:
+    """The message names the recording and the field."""
+    with pytest.raises(AssertionError, match="add redis-new to `lies`"):
+        Recording("redis-new", "redis://{place}", []).lies()

@@ -14,7 +14,6 @@ import pytest
 
 from service_precheck import net
 from service_precheck.model import Verdict
-from tests.bed.facts import facts_of
 from tests.bed.recording import Recording, all_recordings
 from tests.fuzz.harnesses import HARNESSES, PARSERS
 
@@ -94,8 +93,7 @@ def test_never_ready_early(recording: Recording) -> None:
     """If a server reports the opposite of what the target requires, no other change to its replies makes the
     target ready."""
     harness, random = HARNESSES[recording.name], Random(recording.name)
-    lies = facts_of(recording.scheme.name).lies[recording.name]
-    for lie in lies:
+    for lie in recording.lies():
         script = harness.seeds[0].replace(lie.original, lie.changed)
         for _ in range(LIES if script != harness.seeds[0] else 0):
             changed = harness.change(script, random)

@@ -19,7 +19,7 @@ from service_precheck.model import CAUSES, Verdict
 from service_precheck.targets import Scheme, Target, schemes
 from service_precheck.targets.grammar import parse
 from tests.bed.asking import Ask
-from tests.bed.facts import Lie, facts_of, folder_of
+from tests.bed.facts import Lie, folder_of
 from tests.bed.mutation import mutate
 from tests.bed.recording import all_recordings, at, play, steady_random
 from tests.bed.sockets import Behaviour, Server, close, flood, hang, reset, say
@@ -400,8 +400,7 @@ def test_the_server_sends_a_huge_length(name: str, ask: Ask, authority: Authorit
 def test_the_server_reports_the_opposite(name: str, ask: Ask, authority: Authority) -> None:
     """If the server reports the opposite of what the target requires, the target is not ready."""
     recording = RECORDINGS[name]
-    lies = facts_of(recording.scheme.name).lies
-    for lie in lies[name if name in lies else name.removesuffix("-tls")]:
+    for lie in recording.lies():
         assert lie.original in recording.server_bytes()
 
         def change(data: bytes, lie: Lie = lie) -> bytes:
