@@ -11,7 +11,7 @@ exchange that uses most of the protocol.
 
 If the target uses TLS, write `{ca}` for the file with the authority's certificate. The recording then
 contains the decrypted data, after a step that marks the start of TLS. If the protocol is the same inside
-TLS, record it only without TLS: `in_tls` turns the recording into one named `NAME-tls`. For `kube`, write
+TLS, record it only without TLS: `in_tls` turns the recording into one named `SCHEME-tls`. For `kube`, write
 `{kubeconfig}` for a file with the server's address.
 
 Some servers, like Kafka's brokers, send their own address to the client. The replay replaces the port
@@ -129,7 +129,8 @@ class Recording:
         if secure == plain and self.scheme.option("tls") is not TLS_FIRST:
             return None
         connections = [[BEGIN_TLS, *steps] for steps in self.connections]
-        return Recording(f"{self.name}-tls", f"{secure}://{rest}#ca={{ca}}", connections, self.port)
+        target = f"{secure}://{rest.replace('#tls=off', '')}#ca={{ca}}"
+        return Recording(f"{secure}-tls", target, connections, self.port)
 
     def server_bytes(self) -> bytes:
         """Return everything that the server sent, over all connections."""

@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.recording import Recording
+from tests.bed import recording
+from tests.bed.recording import BEGIN_TLS, Recording, all_recordings
 
 
 def test_a_wrong_name_is_explained() -> None:
@@ -20,6 +21,21 @@ def test_a_wrong_name_is_explained() -> None:
     )
     assert done.returncode == 1
     assert done.stderr.endswith("; write redis or redis-SUFFIX\n")
+
+
+def test_starttls_does_not_replace_the_tls_variant(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A protocol may have both. The recording of the variant has no `#tls`, which its scheme lacks."""
+    monkeypatch.setattr(recording, "FOLDER", tmp_path)
+    greeting = ("server", b"hello")
+    Recording("redis", "redis://{place}#tls=off#key=a", [[greeting]]).save()
+    Recording("redis-tls", "redis://{place}#ca={ca}", [[greeting, BEGIN_TLS]]).save()
+    assert {one.name: one.target for one in all_recordings()} == {
+        "redis": "redis://{place}#tls=off#key=a",
+        "redis-tls": "redis://{place}#ca={ca}",
+        "rediss-tls": "rediss://{place}#key=a#ca={ca}",
+    }
 
 
 def test_a_missing_entry_in_the_facts_is_explained() -> None:
