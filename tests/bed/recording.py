@@ -9,10 +9,20 @@ constants, so that the client sends the same data each time.
 Tests of hostile servers replay the recording. They cut it short, slow it down or change it. So record a simple
 exchange that uses most of the protocol.
 
-If the target uses TLS, write `{ca}` for the file with the authority's certificate. The recording then
-contains the decrypted data, after a step that marks the start of TLS. If the protocol is the same inside
-TLS, record it only without TLS: `in_tls` turns the recording into one named `SCHEME-tls`. For `kube`, write
-`{kubeconfig}` for a file with the server's address.
+The first argument is the recording's name. Name the first recording like the protocol's test folder. Add
+a suffix for each further one, as in `mysql-replica`. Make the first recording without TLS.
+
+If connections start with TLS, as with `rediss` or the flag `#tls`, you need no recording with TLS.
+`in_tls` derives one from the first recording, and names it `SCHEME-tls`.
+
+If the scheme starts TLS within a connection (STARTTLS), add `#tls=off` to the first recording's target.
+Then make a second recording named `NAME-tls`, even if the scheme also has a TLS variant:
+
+    .venv/bin/python -m tests.bed.recording mysql-tls 'mysql://root@{place}/shop#ca={ca}' 127.0.0.1:3306
+
+Write `{ca}` as it is: it becomes the file with the authority's certificate. The recording contains the
+decrypted data, after a step that marks the start of TLS. For `kube`, write `{kubeconfig}` for a file with
+the server's address.
 
 Some servers, like Kafka's brokers, send their own address to the client. The replay replaces the port
 in this address with its own port, so that the client connects to the replay again.
