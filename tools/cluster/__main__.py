@@ -12,8 +12,17 @@ import sys
 import time
 from pathlib import Path
 
-from tools.cluster import BIN, CONTROL_GROUPS, NUMBER, ROOT, STATE, STATUS, control_group, images
-from tools.cluster.addons import KUBECTL
+from tools.cluster import (
+    BIN,
+    CONTROL_GROUPS,
+    NUMBER,
+    ROOT,
+    STATE,
+    STATUS,
+    control_group,
+    images,
+    kubeconfig,
+)
 from tools.cluster.daemons import nodes
 
 # The full name of the image that the manifests under `examples/` call `service-precheck`.
@@ -100,7 +109,10 @@ def prepare_for_users() -> None:
         images.add_name(node, f"{images.REGISTRY}/service-precheck:1", IMAGE)
     program = STATE / "bin" / "kubectl"
     program.parent.mkdir(exist_ok=True)
-    inside = ["nsenter", f"--net=/proc/{first(pid())}/ns/net", *KUBECTL]
+    # kubectl does not accept options before the name of a plugin.
+    settings = [f"KUBECONFIG={kubeconfig('admin')}", f"KUBECACHEDIR={STATE}/kubectl"]
+    network = f"--net=/proc/{first(pid())}/ns/net"
+    inside = ["env", *settings, "nsenter", network, str(BIN / "kubectl")]
     program.write_text(f'#!/bin/sh\nexec {shlex.join(inside)} "$@"\n')
     program.chmod(0o755)
     print("The nodes have the image service-precheck. To use kubectl, run this command:")
