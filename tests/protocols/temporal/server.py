@@ -9,6 +9,7 @@ from __future__ import annotations
 import subprocess
 from typing import Self
 
+import grpc
 import pytest
 
 from tests.bed.daemon import Daemon
@@ -38,6 +39,12 @@ class Temporal(Daemon):
     def works(self, namespace: str = "default") -> bool:
         """Return True if Temporal's own client finds a namespace."""
         return self.cli("operator", "namespace", "describe", "-n", namespace).returncode == 0
+
+    def call(self, method: str, request: bytes) -> None:
+        """Call a method with grpcio, which is quicker than `cli`. Raises grpc.RpcError if the call fails."""
+        with grpc.insecure_channel(self.address) as channel:
+            path = f"/temporal.api.workflowservice.v1.WorkflowService/{method}"
+            channel.unary_unary(path)(request, timeout=30)
 
     def cli(self, *words: str) -> subprocess.CompletedProcess[str]:
         """Run Temporal's own client on this server."""

@@ -16,6 +16,7 @@ from tests.bed.sockets import Server
 from tests.protocols.grpc.scripted import Reply, Scripted, reply, status
 
 SERVING = reply(protobuf.number(1, 1))
+INCOMPLETE = status(3, "Execution is not set on request.")
 
 
 def described(name: str) -> Reply:
@@ -25,16 +26,18 @@ def described(name: str) -> Reply:
 
 
 def test_requests(ask: Ask) -> None:
-    """The probe checks the service that workers use, then the namespace. Both requests contain the API key."""
-    scripted = Scripted(SERVING, described("shop"))
+    """The probe checks the service that workers use, then the namespace. All requests contain the API key."""
+    scripted = Scripted(SERVING, described("shop"), INCOMPLETE)
     with Server(scripted) as server:
         assert ask(f"temporal://{server.address}/shop#metadata=authorization: Bearer key").ready
-    health, namespace = scripted.requests
+    health, namespace, workflow = scripted.requests
     service = "temporal.api.workflowservice.v1.WorkflowService"
     assert health.header(":path") == "/grpc.health.v1.Health/Check"
     assert health.body.endswith(service.encode())
     assert namespace.header(":path") == f"/{service}/DescribeNamespace"
     assert namespace.body.endswith(b"\n\x04shop")
+    assert workflow.header(":path") == f"/{service}/DescribeWorkflowExecution"
+    assert workflow.body == namespace.body
     for request in scripted.requests:
         assert request.header("authorization") == "Bearer key"
     assert len(scripted.sessions) == 1
@@ -60,6 +63,16 @@ def test_the_reply_about_a_namespace(
         verdict = ask(f"temporal://{server.address}/shop{login}")
     assert verdict.cause == cause, verdict
     assert hint in verdict.hint
+
+
+@pytest.mark.parametrize(
+    ("code", "cause"),
+    [(5, "not-ready"), (7, "forbidden"), (14, "not-ready"), (16, "auth-required")],
+)
+def test_the_reply_about_a_workflow(code: int, cause: str, ask: Ask) -> None:
+    """A namespace that exists is not ready while the frontend refuses other calls for it."""
+    with Server(Scripted(SERVING, described("shop"), status(code, "no"))) as server:
+        assert ask(f"temporal://{server.address}/shop").cause == cause
 
 
 @pytest.mark.parametrize(

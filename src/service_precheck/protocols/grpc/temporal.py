@@ -1,8 +1,8 @@
 """Temporal: check that its frontend serves workers, and that their namespace exists.
 
 The frontend speaks gRPC and has a health service. A worker stops if its namespace does not exist. So if the
-target names one, the probe also calls DescribeNamespace. See temporal/api/workflowservice/v1 in the
-repository temporalio/api.
+target names one, the probe also calls DescribeNamespace and DescribeWorkflowExecution. See
+temporal/api/workflowservice/v1 in the repository temporalio/api.
 """
 
 from __future__ import annotations
@@ -28,19 +28,48 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
     def find(client: grpc.Client, fields: grpc.Metadata) -> str:
         try:
-            reply = client.call(f"/{_WORKFLOWS}/DescribeNamespace", protobuf.text(1, name), fields)
+            _check_exists(client, fields, name)
+            _check_usable(client, fields, name)
         except grpc.StatusError as error:
             from . import errors
 
-            if error.code != grpc.NOT_FOUND:
-                raise errors.explain_login(error, logged_in=bool(fields)) from error
-            hint = "create it with `temporal operator namespace create`"
-            raise NotReady(error.verdict.replace(hint=hint)) from error
-        if protobuf.Message(reply, client.peer).message(1).text(1) != name:
-            raise blocked("protocol", f"{client.peer} described another namespace")
+            raise errors.explain_login(error, logged_in=bool(fields)) from error
         return f"has the namespace {printable(name)}"
 
     return check_health(target, attempt, _WORKFLOWS, find if name else None)
+
+
+def _check_exists(client: grpc.Client, fields: grpc.Metadata, name: str) -> None:
+    """Raise NotReady unless the namespace is in Temporal's database."""
+    try:
+        reply = client.call(f"/{_WORKFLOWS}/DescribeNamespace", protobuf.text(1, name), fields)
+    except grpc.StatusError as error:
+        if error.code != grpc.NOT_FOUND:
+            raise
+        hint = "create it with `temporal operator namespace create`"
+        raise NotReady(error.verdict.replace(hint=hint)) from error
+    information = protobuf.Message(reply, client.peer).message(1)
+    if information.text(1) != name:
+        raise blocked("protocol", f"{client.peer} described another namespace")
+
+
+def _check_usable(client: grpc.Client, fields: grpc.Metadata, name: str) -> None:
+    """Raise NotReady unless the frontend finds the namespace for the calls of clients.
+
+    These calls use a cache, which remembers for a second that a namespace was missing. The probe's own earlier
+    attempts create such entries. Only the reply to DescribeNamespace comes from the database.
+
+    This request names no workflow. The frontend first looks up the namespace, and then rejects the request
+    with INVALID_ARGUMENT, so it does no other work.
+    """
+    try:
+        client.call(f"/{_WORKFLOWS}/DescribeWorkflowExecution", protobuf.text(1, name), fields)
+    except grpc.StatusError as error:
+        if error.code == grpc.NOT_FOUND:
+            seen = f"{client.peer} has the namespace {printable(name)}, but does not serve it yet"
+            raise blocked("not-ready", seen) from error
+        if error.code != grpc.INVALID_ARGUMENT:
+            raise
 
 
 def check(target: Target) -> tuple[str, ...]:
@@ -58,10 +87,10 @@ SCHEMES = (
         "temporal",
         "url",
         probe,
-        proves="the frontend serves workers; if the target names a namespace, it exists",
+        proves="the frontend serves workers; if the target names a namespace, clients can use it",
         not_proves="that workers run, or that workflows make progress",
         example="temporal://temporal.shop.svc/orders",
-        cost="one connection and one call of the health service; a namespace adds one call",
+        cost="one connection and one call of the health service; a namespace adds two calls",
         logins=("Bearer token", "metadata", "client certificate"),
         causes=(
             *("not-ready", "missing-object", "unsupported", "overloaded"),

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from service_precheck.net import protobuf
 from tests.bed.asking import Ask
 from tests.bed.daemon import Daemon
 from tests.bed.facts import check_version
@@ -56,6 +57,22 @@ def test_a_gate_waits_for_a_namespace(server: Temporal, gate: Callable[..., Gate
     assert running.running()
     assert server.cli("operator", "namespace", "create", "-n", "my shop").returncode == 0
     assert running.wait().status == 0
+
+
+@pytest.mark.parametrize("name", ["first", "second", "third"])
+def test_a_new_namespace(name: str, server: Temporal, ask: Ask) -> None:
+    """The frontend remembers for a second that a namespace was missing. The target is ready only after that.
+
+    A periodic refresh of the frontend's cache can end this second early, so the test has three cases.
+    """
+    target = f"temporal://{server.address}/{name}"
+    assert ask(target).cause == "missing-object"
+    # Field 4 is the retention: one day.
+    server.call("RegisterNamespace", protobuf.text(1, name) + b"\x22\x04\x08\x80\xa3\x05")
+    server.wait_until(lambda: ask(target).ready)
+    # The fields are the namespace, the workflow's ID, its type, its task queue and the request's ID.
+    fields = ((1, name), (2, "one"), (3, "\n\1t"), (4, "\n\1q"), (10, "request"))
+    server.call("StartWorkflowExecution", b"".join(protobuf.text(*one) for one in fields))
 
 
 def test_starts_under_the_gate(enter: Enter, gate: Callable[..., Gate]) -> None:
