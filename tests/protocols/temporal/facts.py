@@ -16,6 +16,7 @@ FACTS = Facts(
         "temporal": (
             Lie(b"\x00\x02\x08\x01", b"\x00\x02\x08\x02", "not-ready"),
             Lie(b"\n\x07default", b"\n\x07another", "protocol"),
+            Lie(b"default\x10\x01", b"default\x10\x02", "not-ready"),
         )
     },
 )

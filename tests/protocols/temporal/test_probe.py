@@ -19,9 +19,9 @@ SERVING = reply(protobuf.number(1, 1))
 INCOMPLETE = status(3, "Execution is not set on request.")
 
 
-def described(name: str) -> Reply:
-    """Return a reply that describes the namespace `name`."""
-    information = protobuf.text(1, name)
+def described(name: str, state: int = 1) -> Reply:
+    """Return a reply that describes the namespace `name`. The state 1 is REGISTERED."""
+    information = protobuf.text(1, name) + protobuf.number(2, state)
     return reply(b"\n" + bytes((len(information),)) + information)
 
 
@@ -47,6 +47,8 @@ def test_requests(ask: Ask) -> None:
     ("answer", "login", "cause", "hint"),
     [
         (described("other"), "", "protocol", ""),
+        (described("shop", 0), "", "not-ready", ""),
+        (described("shop", 3), "", "not-ready", ""),
         (reply(b""), "", "protocol", ""),
         (status(5, "no shop"), "", "missing-object", "temporal operator namespace create"),
         (status(7, "no"), "", "forbidden", ""),

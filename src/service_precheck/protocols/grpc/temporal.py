@@ -20,6 +20,9 @@ if TYPE_CHECKING:
     from ...net.stream import Attempt
 
 _WORKFLOWS = "temporal.api.workflowservice.v1.WorkflowService"
+# The values of NamespaceState. Clients can start workflows only in a registered namespace.
+_REGISTERED = 1
+_STATES = {2: "deprecated", 3: "deleted"}
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -40,7 +43,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 
 def _check_exists(client: grpc.Client, fields: grpc.Metadata, name: str) -> None:
-    """Raise NotReady unless the namespace is in Temporal's database."""
+    """Raise NotReady unless the namespace is in Temporal's database, in the state REGISTERED."""
     try:
         reply = client.call(f"/{_WORKFLOWS}/DescribeNamespace", protobuf.text(1, name), fields)
     except grpc.StatusError as error:
@@ -51,6 +54,10 @@ def _check_exists(client: grpc.Client, fields: grpc.Metadata, name: str) -> None
     information = protobuf.Message(reply, client.peer).message(1)
     if information.text(1) != name:
         raise blocked("protocol", f"{client.peer} described another namespace")
+    if (state := information.number(2)) != _REGISTERED:
+        shown = _STATES.get(state, f"in the state {state}")
+        seen = f"{client.peer} has the namespace {printable(name)}, but it is {shown}"
+        raise blocked("not-ready", seen)
 
 
 def _check_usable(client: grpc.Client, fields: grpc.Metadata, name: str) -> None:

@@ -75,6 +75,18 @@ def test_a_new_namespace(name: str, server: Temporal, ask: Ask) -> None:
     server.call("StartWorkflowExecution", b"".join(protobuf.text(*one) for one in fields))
 
 
+def test_a_deprecated_namespace(server: Temporal, ask: Ask) -> None:
+    """A deprecated namespace still exists, but clients cannot start workflows in it."""
+    assert server.cli("operator", "namespace", "create", "-n", "old").returncode == 0
+    # Field 2 contains the changes. Its field 4 is the state.
+    server.call("UpdateNamespace", protobuf.text(1, "old") + b"\x12\x02" + protobuf.number(4, 2))
+    verdict = ask(f"temporal://{server.address}/old")
+    assert verdict.cause == "not-ready"
+    assert verdict.seen.endswith("has the namespace old, but it is deprecated")
+    start = ("workflow", "start", "-n", "old", "--type", "t", "--task-queue", "q")
+    server.wait_until(lambda: "Deprecated" in server.cli(*start).stderr)
+
+
 def test_starts_under_the_gate(enter: Enter, gate: Callable[..., Gate]) -> None:
     """A gate opens when Temporal's own client works, and not earlier."""
     late = Temporal()
