@@ -3,7 +3,7 @@
     with InfluxDB() as server:
         server.works()                          # True if the server accepts a write
 
-With `certificate=`, clients must use TLS.
+With `certificate=`, clients must use TLS. With `logins=True`, they must log in.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 class InfluxDB(Daemon):
     """A server at `address`."""
 
-    def __init__(self, certificate: Certificate | None = None) -> None:
+    def __init__(self, certificate: Certificate | None = None, *, logins: bool = False) -> None:
         self.address = f"127.0.0.1:{free_port()}"
         self._scheme = "http" if certificate is None else "https"
         self._folder = Path(tempfile.mkdtemp(prefix="bed-influxdb-"))
@@ -50,6 +50,7 @@ class InfluxDB(Daemon):
                 wal-dir = "{self._folder}/wal"
             [http]
                 bind-address = "{self.address}"
+                auth-enabled = {str(logins).lower()}
                 {secure}
         """)
         super().__init__(need("influxd", "influxdb"), "run", "-config", str(settings))
@@ -71,6 +72,12 @@ class InfluxDB(Daemon):
         except OSError:
             return False
         return True
+
+    def create_user(self, user: str, password: str) -> None:
+        """Create a user without any permission. The server requires an administrator first."""
+        admin = "CREATE+USER+root+WITH+PASSWORD+'root'+WITH+ALL+PRIVILEGES"
+        self._post(f"query?q={admin}")
+        self._post(f"query?u=root&p=root&q=CREATE+USER+{user}+WITH+PASSWORD+'{password}'")
 
     def _post(self, page: str, data: bytes = b"") -> None:
         # This client only writes. The tests of the probe check the certificate.

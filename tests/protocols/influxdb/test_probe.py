@@ -64,6 +64,17 @@ def test_a_token(pages: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
     assert logins == {"Bearer apiv3_secret"}
 
 
+def test_a_token_that_is_not_checked(pages: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
+    """InfluxDB 2 ignores a token on both pages, and the verdict shows that."""
+    pages.on("/ping", page(204))
+    pages.on("/health", HEALTHY)
+    token = tmp_path / "token"
+    token.write_text("secret")
+    verdict = ask(f"{pages.url.replace('http://', 'influxdb://')}#token-file={token}")
+    assert verdict.ready
+    assert verdict.seen.endswith(" (token not checked)")
+
+
 @pytest.mark.parametrize(
     ("text", "words"),
     [

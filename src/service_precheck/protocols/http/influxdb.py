@@ -5,7 +5,7 @@ their data, but `/ping` with 503. And `/ping` does not report problems of a runn
 See the API references on docs.influxdata.com. An attempt costs the server two requests, or three for InfluxDB 3.
 
 If the target names a database, as in the URLs of InfluxDB's Python client, another request lists the databases
-that the login can use.
+that the login can use. This request also checks a password, which both pages ignore.
 """
 
 from __future__ import annotations
@@ -41,11 +41,13 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """
     try:
         started = _get(target, attempt, "/ping", ("status", (204, 204)))
+        ignores_token = True
     except NotReady as error:
         if error.verdict.cause != "unexpected-status":
             raise
         # InfluxDB 3 returns its version in JSON.
         started = _get(target, attempt, "/ping", ("json", "version"))
+        ignores_token = False
     # InfluxDB 1.7 and earlier do not have this page.
     _get(target, attempt, "/health", ("status", (200, 299)), ("status", (404, 404)))
     if database := percent_decoded(target.path[1:]):
@@ -58,6 +60,12 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             hint = "create it, or grant the login access to it"
             raise blocked("missing-object", seen, hint) from error
         return ready(f"{started.seen}, and the database {printable(database)} exists")
+    if target.user or target.text("user"):
+        _get(target, attempt, "/query", ("json", "results"), query=_DATABASES)
+        return ready(f"{started.seen}, and the login can send queries")
+    if ignores_token and target.text("token-file"):
+        # The query cannot check it, because InfluxDB 2 accepts no bearer token there.
+        return ready(f"{started.seen} (token not checked)")
     return started
 
 
@@ -102,10 +110,11 @@ SCHEMES = (
         "influxdb",
         "url",
         probe,
-        proves="InfluxDB has loaded its data and reports no problem; if the target names a database, it exists",
+        proves="InfluxDB has loaded its data and reports no problem; with a user, it accepts the login; if the target "
+        "names a database, it exists",
         not_proves="that the login may write to the database",
         example="influxdb://metrics.shop.svc",
-        cost="two or three requests that the server answers from memory; a database adds one request",
+        cost="two or three requests that the server answers from memory; a user or a database adds one request",
         logins=("password", "Bearer token", "client certificate"),
         causes=(
             *("not-ready", "missing-object", "unexpected-status", "unexpected-body", "redirect"),

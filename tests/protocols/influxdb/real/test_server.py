@@ -43,6 +43,20 @@ def test_ready(server: InfluxDB, ask: Ask) -> None:
     assert verdict.seen == "InfluxDB lists no database sho"
 
 
+def test_logins(ask: Ask, enter: Enter) -> None:
+    """The probe checks a password even if the target names no database. The user needs no permission."""
+    guarded = enter(InfluxDB(logins=True))
+    guarded.wait_until(lambda: ask(f"influxdb://{guarded.address}").ready)
+    assert ask(f"influxdb://app:secret@{guarded.address}").cause == "forbidden"
+    guarded.create_user("app", "secret")
+    assert ask(f"influxdb://app:wrong@{guarded.address}").cause == "auth-refused"
+    assert ask(f"influxdb://app:wrong@{guarded.address}/shop").cause == "auth-refused"
+    assert ask(f"influxdb://{guarded.address}/shop").cause == "auth-required"
+    verdict = ask(f"influxdb://app:secret@{guarded.address}")
+    assert verdict.ready, verdict
+    assert verdict.seen.endswith(", and the login can send queries")
+
+
 def test_starts_under_the_gate(enter: Enter, gate: Callable[..., Gate]) -> None:
     """A gate opens when the server accepts writes, and not earlier. After a restart, so does a second gate."""
     late = InfluxDB()
