@@ -293,6 +293,39 @@ def test_required_brokers(stopped: int, options: str, is_ready: bool, ask: Ask) 
 
 
 @pytest.mark.parametrize(
+    ("isr", "stopped", "least", "connections", "words"),
+    [
+        ((1, 3, 4), (), 1, [0, 0, 0], ""),
+        ((1, 3, 4), (), 2, [0, 1, 0], ""),
+        ((1, 3, 4), (3,), 2, [0, 0, 1], ""),
+        ((1, 3, 4), (3,), 3, [0, 0, 1], "2 in-sync replicas that answer; 3 are required: "),
+        ((1, 3, 4), (3, 4), 2, [0, 0, 0], "1 in-sync replica that answers; 2 are required: "),
+        ((1, 9), (), 2, [0, 0, 0], "1 in-sync replica that answers; 2 are required"),
+        ((1, 1), (), 2, [0, 0, 0], "1 in-sync replica; 2 are required"),
+    ],
+)
+def test_in_sync_replicas(
+    isr: Sequence[int],
+    stopped: Sequence[int],
+    least: int,
+    connections: list[int],
+    words: str,
+    ask: Ask,
+) -> None:
+    """Only in-sync replicas that answer count. The probe connects to no more of them than it needs."""
+    with ExitStack() as stack:
+        brokers = {node: stack.enter_context(Broker()) for node in (1, 2, 3, 4)}
+        listed = [(node, one.host, one.port) for node, one in brokers.items()]
+        brokers[1].replies["Metadata"] = metadata(listed, topic("orders", partition(0, isr=isr)))
+        for node in stopped:
+            brokers[node].shut()
+        verdict = ask(f"kafka://{brokers[1].address}#topic=orders#min-isr={least}")
+        assert [len(one.connections) for one in brokers.values()] == [1, *connections]
+    assert verdict.cause == ("too-few" if words else None), verdict
+    assert words in verdict.seen
+
+
+@pytest.mark.parametrize(
     ("options", "is_ready"),
     [
         ("", True),

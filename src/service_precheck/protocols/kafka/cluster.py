@@ -9,6 +9,7 @@ from .errors import explain_topic
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from ...model import Verdict
     from .messages import Cluster, Topic
     from .options import Spec
 
@@ -63,9 +64,47 @@ def _check_topic(peer: str, topic: Topic, spec: Spec) -> None:
         if partition.error not in (0, messages.REPLICA_NOT_AVAILABLE):
             raise explain_topic(peer, partition.error, subject)
     for partition in topic.partitions:
-        if partition.in_sync < spec.min_isr:
-            replicas = count(partition.in_sync, "in-sync replica")
+        if len(partition.in_sync) < spec.min_isr:
+            replicas = count(len(partition.in_sync), "in-sync replica")
             raise _too_few(f"partition {partition.index} of {name} has {replicas}", spec.min_isr)
+
+
+def find_followers(cluster: Cluster, answered: set[int], spec: Spec) -> set[int]:
+    """Return the in-sync replicas of all partitions for which too few of them have answered."""
+    return {
+        node
+        for topic in cluster.topics
+        for partition in topic.partitions
+        if len(answered.intersection(partition.in_sync)) < spec.min_isr
+        for node in partition.in_sync
+    }
+
+
+def check_in_sync(
+    cluster: Cluster, answered: set[int], failed: dict[int, Verdict], spec: Spec
+) -> None:
+    """Check that enough in-sync replicas of each partition have answered. Raises NotReady (`too-few`).
+
+    The metadata alone do not prove this. They list a broker until a controller removes it.
+    """
+    for topic in cluster.topics:
+        for partition in topic.partitions:
+            number = len(answered.intersection(partition.in_sync))
+            if number >= spec.min_isr:
+                continue
+            replicas = (
+                f"partition {partition.index} of {printable(topic.name)} has {answering(number)}"
+            )
+            error = _too_few(replicas, spec.min_isr)
+            if nodes := failed.keys() & partition.in_sync:
+                reason = failed[min(nodes)]
+                raise blocked("too-few", f"{error.verdict.seen}: {reason.seen}", reason.hint)
+            raise error
+
+
+def answering(number: int) -> str:
+    """Return a text such as `2 in-sync replicas that answer`."""
+    return f"{count(number, 'in-sync replica')} that answer{'s' if number == 1 else ''}"
 
 
 def _too_few(seen: str, required: int) -> NotReady:

@@ -92,17 +92,17 @@ class Broker(Frozen):
 class Partition(Frozen):
     """A partition of a topic.
 
-    `leader` is the ID of a broker, or -1 if the partition has no leader. `in_sync` is the number of replicas
-    that are in sync.
+    `leader` is the ID of a broker, or -1 if the partition has no leader. `in_sync` contains the IDs of the
+    brokers whose replicas are in sync.
     """
 
     __slots__ = ("error", "in_sync", "index", "leader")
     error: int
     index: int
     leader: int
-    in_sync: int
+    in_sync: tuple[int, ...]
 
-    def __init__(self, error: int, index: int, leader: int, in_sync: int) -> None:
+    def __init__(self, error: int, index: int, leader: int, in_sync: tuple[int, ...]) -> None:
         self._set(error=error, index=index, leader=leader, in_sync=in_sync)
 
 
@@ -240,14 +240,12 @@ def _topic(reader: Reader) -> Topic:
 
 def _partition(reader: Reader) -> Partition:
     error, index, leader = reader.integer(2), reader.integer(4), reader.integer(4)
-    _count(reader)  # replicas
-    in_sync = _count(reader)
-    _count(reader)  # offline replicas
+    _nodes(reader)  # replicas
+    in_sync = _nodes(reader)
+    _nodes(reader)  # offline replicas
     return Partition(error, index, leader, in_sync)
 
 
-def _count(reader: Reader) -> int:
-    """Read an array of broker IDs, and return only their number."""
-    number = max(0, reader.integer(4))
-    reader.take(4 * number)
-    return number
+def _nodes(reader: Reader) -> tuple[int, ...]:
+    """Read an array of broker IDs, and drop duplicates. A tuple needs much less memory than a set."""
+    return tuple({reader.integer(4) for _ in reader.each()})

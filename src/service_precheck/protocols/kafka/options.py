@@ -21,7 +21,11 @@ def _read_topic(text: str) -> str:
 OPTIONS = (
     Option("topic", Kind("TOPIC", _read_topic), "a topic that must exist", many=True),
     Option("partitions", NUMBER, "the minimum number of partitions of each topic"),
-    Option("min-isr", NUMBER, "the minimum number of in-sync replicas of each partition"),
+    Option(
+        "min-isr",
+        NUMBER,
+        "the minimum number of in-sync replicas of each partition that must answer",
+    ),
     Option(
         "brokers",
         NUMBER,

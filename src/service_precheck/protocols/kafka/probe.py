@@ -8,7 +8,7 @@ client:
 2. It requests the brokers and topics that this broker knows (Metadata). This never creates a topic.
 3. It connects to other brokers at the addresses that they advertise. Each broker that leads a partition of
    a required topic must return the end of that partition (ListOffsets). If fewer brokers have answered than
-   `brokers` requires, the probe connects to more of them. At least one broker must answer.
+   `brokers` or `min-isr` requires, the probe connects to more of them. At least one broker must answer.
 
 An attempt costs each of these brokers a connection and a few small requests. It writes nothing.
 """
@@ -22,7 +22,7 @@ from ...net import host_port, is_address, is_name
 from ...targets import NOBODY, Scheme, Target
 from ...targets.security import NO_LOGIN, try_tls_files
 from . import messages
-from .cluster import check_cluster, count, find_leaders
+from .cluster import answering, check_cluster, check_in_sync, count, find_followers, find_leaders
 from .errors import explain_advertised, explain_topic
 from .login import Connector
 from .options import MECHANISMS, OPTIONS, Spec, check
@@ -68,18 +68,20 @@ def _without_login(client: Client, spec: Spec) -> Verdict:
 
 def _check_brokers(
     connector: Connector, attempt: Attempt, first: Client, leaders: dict[int, Led], spec: Spec
-) -> list[int]:
-    """Check all brokers that lead a partition, then others until enough brokers have answered.
+) -> set[int]:
+    """Check all brokers that lead a partition, then others until enough brokers and in-sync replicas have answered.
 
-    Return the IDs of the brokers that answered. Brokers that share an address count as one, because the
-    same broker may answer for all of them.
+    Return the IDs of the brokers that answered. Brokers that share an address count as one for `brokers`,
+    because the same broker may answer for all of them.
     """
     required = spec.brokers or (0 if leaders else 1)
-    answered: list[int] = []
+    answered: set[int] = set()
     # The first broker that answered at each address.
     nodes: dict[str, int] = {}
     shared = ""
-    failed = 0
+    failed: dict[int, Verdict] = {}
+    failures = 0
+    followers = find_followers(first.cluster, answered, spec)
     # Check the leaders first, and then the broker to which the probe is already connected.
     brokers = sorted(
         first.cluster.brokers,
@@ -91,26 +93,32 @@ def _check_brokers(
     )
     for number, broker in enumerate(brokers):
         leads = broker.node in leaders
-        if not leads and len(nodes) >= required:
-            break
+        needed = leads or broker.node in followers
+        if not needed and len(nodes) >= required:
+            continue
         address = host_port(broker.host.lower(), broker.port)
         if address in nodes:
             shared = f"brokers {nodes[address]} and {broker.node} at {printable(address)}"
-            if not leads:
+            if not needed:
                 continue
         pieces = 1 if leads else min(_SHARE, len(brokers) - number)
         try:
             _check_broker(
                 connector, attempt.share(pieces), first, broker, leaders.get(broker.node, {})
             )
-        except NotReady:
-            failed += 1
-            give_up = failed >= max(MOST_FAILED, required) or net.monotonic() >= attempt.deadline
-            if leads or give_up or len(brokers) - failed < required:
+        except NotReady as error:
+            failures += 1
+            failed[broker.node] = error.verdict
+            if leads or len(brokers) - failures < required:
+                raise
+            if failures >= max(MOST_FAILED, required) or net.monotonic() >= attempt.deadline:
+                check_in_sync(first.cluster, answered, failed, spec)
                 raise
         else:
-            answered.append(broker.node)
+            answered.add(broker.node)
             nodes.setdefault(address, broker.node)
+            followers = find_followers(first.cluster, answered, spec)
+    check_in_sync(first.cluster, answered, failed, spec)
     if len(nodes) < required:
         seen = f"{first.peer} advertises both {shared}, so the gate counts only {count(len(nodes), 'broker')}"
         hint = "give each broker its own address in advertised.listeners; if a proxy serves them all, remove #brokers="
@@ -170,14 +178,14 @@ def _check_leader(client: Client, broker: Broker, led: Led) -> None:
                 raise explain_topic(peer, error, f"partition {index} of {topic}")
 
 
-def _proof(client: Client, answered: list[int], spec: Spec) -> str:
+def _proof(client: Client, answered: set[int], spec: Spec) -> str:
     """Return the text of the ready verdict."""
     nodes = ", ".join(map(str, sorted(answered)))
     which = f"brokers {nodes} answer at their advertised addresses"
     if len(answered) == 1:
         which = f"broker {nodes} answers at its advertised address"
     proof = f"{client.peer} lists {count(len(client.cluster.brokers), 'broker')}; {which}"
-    replicas = f" and at least {count(spec.min_isr, 'in-sync replica')}" if spec.min_isr else ""
+    replicas = f" and at least {answering(spec.min_isr)}" if spec.min_isr else ""
     for topic in client.cluster.topics:
         partitions = count(len(topic.partitions), "partition")
         proof += f"; topic {printable(topic.name)} has {partitions}, each with a leader that answers{replicas}"

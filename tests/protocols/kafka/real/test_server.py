@@ -137,7 +137,7 @@ def test_ready(cluster: Kafka, ask: Ask, driver: Driver) -> None:
     assert ask(f"kafka://{place}#brokers=2").seen == both
     orders = f"{both}; topic orders has 4 partitions, each with a leader that answers"
     assert ask(f"kafka://{place}#topic=orders").seen == orders
-    synced = f"{orders} and at least 2 in-sync replicas"
+    synced = f"{orders} and at least 2 in-sync replicas that answer"
     assert ask(f"kafka://{place}#topic=orders#partitions=4#min-isr=2").seen == synced
     other = f"{one}; topic other has 1 partition, each with a leader that answers"
     assert ask(f"kafka://{place}#topic=other").seen == other
@@ -441,8 +441,17 @@ def test_killed_broker(cluster: Kafka, ask: Ask, gate: Callable[..., Gate], driv
     assert driver.works(place, "safe", 3, {"acks": "all"})
 
 
-def test_without_the_controller(cluster: Kafka, ask: Ask, driver: Driver) -> None:
-    """If the controller is down, the other broker still serves the partitions that it leads."""
+def test_without_the_controller(
+    cluster: Kafka, ask: Ask, gate: Callable[..., Gate], driver: Driver
+) -> None:
+    """If the controller is down, the other broker still serves the partitions that it leads.
+
+    Its metadata no longer change, so `min-isr` must not rely on them alone.
+    """
+    # Earlier tests may have moved the partition's leader, so this test creates its own topic.
+    cluster.create_on("copied", 2, 1)
+    copied = f"kafka://{cluster.where('PLAIN', 2)}#topic=copied#min-isr=2"
+    assert gate(copied).wait().status == 0
     cluster.stop(1, signal.SIGKILL)
     try:
         place = cluster.where("PLAIN", 2)
@@ -450,6 +459,10 @@ def test_without_the_controller(cluster: Kafka, ask: Ask, driver: Driver) -> Non
         assert driver.works(place, "lonely")
         check_blocked(ask(f"kafka://{place}#topic=other"), "refused", "advertises broker 1")
         assert not driver.works(place, "other", 0.5)
+        # Nobody removes broker 1 from the in-sync replicas, so the leader waits for it.
+        verdict = ask(copied)
+        check_blocked(verdict, "too-few", "1 in-sync replica that answers; 2 are", "broker 1 at")
+        assert not driver.works(place, "copied", 0.5, {"acks": "all"})
         check_blocked(ask(f"kafka://{cluster.controller}"), "refused")
     finally:
         cluster.start(1)
