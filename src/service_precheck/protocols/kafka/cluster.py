@@ -18,8 +18,9 @@ if TYPE_CHECKING:
 
 
 def check_cluster(peer: str, cluster: Cluster, spec: Spec) -> None:
-    """Check that the cluster has a controller and enough brokers.
+    """Check that the cluster lists a controller and enough brokers.
 
+    Only a cluster that uses ZooKeeper lists its real controller. In KRaft mode, a broker lists any broker.
     Raises NotReady (`no-leader`, `too-few`).
     """
     brokers = count(len(cluster.brokers), "broker")

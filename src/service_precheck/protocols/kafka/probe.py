@@ -189,7 +189,7 @@ def _proof(client: Client, answered: set[int], spec: Spec) -> str:
     for topic in client.cluster.topics:
         partitions = count(len(topic.partitions), "partition")
         proof += f"; topic {printable(topic.name)} has {partitions}, each with a leader that answers{replicas}"
-    return proof
+    return f"{proof} (controllers not checked)"
 
 
 SCHEMES = (
@@ -199,7 +199,7 @@ SCHEMES = (
         probe,
         proves="at least one broker answers at the address that it advertises to clients; with `topic`, so does "
         "the leader of each partition",
-        not_proves="that the user may write or read",
+        not_proves="that the user may write or read, or that the controllers have a quorum",
         example="kafka://kafka-0.kafka.shop.svc,kafka-1.kafka.shop.svc#topic=orders#min-isr=2",
         cost="a connection to each checked broker, and a few small requests",
         logins=MECHANISMS,

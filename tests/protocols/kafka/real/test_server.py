@@ -131,16 +131,17 @@ def test_version(cluster: Kafka) -> None:
 def test_ready(cluster: Kafka, ask: Ask, driver: Driver) -> None:
     """A ready verdict lists what the probe has checked: brokers, leaders of topics and in-sync replicas."""
     place = cluster.place
+    limit = " (controllers not checked)"
     one = f"{place} lists 2 brokers; broker 1 answers at its advertised address"
     both = f"{place} lists 2 brokers; brokers 1, 2 answer at their advertised addresses"
-    assert ask(f"kafka://{place}").seen == one
-    assert ask(f"kafka://{place}#brokers=2").seen == both
+    assert ask(f"kafka://{place}").seen == one + limit
+    assert ask(f"kafka://{place}#brokers=2").seen == both + limit
     orders = f"{both}; topic orders has 4 partitions, each with a leader that answers"
-    assert ask(f"kafka://{place}#topic=orders").seen == orders
+    assert ask(f"kafka://{place}#topic=orders").seen == orders + limit
     synced = f"{orders} and at least 2 in-sync replicas that answer"
-    assert ask(f"kafka://{place}#topic=orders#partitions=4#min-isr=2").seen == synced
+    assert ask(f"kafka://{place}#topic=orders#partitions=4#min-isr=2").seen == synced + limit
     other = f"{one}; topic other has 1 partition, each with a leader that answers"
-    assert ask(f"kafka://{place}#topic=other").seen == other
+    assert ask(f"kafka://{place}#topic=other").seen == other + limit
     two = ask(f"kafka://{place}#topic=other#topic=lonely")
     assert two.ready
     assert "other has" in two.seen
