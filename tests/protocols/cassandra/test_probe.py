@@ -198,10 +198,12 @@ def test_one_part_is_missing(ask: Ask) -> None:
 
 @pytest.mark.parametrize(("count", "reads"), [(0, 1), (MOST_PARTS, 48), (MOST_PARTS + 1, 25)])
 def test_number_of_reads(count: int, reads: int, ask: Ask) -> None:
-    """However many parts a table has, an attempt reads at most MOST_PARTS of them."""
+    """However many parts a table has, an attempt reads at most MOST_PARTS of them, and reports a sample."""
     local = rows((b"4.0", b"dc1", tokens(*range(count))))
     with Node({"SELECT release": local, "SELECT tokens": VOID}) as node:
-        assert ask(f"cassandra://{node.address}/shop#table=orders").ready
+        verdict = ask(f"cassandra://{node.address}/shop#table=orders")
+        assert verdict.ready
+        assert ("can read a sample of shop.orders" in verdict.seen) == (count > MOST_PARTS)
         assert sum("token(" in one for one in node.statements) == reads
 
 

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 # The most parts of a table that one attempt reads. A cluster of three nodes with Cassandra's default settings has
 # this many parts.
 MOST_PARTS = 48
+_MOST_PEERS = 20
 # Every node would report these causes. So after the first such reply, the probe does not try the other hosts.
 _OF_THE_CLUSTER = (
     *("auth-required", "auth-refused", "forbidden"),
@@ -84,8 +85,7 @@ def _check(target: Target, spec: Spec, client: Client) -> str:
         _use_keyspace(spec, client)
         proven += f", has the keyspace {spec.keyspace}"
     if spec.table:
-        _read_table(spec, client, tokens)
-        proven += f", can read {spec.keyspace}.{spec.table} at the level {spec.consistency}"
+        proven += f", can read {_read_table(spec, client, tokens)} at the level {spec.consistency}"
     return f"{client.peer} {proven} ({description})"
 
 
@@ -123,10 +123,10 @@ def _use_keyspace(spec: Spec, client: Client) -> None:
         raise blocked("no-such-database", seen, _lower_case(spec.keyspace)) from error
 
 
-def _read_table(spec: Spec, client: Client, own: bytes) -> None:
+def _read_table(spec: Spec, client: Client, own: bytes) -> str:
     """Read from each part of the table at the required consistency level. Raises NotReady.
 
-    `own` contains the tokens of this node.
+    `own` contains the tokens of this node. Return a description of what the probe has read.
     """
     table = f"{spec.keyspace}.{spec.table}"
     where = f"keyspace_name = '{spec.keyspace}' AND table_name = '{spec.table}'"
@@ -140,7 +140,9 @@ def _read_table(spec: Spec, client: Client, own: bytes) -> None:
         seen = f"{client.peer} has no table {table}"
         raise blocked("missing-object", seen, _lower_case(spec.table))
     names = ", ".join('"' + _text(name).replace('"', '""') + '"' for _, name in key)
-    parts = _parts(client, own)
+    parts, complete = _parts(client, own)
+    if not complete:
+        table = f"a sample of {table}"
     token = f"token({names})"
     read = f'SELECT {token} FROM "{spec.keyspace}"."{spec.table}" WHERE {token} = '  # noqa: S608
     errors = client.try_all([f"{read}{part} LIMIT 1" for part in parts], spec.consistency)
@@ -150,11 +152,12 @@ def _read_table(spec: Spec, client: Client, own: bytes) -> None:
         some = f"{len(errors)} of {len(parts)} parts of " if len(errors) < len(parts) else ""
         doing = f"read {some}{table} at the level {spec.consistency}"
         raise explain(errors[0], spec, doing) from errors[0]
+    return table
 
 
-def _parts(client: Client, own: bytes) -> list[int]:
-    """Return the tokens of the cluster. If there are more than MOST_PARTS, choose some of them."""
-    others = client.query("SELECT tokens FROM system.peers LIMIT 20", 1)
+def _parts(client: Client, own: bytes) -> tuple[list[int], bool]:
+    """Return the tokens of the cluster, at most MOST_PARTS, and whether these are all of them."""
+    others = client.query(f"SELECT tokens FROM system.peers LIMIT {_MOST_PEERS}", 1)  # noqa: S608
     try:
         tokens = sorted(
             int(token) for each in (own, *(row[0] for row in others)) for token in elements(each)
@@ -162,7 +165,8 @@ def _parts(client: Client, own: bytes) -> list[int]:
     except ValueError as error:
         seen = f"{client.peer} uses a partitioner whose tokens are not numbers"
         raise blocked("unsupported", seen, "remove #table=") from error
-    return tokens[:: max(1, -(-len(tokens) // MOST_PARTS))] or [0]
+    complete = len(tokens) <= MOST_PARTS and len(others) < _MOST_PEERS
+    return tokens[:: max(1, -(-len(tokens) // MOST_PARTS))] or [0], complete
 
 
 def _lower_case(name: str) -> str:
