@@ -837,3 +837,92 @@ def test_anti_affinity() -> None:
         )
     assert first_line(snapshot).endswith(" rules out every node.")
     assert "get pods -o wide    # then add a node, run fewer replicas, or " in snapshot.text()
+
+
+def crashing_with(line: str, service: str = "rabbitmq") -> Snapshot:
+    """Return a stack in which `worker` crashes with this line, and a Service with this name is down."""
+    snapshot = Snapshot.of("81")
+    thing = snapshot.one("Service", "rabbitmq")
+    thing["metadata"]["name"] = service
+    snapshot.logs = dict.fromkeys(
+        snapshot.logs, line.replace("ADDRESS", thing["spec"]["clusterIP"])
+    )
+    return snapshot
+
+
+@pytest.mark.parametrize(
+    ("line", "service"),
+    [
+        ("httpd: bad address 'tcp://10.1.2.3:5000'", "other"),
+        ("getaddrinfo ENOTFOUND http://10.1.2.3", "other"),
+        ("getaddrinfo ENOTFOUND undefined", "other"),
+        ("nc: bad address 'fd00::1'", "other"),
+        ("nc: bad address '5432'", "other"),
+        ("nc: bad address 'app:1234@10.1.2.3'", "other"),
+        ('could not translate host name "ter2@10.1.2.3" to address', "other"),
+        ("error: can't find config", "other"),
+        ("error: can't resolve host name", "other"),
+        ("the server host is unreachable", "other"),
+        ("dns lookup failed: no such host", "other"),
+        ("java.net.UnknownHostException: failed to resolve it", "other"),
+        ("cannot connect to redis://10.1.2.3:6379", "redis"),
+        ("cannot connect to jdbc:mysql://10.1.2.3", "mysql"),
+        ("cannot connect to amqp://orders:x@10.1.2.3", "orders"),
+        ("cannot connect to orders@10.1.2.3", "orders"),
+        ("cannot connect to http://example.com/orders", "orders"),
+        ("cannot connect to 10.1.2.3:5432/orders", "orders"),
+        ("cannot connect to /run/redis/socket", "redis"),
+        ('connection failed for user "postgres"', "postgres"),
+        ("failed to connect to `user=orders database=orders`", "orders"),
+        ("could not connect to server: Connection refused", "server"),
+        ("nc: can't connect to remote host (10.1.2.3)", "host"),
+        ("main.go:42: connection refused", "go"),
+    ],
+)
+def test_words_that_are_not_hosts(line: str, service: str) -> None:
+    """Schemes, users, paths and prose name neither a missing Service nor one that is down."""
+    answer = "worker is not up: it keeps crashing with exit status 1."
+    assert first_line(crashing_with(line, service), "worker") == answer
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "nc: bad address 'db'",
+        "wget: bad address 'db:80'",
+        "nslookup: can't resolve 'db'",
+        "** server can't find db.shop.svc.cluster.local.: NXDOMAIN",
+        "dial tcp: lookup db on 10.96.0.10:53: no such host",
+        'could not translate host name "db" to address',
+        "Unknown MySQL server host 'db' (-2)",
+        "Error: getaddrinfo ENOTFOUND db db:5432",
+        "java.net.UnknownHostException: db",
+        "java.net.UnknownHostException: db: Name or service not known",
+    ],
+)
+def test_hosts_that_do_not_exist(line: str) -> None:
+    """Each of these clients reports a name that does not resolve."""
+    assert first_line(crashing_with(line), "worker") == "worker is not up: there is no service db."
+
+
+@pytest.mark.parametrize(
+    ("line", "service"),
+    [
+        ("cannot connect to amqp://app:x@mq:5672/orders", "mq"),
+        ("cannot connect to amqp://other:5672/a,amqp://mq:5672/a", "mq"),
+        ("Connection refused: /ADDRESS:5672", "mq"),
+        ("waiting for service/mq", "mq"),
+        ("could not connect to server:5672", "server"),
+        ("waiting for user to start", "user"),
+    ],
+)
+def test_hosts_among_other_words(line: str, service: str) -> None:
+    """The search still finds the host next to a scheme, a user or a path."""
+    assert f"because it cannot reach {service}" in crashing_with(line, service).text("worker")
+
+
+def test_a_loop_that_prints_a_url() -> None:
+    """If the variable contains a URL, its scheme is not the host."""
+    script = "until wget $API_HOST; do echo waiting for $API_HOST; done"
+    snapshot = with_loop(waiting_for_api("api:80"), "web", script, "waiting for http://api\n")
+    assert "no service" not in snapshot.text("web")

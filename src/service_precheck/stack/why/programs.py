@@ -32,14 +32,26 @@ if TYPE_CHECKING:
 _LABEL = r"[a-z0-9][a-z0-9-]{0,62}"
 # A name or an address in a log, and its port.
 _WORD = re.compile(rf"(?<![\w.-])({_LABEL}(?:\.{_LABEL})*)(?![\w-])\.?(?::(\d{{2,5}})\b)?")
-# How BusyBox, Go, libpq, MySQL, Node and Java report a name that does not exist.
+# The parts of a line that do not name a host, even if a Service has such a name. The groups may name one.
+_NO_HOST = re.compile(
+    # A URL, a login and a path. Java writes an address after a slash.
+    r"""(?:jdbc:)?\b[\w+]+://(?:\S*@)?([^\s/?"']*)[^\s,"']*|[^\s"'=(]+@|(?<![a-z])/(?!\d+\.)[^\s,"']*"""
+    r"""|\b(?:(user) ["']?|(?:user|username|dbname|database)=["']?)[\w-]+(?![\w-]|[.:]\w)"""
+    r"|\b[\w-]+\.(?:cc?|cpp|cs|go|java|js|php|py|rb|rs|ts):\d+"
+    r"|\b(?:(?:remote|such|unknown|to|resolve|translate) host|to (?:the )?server|dial tcp)(?![\w-]|[.:]\w)"
+)
+# The end of a host, as opposed to that of a scheme, a user, or the first group of an IPv6 address.
+_END = r"(?![\w-]|\.\w|:[:/]|:\w*:\w|\S*@)"
+# How BusyBox, libpq, MySQL, Node, Go and Java report a name that does not exist.
 _UNKNOWN_HOST = re.compile(
-    r"(?:bad address|can't (?:resolve|find)|lookup(?=.*no such host)|translate host name|server host|ENOTFOUND"
-    rf"""|UnknownHostException:) ["']?({_LABEL}(?:\.{_LABEL})*)"""
+    r"""(?:(?:bad address|can't resolve|translate host name|server host) ["']|server can't find """
+    r"|(?:getaddrinfo|query\w+) ENOTFOUND |lookup (?=\S+(?: on \S+)?: no such host)"
+    r"|UnknownHostException: (?![\w.-]+ [a-z]))"
+    rf"(?!(?:\d+|error|failed|null|undefined)(?![\w.-]))({_LABEL}(?:\.{_LABEL})*){_END}"
 )
 # A script that prints the host from a variable, and the line that it prints.
 _PRINTS_HOST = re.compile(r"[Ww]aiting for \$[{(]?\w*HOST\b")
-_AWAITED = re.compile(rf"^[Ww]aiting for ({_LABEL})(?![\w-]|\.\w)")
+_AWAITED = re.compile(rf"^[Ww]aiting for ({_LABEL}){_END}")
 # A name with a dot in a command, and its port.
 _REMOTE = re.compile(
     rf"(?:\b(?P<scheme>\w{{1,20}})://(?:\S{{1,200}}@)?|(?<![\w./$@}})-]))(?P<host>{_LABEL}(?:\.{_LABEL})+|localhost)\.?[\"']?"
@@ -149,7 +161,7 @@ def _complaints(cluster: Cluster, container: Container, log: str) -> Iterator[tu
             unknown += (
                 one for one in _AWAITED.findall(line[:500]) if one not in prints_host.string
             )
-        for host, port in _WORD.findall(line[:500]):
+        for host, port in _WORD.findall(_NO_HOST.sub(r" \1\2 ", line[:500])):
             # Each other namespace costs a request, so a name with a dot must look like a host.
             is_host = port or ".svc" in host or "." not in host or host[-1].isdecimal()
             place = cluster.place(host, pod.namespace) if is_host or host in unknown else None
