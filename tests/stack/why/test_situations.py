@@ -926,3 +926,14 @@ def test_a_loop_that_prints_a_url() -> None:
     script = "until wget $API_HOST; do echo waiting for $API_HOST; done"
     snapshot = with_loop(waiting_for_api("api:80"), "web", script, "waiting for http://api\n")
     assert "no service" not in snapshot.text("web")
+
+
+@pytest.mark.parametrize(("has_links", "is_set"), [(True, False), (False, False), (True, True)])
+def test_a_service_link_in_last_words(has_links: bool, is_set: bool) -> None:
+    """Kubernetes sets `NAME_PORT` to a URL, but many applications expect a number there."""
+    snapshot = crashing_with("ValueError: invalid port 'tcp://ADDRESS:5672'", "my-queue")
+    spec = snapshot.one("Pod", "worker")["spec"]
+    spec["enableServiceLinks"] = has_links
+    spec["containers"][0]["env"] = [{"name": "MY_QUEUE_PORT", "value": "1"}] * is_set
+    advice = "Kubernetes sets MY_QUEUE_PORT to this tcp:// address"
+    assert (advice in snapshot.text("worker")) == (has_links and not is_set)

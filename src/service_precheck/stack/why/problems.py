@@ -81,7 +81,23 @@ class Problems(Explainer):
         # Different programs, and programs that report no error, may end with the same words by chance.
         errors = errors_in(quotes)
         evidence = (self._pod.namespace, image, how, *errors) if errors else ()
-        return self._step(words, self._cause("crash", sentence, "", logs, evidence), *quotes)
+        advice = self._service_link(container, quotes)
+        return self._step(words, self._cause("crash", sentence, advice, logs, evidence), *quotes)
+
+    def _service_link(self, container: Container, quotes: tuple[str, ...]) -> str:
+        """Return advice if a container's last words contain the value of a Service's variable `NAME_PORT`, or ""."""
+        found = re.search(r"tcp://([\d.]+):\d", " ".join(quotes))
+        place = self._cluster.place(found[1], self._pod.namespace) if found else None
+        has_links = self._pod.pod.get("enableServiceLinks") is not False
+        if not place or place.namespace != self._pod.namespace or not has_links:
+            return ""
+        name = f"{place.service.upper().replace('-', '_')}_PORT"
+        if any(text(one, "name") == name for one in parts(container.spec, "env")):
+            return ""
+        return (
+            f"Kubernetes sets {name} to this tcp:// address; "
+            f"if the application expects a number, set enableServiceLinks: false in {self._workload}"
+        )
 
     def back_off(self, container: Container, dependency: str, advice: str) -> Step:
         """Explain that a container has given up on a dependency that is ready now."""
