@@ -937,3 +937,15 @@ def test_a_service_link_in_last_words(has_links: bool, is_set: bool) -> None:
     spec["containers"][0]["env"] = [{"name": "MY_QUEUE_PORT", "value": "1"}] * is_set
     advice = "Kubernetes sets MY_QUEUE_PORT to this tcp:// address"
     assert (advice in snapshot.text("worker")) == (has_links and not is_set)
+
+
+def test_the_log_behind_a_failing_probe() -> None:
+    """A 404 looks like a wrong path, but the log may show another reason."""
+    snapshot = Snapshot.of("65")
+    (key,) = (key for key in snapshot.logs if key.endswith("/api"))
+    snapshot.logs[key] = "recovering\n" + "write error: No space left on device, token=abc\n" * 21
+    (cause,) = snapshot.document("web")["causes"]
+    assert cause["steps"][-1]["quotes"] == [
+        "Readiness probe failed: HTTP probe failed with statuscode: 404",
+        "its log: write error: No space left on device, token=***",
+    ]

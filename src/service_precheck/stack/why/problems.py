@@ -157,7 +157,9 @@ class Problems(Explainer):
         advice = f"then correct the application, or the probe in {self._workload}"
         words = f"has run for {duration(runs)}, but is not ready{which}"
         cause = self._cause("probe", sentence, advice, logs)
-        return self._step(words, cause, message, _probe_command(container, probe))
+        lines = container.quoted(last_words(self._cluster.requests.log(container)))
+        quotes = tuple(f"its log: {line}" for line in lines)
+        return self._step(words, cause, message, _probe_command(container, probe), *quotes)
 
     def busy(self, container: Container) -> Step:
         """Explain that an init container or a job is still at work."""
