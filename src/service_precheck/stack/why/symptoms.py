@@ -325,9 +325,9 @@ class Symptoms:
 def not_listening(cluster: Cluster, pod: Pod, port: str) -> Cause:
     """Return the cause that a pod is ready, but refuses connections."""
     workload = cluster.subject(pod).workload
-    is_young = cluster.now - pod.ready_since < STUCK
-    sentence = f"{cluster.called(workload)} runs, but nothing listens on {port}{' yet' * is_young}"
     has_probe = any("readinessProbe" in one.spec for one in pod.main)
+    may_start = not has_probe and cluster.now - pod.ready_since < STUCK
+    sentence = f"{cluster.called(workload)} runs, but nothing listens on {port}{' yet' * may_start}"
     other = ASK_AGAIN if has_probe else "if it is only slow, give it a readiness probe"
     advice = f"it must listen on this port, and on 0.0.0.0, not only on 127.0.0.1; {other}"
     return Cause(
