@@ -961,3 +961,49 @@ def test_a_young_pod_that_refuses(has_probe: bool) -> None:
     if has_probe:
         pod["spec"]["containers"][0]["readinessProbe"] = {"exec": {"command": ["true"]}}
     assert first_line(snapshot, "web").endswith("port 80." if has_probe else "port 80 yet.")
+
+
+@pytest.mark.parametrize(
+    ("stack", "question", "reason"),
+    [
+        ("93", "db", "it runs, but nothing listens on its port 5432"),
+        ("93", "service/db", "it runs, but nothing listens on its port 5432"),
+        ("93", "db-6cbfcb444c-hgk2h", "db runs, but nothing listens on its port 5432"),
+        ("64", "orders", "the service orders has the targetPort 8080"),
+        ("64", "service/orders", "the service orders has the targetPort 8080"),
+        ("15", "orders", "the selector app=order of the service"),
+    ],
+)
+def test_a_question_about_a_ready_culprit(stack: str, question: str, reason: str) -> None:
+    """If the answer for a waiter blames a workload or its Service, the answer for this workload agrees."""
+    snapshot = Snapshot.of(stack)
+    name = question.rpartition("/")[2]
+    answer = f"{name} is ready, but others cannot use it: {reason}"
+    assert first_line(snapshot, question).startswith(answer)
+    assert snapshot.answer(question).verdict == "broken"
+
+
+def test_a_ready_workload_without_its_service() -> None:
+    """Others wait for a Service with the name of the workload, but nobody has created it."""
+    snapshot = Snapshot.of("64")
+    snapshot.objects.remove(snapshot.one("Service", "orders"))
+    snapshot.logs = {}
+    assert "cannot use it: there is no service orders, only" in first_line(snapshot, "orders")
+
+
+@pytest.mark.parametrize("has_other_port", [False, True])
+def test_a_broken_service_that_nobody_waits_for(has_other_port: bool) -> None:
+    """The Service alone shows that nobody can reach a workload, unless another port leads to it."""
+    snapshot = Snapshot.of("48")
+    ports = snapshot.one("Service", "orders")["spec"]["ports"]
+    ports[has_other_port:] = [{"port": 81, "targetPort": "wrong"}]
+    reason = "is ready, but others cannot use it: the service orders has the targetPort wrong"
+    assert first_line(snapshot, "orders").startswith(
+        f"orders {'is up.' if has_other_port else reason}"
+    )
+
+
+def test_a_waiter_with_the_wrong_port() -> None:
+    """A workload is up if the mistake is in the workload that waits for it."""
+    snapshot = waiting_for_api("api:81: refused the connection [refused]")
+    assert first_line(snapshot, "api") == "api is up."

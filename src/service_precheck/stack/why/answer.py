@@ -120,7 +120,7 @@ class Answer:
 
     name: the name in the question, or "" for a whole namespace.
     workloads: the workloads that the question is about.
-    down: those of them that are not up.
+    down: those of them that are not up. If there are findings all the same, others cannot use the workloads.
     ready_pods: how many pods of each of these are ready all the same, for example during a rollout.
     findings: the causes, the one with the most workloads first.
     notes: sentences about what the search could not see.

@@ -15,7 +15,14 @@ if TYPE_CHECKING:
 
 def everything(cluster: Cluster) -> list[Workload]:
     """Return the workloads of the namespace that should be up. Raises OperatorError if there are none."""
-    found = [
+    if not (found := active(cluster)):
+        raise _none(cluster, "there are no active workloads", "choose another with -n NAMESPACE")
+    return found
+
+
+def active(cluster: Cluster) -> list[Workload]:
+    """Return the workloads of the namespace that should be up, if any."""
+    return [
         one
         for one in cluster.stack.workloads
         if not one.is_off
@@ -23,9 +30,6 @@ def everything(cluster: Cluster) -> list[Workload]:
         and "test" not in str(one.annotations.get(HOOK, ""))
         and not (isinstance(one, Pod) and not one.is_active)
     ]
-    if not found:
-        raise _none(cluster, "there are no active workloads", "choose another with -n NAMESPACE")
-    return found
 
 
 def asked(cluster: Cluster, question: str) -> list[Workload] | Service:

@@ -13,7 +13,7 @@ from .answer import STARTING, Answer, Cause, Finding, Step, Subject, immutable
 from .cycles import cycles
 from .merging import merged
 from .pods import Pod
-from .question import asked, everything
+from .question import active, asked, everything
 from .workloads import steps
 
 TYPE_CHECKING = False
@@ -29,9 +29,7 @@ def why(cluster: Cluster, question: str) -> Answer:
     name = question.rpartition("/")[2]
     # In an answer, a Service takes the place of a workload.
     workloads = [Workload(found.thing)] if isinstance(found, Service) else found
-    known = _walk(cluster, _first_steps(cluster, found, name))
-    while cluster.fetch():
-        known = _walk(cluster, _first_steps(cluster, found, name))
+    known = _search(cluster, found, name)
     down = [
         one
         for one in workloads
@@ -39,22 +37,67 @@ def why(cluster: Cluster, question: str) -> Answer:
     ]
     pods = ([] if one.kind == "Job" else cluster.pods_of(one) for one in down)
     ready = tuple(sum(pod.is_ready(cluster.now) for pod in own) for own in pods)
+    findings = _findings(cluster, known) if known or not question else _of_clients(cluster, found)
+    # If something is broken, leave out what is only slow.
+    findings = [one for one in findings if one.cause.kind != STARTING] or findings
     notes = tuple(cluster.requests.notes())
-    return Answer(
-        cluster.home, name, tuple(workloads), tuple(down), ready, _findings(cluster, known), notes
-    )
+    return Answer(cluster.home, name, tuple(workloads), tuple(down), ready, tuple(findings), notes)
+
+
+def _search(cluster: Cluster, found: list[Workload] | Service, name: str = "") -> Steps:
+    """Return all steps from the subjects in question. Repeat the search until it lacks nothing."""
+    known = _walk(cluster, _first_steps(cluster, found, name))
+    while cluster.fetch():
+        known = _walk(cluster, _first_steps(cluster, found, name))
+    return known
+
+
+def _of_clients(cluster: Cluster, found: list[Workload] | Service) -> list[Finding]:
+    """Return what keeps others from using workloads that are up, or a Service that leads to a ready pod."""
+    if isinstance(found, Service):
+        servers, fronts = cluster.behind(found), [found]
+    else:
+        servers = [cluster.subject(x).workload if isinstance(x, Pod) else x for x in found]
+        servers = [one for one in servers if one.kind != "Job"]
+        fronts = [x for x in cluster.stack.services.values() if _is_front(cluster, x, servers)]
+    if not (up := [one for one in servers if cluster.is_up(one)]):
+        return []
+
+    def is_about_them(finding: Finding) -> bool:
+        cause = finding.cause
+        if any(one in (*up, *fronts) for one in (*cause.objects, *finding.workloads)):
+            return True
+        names = {(one.namespace, one.name) for one in cause.objects if one.kind == "Service"}
+        return cause.kind == "missing" and any((one.namespace, one.name) in names for one in up)
+
+    findings = _findings(cluster, _search(cluster, active(cluster)))
+    if own := list(filter(is_about_them, findings)):
+        return own
+    # Nobody waits, so a broken port may be unused. It counts only if no other port works.
+    if fronts and all(all(_blockers(cluster, one)) for one in fronts):
+        return _findings(cluster, _search(cluster, fronts[0]))
+    return []
+
+
+def _is_front(cluster: Cluster, service: Service, workloads: list[Workload]) -> bool:
+    """Return True if a Service leads to one of the workloads, or has its name and leads to nobody."""
+    if behind := cluster.behind(service):
+        return any(one in behind for one in workloads)
+    return any((one.namespace, one.name) == (service.namespace, service.name) for one in workloads)
+
+
+def _blockers(cluster: Cluster, service: Service) -> list[list[Subject | Cause]]:
+    """Return what is in the way of each port of a Service."""
+    place, waiter = Place(service.name, service.namespace), Workload(service.thing)
+    ports = service.ports or (services.ANY_PORT,)
+    return [services.blockers(cluster, place, port, waiter) for port in ports]
 
 
 def _first_steps(cluster: Cluster, found: list[Workload] | Service, name: str) -> Steps:
     """Return the steps of the subjects in question that are not up."""
     if isinstance(found, Service):
-        subject, place = Subject(Workload(found.thing)), Place(found.name, found.namespace)
-        ports = found.ports or (services.ANY_PORT,)
-        blockers = (
-            one
-            for port in ports
-            for one in services.blockers(cluster, place, port, subject.workload)
-        )
+        subject = Subject(Workload(found.thing))
+        blockers = (one for own in _blockers(cluster, found) for one in own)
         own = [
             Step(subject, "leads to no ready pod", one, choice="pods")
             for one in dict.fromkeys(blockers)
@@ -88,8 +131,8 @@ def _walk(cluster: Cluster, known: Steps) -> Steps:
     return known
 
 
-def _findings(cluster: Cluster, known: Steps) -> tuple[Finding, ...]:
-    """Return each cause with the steps that lead to it. Leave out what is only slow if something is broken."""
+def _findings(cluster: Cluster, known: Steps) -> list[Finding]:
+    """Return each cause with the steps that lead to it, the one with the most workloads first."""
     known = merged(cluster, known)
     order = {step: number for number, step in enumerate(_in_order(known))}
     arrivals: dict[Subject | Cause, list[Step]] = {}
@@ -106,8 +149,7 @@ def _findings(cluster: Cluster, known: Steps) -> tuple[Finding, ...]:
         findings.append(
             Finding(_with_immutables(cause), tuple(sorted(found, key=order.__getitem__)))
         )
-    broken = [one for one in findings if one.cause.kind != STARTING]
-    return tuple(sorted(broken or findings, key=lambda one: -len(one.workloads)))
+    return sorted(findings, key=lambda one: -len(one.workloads))
 
 
 def _with_immutables(cause: Cause) -> Cause:

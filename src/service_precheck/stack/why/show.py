@@ -53,6 +53,8 @@ def headline(answer: Answer) -> str:
     state = "will never be up" if is_final else "is not up"
     if count := sum(answer.ready_pods):
         state = f"is only partly up ({_ready(count)})"
+    elif not answer.down:
+        state = "is ready, but others cannot use it"
     name = answer.name or answer.workloads[0].name
     if len(causes) > 1:
         return f"{name} {state}, for {reasons}: {sentences}."
