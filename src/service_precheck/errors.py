@@ -30,26 +30,34 @@ class Mistake(Frozen):
     """One mistake of the operator.
 
     `wrong` states what is wrong, `given` is the text in question with its secrets masked, and `place`
-    says where it is ("argument 2", "targets.txt:7"). `right` says what to write instead.
+    says where it is ("argument 2", "targets.txt:7"). `right` says what to write instead. `is_unset` is True if
+    a target needs an environment variable that is not set.
     """
 
-    __slots__ = ("given", "place", "right", "wrong")
+    __slots__ = ("given", "is_unset", "place", "right", "wrong")
     given: str
     place: str
     wrong: str
     right: str
+    is_unset: bool
 
     def __init__(
-        self, given: Masked | Literal[""], wrong: str, right: str = "", place: str = ""
+        self,
+        given: Masked | Literal[""],
+        wrong: str,
+        right: str = "",
+        place: str = "",
+        *,
+        is_unset: bool = False,
     ) -> None:
         """Create a mistake. Without `right`, `wrong` may also contain the advice, after a semicolon."""
         if not right:
             wrong, right = split_advice(wrong)
-        self._set(given=str(given), place=place, wrong=wrong, right=right)
+        self._set(given=str(given), place=place, wrong=wrong, right=right, is_unset=is_unset)
 
     def at(self, place: str) -> Mistake:
         """Return this mistake with `place` as its place."""
-        return Mistake(Masked(self.given), self.wrong, self.right, place)
+        return Mistake(Masked(self.given), self.wrong, self.right, place, is_unset=self.is_unset)
 
     def __str__(self) -> str:
         given = self.given if len(self.given) <= 200 else f"{self.given[:200]}..."

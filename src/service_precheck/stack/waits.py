@@ -255,7 +255,7 @@ def _unset_variables(target: str, place: str, values: dict[str, str]) -> list[Mi
     try:
         parse_all([(target, place)], values, probed=False)
     except OperatorError as error:
-        return [one for one in error.mistakes if one.wrong.endswith(" is not set")]
+        return [one for one in error.mistakes if one.is_unset]
     return []
 
 

@@ -172,7 +172,8 @@ def refer_to(text: str, findings: Findings, start: int) -> None:
     del findings.found[start:]
     for one in reversed(found.values()):
         given = one.given if one.given[:1] == "#" and one.given in text else text
-        findings.add(given, one.wrong, one.right, "" if several else one.whole, one.target)
+        whole = "" if several else one.whole
+        findings.add(given, one.wrong, one.right, whole, one.target, is_unset=one.is_unset)
 
 
 def _driver(url: str) -> tuple[str, str, str]:

@@ -149,15 +149,26 @@ class Findings:
         self.notes: list[str] = []
         self.unread: set[str] = set()
 
-    def add(self, given: str, wrong: str, right: str, whole: str = "", of: str = "") -> None:
+    def add(
+        self,
+        given: str,
+        wrong: str,
+        right: str,
+        whole: str = "",
+        of: str = "",
+        *,
+        is_unset: bool = False,
+    ) -> None:
         """Add a mistake: the text in question, what is wrong with it, and what to write instead.
 
         `whole` is better advice than `right`, because it repeats the whole target without the mistake. Users
         see `whole` only if the original target contains no secret. `of` is the text of that target (default:
-        `given`).
+        `given`). `is_unset` is as in `Mistake`.
         """
         if len(self.found) <= MOST_MISTAKES:
             from .masking import Finding, harmless_names
 
             harmless = harmless_names(self.schemes.values()) | self.harmless
-            self.found.append(Finding(given, wrong, right, whole, of or given, harmless))
+            self.found.append(
+                Finding(given, wrong, right, whole, of or given, harmless, is_unset=is_unset)
+            )

@@ -21,18 +21,19 @@ if TYPE_CHECKING:
 class Finding(Frozen):
     """A mistake as it was found, secrets included.
 
-    `given`, `wrong` and `right` are as in `Mistake`. `whole` is a correction that repeats the text `target`.
-    It replaces `right` if `target` contains no secret. `harmless` contains the names of options whose values
-    may be shown.
+    `given`, `wrong`, `right` and `is_unset` are as in `Mistake`. `whole` is a correction that repeats the text
+    `target`. It replaces `right` if `target` contains no secret. `harmless` contains the names of options whose
+    values may be shown.
     """
 
-    __slots__ = ("given", "harmless", "right", "target", "whole", "wrong")
+    __slots__ = ("given", "harmless", "is_unset", "right", "target", "whole", "wrong")
     given: str
     wrong: str
     right: str
     whole: str
     target: str
     harmless: frozenset[str]
+    is_unset: bool
 
     def __init__(
         self,
@@ -42,10 +43,11 @@ class Finding(Frozen):
         whole: str,
         target: str,
         harmless: frozenset[str],
+        *,
+        is_unset: bool,
     ) -> None:
-        self._set(
-            given=given, wrong=wrong, right=right, whole=whole, target=target, harmless=harmless
-        )
+        self._set(given=given, wrong=wrong, right=right, whole=whole, target=target)
+        self._set(harmless=harmless, is_unset=is_unset)
 
 
 def harmless_names(known: Collection[Scheme]) -> frozenset[str]:
@@ -331,4 +333,4 @@ def without_secrets(
             whole = view.message(finding.whole)
             right = right if "***" in whole else whole
         given = view.part(mask(finding.given, finding.harmless))
-        yield Mistake(Masked(given), view.message(finding.wrong), right)
+        yield Mistake(Masked(given), view.message(finding.wrong), right, is_unset=finding.is_unset)

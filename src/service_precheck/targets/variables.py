@@ -60,7 +60,8 @@ def replaced(text: str, environment: Mapping[str, str], findings: Findings) -> s
             # A secret may contain `$(`, too. But it hardly looks like the name of a variable.
             shown = name if special is None or name.isupper() else "***"
             wrong = f"the environment variable {shown} is not set"
-            findings.add(text, wrong, _for_missing(name, environment, is_secret=shown != name))
+            right = _for_missing(name, environment, is_secret=shown != name)
+            findings.add(text, wrong, right, is_unset=True)
         elif (value or not may_be_empty) and (why := secret_problem(value.strip())):
             right = "set it to a host or a URL" if special is None else "set it to a value"
             findings.add(
