@@ -668,3 +668,31 @@ def test_a_gate_with_unknown_values_waits(tmp_path: Path) -> None:
     """The summary counts a gate even if lint cannot know its targets."""
     (tmp_path / "a.yaml").write_text(yaml.safe_dump(workload("a", "$(B_SERVICE_HOST):80")))
     assert "1 of 1 workload waits for something" in lint(str(tmp_path)).stdout
+
+
+def with_secrets(target: str, **fields: object) -> Json:
+    """Return a workload whose gate gets USER and PASSWORD from a Secret."""
+    source = {"secretKeyRef": {"name": "x", "key": "y"}}
+    env = [{"name": name, "valueFrom": source} for name in ("USER", "PASSWORD")]
+    gate = {"name": "gate", "image": "service-precheck", "args": [target], "env": env, **fields}
+    return with_pod(workload("a"), initContainers=[gate])
+
+
+@pytest.mark.parametrize(
+    ("target", "fields", "wrong"),
+    [
+        ("mysql://b:80#user=u#password-env=PASSWD", {}, "PASSWD is not set"),
+        ("mysql://$(USER)#user=$(USER)#password-env=PASSWD", {}, "PASSWD is not set"),
+        ("jdbc:mysql://b:80/x#user=u#password-env=PASSWD", {}, "PASSWD is not set"),
+        ("any(b:80, redis://b:80#password-env=PASSWD)", {}, "PASSWD is not set"),
+        ("redis://b:80#password-env=Hunter2", {}, "this variable is not set"),
+        ("any(redis://b:80#password-env=PASSWORD, b:80)", {}, ""),
+        ("redis://b:80#password-env=PASSWD", {"envFrom": [{"secretRef": {"name": "x"}}]}, ""),
+        ("redis://b:80#password-env=PASSWD", {"image": "x", "command": ["service-precheck"]}, ""),
+    ],
+)
+def test_the_variable_for_a_password(target: str, fields: Json, wrong: str) -> None:
+    """It is an error if neither the manifest nor the image can set the variable."""
+    found = list(findings(graph_of(with_secrets(target, **fields), workload("b"), B)))
+    assert [(one.level, one.rule) for one in found] == [("error", "target")] * bool(wrong)
+    assert all(wrong in one.wrong and "Hunter2" not in one.wrong for one in found)

@@ -33,6 +33,8 @@ _NO_GATE = frozenset(("causes", "completion", "demo", "explain", "lint", "monito
 INIT, MAIN, SIDECAR = "init container", "container", "sidecar"
 PROBE, STARTUP = "readiness probe", "startup probe"
 _VARIABLE = re.compile(r"\$\(([A-Za-z_.-][\w.-]*)\)")
+# The value of an option such as `#password-env=`.
+_NAMED_VARIABLE = re.compile(r"-env=([^#,)\s]+)")
 # Signs that a program waits, or at least fails without the hosts in its command.
 _WAITS = re.compile(r"wait|until|while|retry|precheck", re.IGNORECASE)
 _CONNECTS = re.compile(r"\b(?:curl|wget|nc|nslookup|pg_isready|psql|mysql\w*|redis-cli|rollout)\b")
@@ -216,14 +218,18 @@ def gate(
     )
     listed = _as_started(given.get(TARGETS_VARIABLE, ""), values if is_literal else {})
     texts += lines(listed, TARGETS_VARIABLE)
-    unknown = tuple(
-        name
-        for word, _ in texts
-        for name in _VARIABLE.findall(word)
-        if name not in values
-        # Another image may set any variable.
-        and (not has_gate_image(container) or may_have(name, container, workload, stack))
-    )
+
+    def unknown_in(pattern: re.Pattern[str]) -> tuple[str, ...]:
+        return tuple(
+            name
+            for word, _ in texts
+            for name in pattern.findall(word)
+            if name not in values
+            # Another image may set any variable.
+            and (not has_gate_image(container) or may_have(name, container, workload, stack))
+        )
+
+    unknown = unknown_in(_VARIABLE)
     known = [one for one in texts if set(_VARIABLE.findall(one[0])).isdisjoint(unknown)]
     targets: list[Node] = []
     for one in texts:
@@ -231,12 +237,13 @@ def gate(
             targets += parse_all([one], values, probed=False).members
         if one not in known:
             mistakes += _unknown_options(*one)
-            mistakes += _unset_variables(*one, values | dict.fromkeys(unknown, "1"))
     try:
         # The mistakes of several texts may have one cause, such as a group that YAML has split.
         parse_all(known, values, probed=False)
     except OperatorError as error:
         mistakes += error.mistakes
+    made_up = values | dict.fromkeys((*unknown, *unknown_in(_NAMED_VARIABLE)), "1")
+    mistakes += [one for one in _unset_variables(texts, made_up) if one not in mistakes]
     whole = command(container)
     after = whole[whole.index("--") :] if "--" in whole else []
     shown = explained(mistakes, [*words, *after], texts, rows)
@@ -250,10 +257,10 @@ def _as_started(word: str, values: dict[str, str]) -> str:
     return "$(".join(_VARIABLE.sub(lambda one: values.get(one[1], one[0]), each) for each in pieces)
 
 
-def _unset_variables(target: str, place: str, values: dict[str, str]) -> list[Mistake]:
+def _unset_variables(texts: list[tuple[str, str]], values: dict[str, str]) -> list[Mistake]:
     """Return the mistakes about variables that are not set. Others do not count, because some values are made up."""
     try:
-        parse_all([(target, place)], values, probed=False)
+        parse_all(texts, values)
     except OperatorError as error:
         return [one for one in error.mistakes if one.is_unset]
     return []

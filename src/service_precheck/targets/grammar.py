@@ -549,10 +549,12 @@ def _check_variables(target: Target, environment: Mapping[str, str], findings: F
         if option is not None and option.kind is VARIABLE:
             variable = str(value)
             if why := secret_problem(environment.get(variable, "")):
+                is_unset = variable not in environment
                 if not (variable.isidentifier() and (variable.isupper() or variable.islower())):
                     # This is hardly the name of a variable. It may be the password itself.
-                    findings.add(f"#{name}=***", f"this variable {why}", f"write #{name}=NAME")
+                    wrong, right = f"this variable {why}", f"write #{name}=NAME"
+                    findings.add(f"#{name}=***", wrong, right, is_unset=is_unset)
                     continue
                 wrong = f"the environment variable {variable} {why}"
                 right = "set it before service-precheck starts"
-                findings.add(f"#{name}={quoted(variable)}", wrong, right)
+                findings.add(f"#{name}={quoted(variable)}", wrong, right, is_unset=is_unset)
