@@ -696,3 +696,25 @@ def test_the_variable_for_a_password(target: str, fields: Json, wrong: str) -> N
     found = list(findings(graph_of(with_secrets(target, **fields), workload("b"), B)))
     assert [(one.level, one.rule) for one in found] == [("error", "target")] * bool(wrong)
     assert all(wrong in one.wrong and "Hunter2" not in one.wrong for one in found)
+
+
+@pytest.mark.parametrize(
+    ("target", "rules"),
+    [
+        ("mysql://b:81#user=$(USER)#password-env=PASSWORD", ["port"]),
+        ("mysql://b:80#user=$(USER)#password-env=PASSWORD", []),
+        ("postgres://$(USER):$(PASSWORD)@b:81/$(USER)", ["port"]),
+        ("redis://gone#password-env=PASSWORD#user=$(USER)", ["missing"]),
+        ("any(http://a/$(USER), redis://:$(PASSWORD)@a:80)", ["cycle"]),
+        # These values decide what the gate waits for.
+        ("http://a#optional=$(USER)", []),
+        ("http://b$(USER):81", []),
+        ("http://b:8$(USER)", []),
+        ("postgres://b:81/x?host=$(USER)", []),
+        ("kube://job/b#context=$(USER)", []),
+    ],
+)
+def test_a_known_address_with_unknown_values(target: str, rules: list[str]) -> None:
+    """A value from a Secret does not hide the host and the port."""
+    found = findings(graph_of(with_secrets(target), workload("b"), A, B))
+    assert [one.rule for one in found] == rules

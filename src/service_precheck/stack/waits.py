@@ -14,7 +14,7 @@ from ..errors import Masked, Mistake, OperatorError
 from ..kubernetes.objects import number, part, parts, text
 from ..model import Frozen
 from ..targets import COMMON, Target, schemes
-from ..targets.grammar import TARGETS_VARIABLE, lines, parse_all
+from ..targets.grammar import TARGETS_VARIABLE, leaves, lines, parse_all
 from .containers import command, files, links, may_have, variables
 from .mentions import expanded, in_command, in_variables, of_clients, on_localhost, services_in
 from .names import place_of
@@ -89,14 +89,16 @@ class Wait(Frozen):
 class Gate(Frozen):
     """A container with a gate: its options, its targets, and the mistakes in them.
 
-    `unknown` contains the variables in its targets that may be set, but whose values are unknown.
+    `unknown` contains the variables in its targets that may be set, but whose values are unknown. `partial`
+    contains the targets with such variables whose hosts and ports are known anyway.
     """
 
-    __slots__ = ("mistakes", "options", "targets", "unknown")
+    __slots__ = ("mistakes", "options", "partial", "targets", "unknown")
     options: dict[str, object]
     targets: tuple[Node, ...]
     mistakes: tuple[Mistake, ...]
     unknown: tuple[str, ...]
+    partial: tuple[Node, ...]
 
     def __init__(
         self,
@@ -104,8 +106,11 @@ class Gate(Frozen):
         targets: tuple[Node, ...],
         mistakes: tuple[Mistake, ...],
         unknown: tuple[str, ...],
+        partial: tuple[Node, ...],
     ) -> None:
-        self._set(options=options, targets=targets, mistakes=mistakes, unknown=unknown)
+        self._set(
+            options=options, targets=targets, mistakes=mistakes, unknown=unknown, partial=partial
+        )
 
 
 def waits(workload: Workload, stack: Stack) -> Iterator[Wait]:
@@ -113,13 +118,19 @@ def waits(workload: Workload, stack: Stack) -> Iterator[Wait]:
     for container, where in containers(workload):
         name = text(container, "name")
         if is_gate(container):
-            for node in gate(container, workload, stack, links(workload, stack)).targets:
+            for node in _gate_targets(container, workload, stack):
                 yield Wait(node, where, name, is_gate=True)
         elif where == INIT or (where == MAIN and _starts_with_wait(container, workload)):
             yield from _guessed(container, where, stack, workload)
         if where != INIT:
             yield from _of_probe(container, "startupProbe", STARTUP, stack, workload)
             yield from _of_probe(container, "readinessProbe", PROBE, stack, workload)
+
+
+def _gate_targets(container: Json, workload: Workload, stack: Stack) -> tuple[Node, ...]:
+    """Return the targets and groups of a gate, as far as their addresses are known."""
+    found = gate(container, workload, stack, links(workload, stack))
+    return found.targets + found.partial
 
 
 def containers(workload: Workload) -> Iterator[tuple[Json, str]]:
@@ -172,7 +183,7 @@ def _of_probe(
     # The probe's command runs with the variables and files of its container.
     program = {**container, "args": [], "image": "", "command": part(probe, "exec").get("command")}
     if is_gate(program):
-        for node in gate(program, workload, stack, links(workload, stack)).targets:
+        for node in _gate_targets(program, workload, stack):
             yield Wait(node, where, name, is_gate=True)
     elif program["command"]:
         yield from _guessed(program, where, stack, workload)
@@ -198,8 +209,8 @@ def gate(
 ) -> Gate:
     """Read the arguments and variables of a gate. `assumed` contains variables that its manifest does not set.
 
-    Some values are unknown here, such as those from Secrets. This leaves out the targets that contain one, and checks
-    only the names of their options and their other variables.
+    Some values are unknown here, such as those from Secrets. If a target contains one, this checks only the names of
+    its options and its other variables.
     """
     given = (assumed or {}) | variables(container, workload, stack)
     values = {name: value for name, value in given.items() if "$(" not in value}
@@ -232,11 +243,13 @@ def gate(
     unknown = unknown_in(_VARIABLE)
     known = [one for one in texts if set(_VARIABLE.findall(one[0])).isdisjoint(unknown)]
     targets: list[Node] = []
+    partial: list[Node] = []
     for one in texts:
         with suppress(OperatorError):
             targets += parse_all([one], values, probed=False).members
         if one not in known:
             mistakes += _unknown_options(*one)
+            partial += _with_known_hosts(*one, values, unknown)
     try:
         # The mistakes of several texts may have one cause, such as a group that YAML has split.
         parse_all(known, values, probed=False)
@@ -247,8 +260,23 @@ def gate(
     whole = command(container)
     after = whole[whole.index("--") :] if "--" in whole else []
     shown = explained(mistakes, [*words, *after], texts, rows)
-    # The arguments of another tool are not targets, even if they look like hosts.
-    return Gate(options, tuple(targets) if shown == mistakes else (), tuple(shown), unknown)
+    if shown != mistakes:
+        # The arguments of another tool are not targets, even if they look like hosts.
+        targets, partial = [], []
+    return Gate(options, tuple(targets), tuple(shown), unknown, tuple(partial))
+
+
+def _with_known_hosts(
+    target: str, place: str, values: dict[str, str], unknown: tuple[str, ...]
+) -> tuple[Node, ...]:
+    """Return the target if its unknown variables are only in free text, such as a login or a path."""
+    # The parser rejects `$(NAME)` as a host, a port, a number or a flag.
+    kept = {name: f"$({name})" for name in unknown}
+    try:
+        found = parse_all([(target, place)], values | kept, probed=False)
+    except OperatorError:
+        return ()
+    return found.members if all(one.host for one in leaves(found)) else ()
 
 
 def _as_started(word: str, values: dict[str, str]) -> str:
