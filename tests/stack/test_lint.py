@@ -109,6 +109,18 @@ A, B = service("a"), service("b")
         ([workload("a", "b", "b.default:80"), workload("b"), B], []),
         ([workload("a", "b", "b:80#optional"), workload("b"), B], ["name-only"]),
         ([workload("a", "b", "localhost:80"), workload("b"), B], ["name-only"]),
+        ([workload("a", "dns://b#min=2"), workload("b", replicas=2), B], ["addresses"]),
+        ([workload("a", "dns://b#min=2"), service("b", selector={})], ["addresses"]),
+        ([workload("a", "dns://b#min=1"), workload("b"), B], ["name-only"]),
+        ([workload("a", "dns://b#min=2#type=SRV"), workload("b"), B], ["name-only"]),
+        ([workload("a", "dns://zk#min=3"), three(), headless("zk")], []),
+        (
+            [
+                workload("a", "dns://b#min=2"),
+                service("b", type="ExternalName", externalName="b.example"),
+            ],
+            [],
+        ),
         ([workload("a", "b:81"), service("b", type="ExternalName", externalName="b.example")], []),
         ([workload("a", "$(HOST):80")], ["target"]),
         ([workload("a", "$(HOST):$(B_SERVICE_PORT)"), workload("b"), B], ["target"]),

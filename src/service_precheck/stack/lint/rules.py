@@ -159,6 +159,13 @@ def _host(workload: Workload, target: Target, graph: Graph, *, is_gate: bool) ->
             what = f"service {place.service}"
             yield _missing(workload, text, what, near, is_sure=is_sure and stack.is_complete)
         return
+    if not (service.is_headless or service.external_name) and _needs_several_addresses(target):
+        wrong = (
+            f"it waits for several addresses of {text}, but {service} has only one, its cluster IP"
+        )
+        right = "use a headless Service (clusterIP: None), which has an address for each ready pod"
+        yield Finding(ERROR, "addresses", workload, wrong, right)
+        return
     if service.is_external:
         yield from _alias(service, workload, target, stack)
         return
@@ -203,6 +210,16 @@ def _alias(service: Service, workload: Workload, target: Target, stack: Stack) -
     )
     text = f"{target.where()}, another name for {host}"
     yield _missing(workload, text, f"service {place.service}", near, is_sure=stack.is_complete)
+
+
+def _needs_several_addresses(target: Target) -> bool:
+    """Return True if a target needs more than one address from the cluster's DNS server."""
+    return (
+        target.scheme.name == "dns"
+        and target.text("type") in ("", "A", "AAAA")
+        and not target.option("server")
+        and (target.number("min") or 1) > 1
+    )
 
 
 def _only_looks_up(workload: Workload, target: Target, place: Place, graph: Graph) -> bool:
