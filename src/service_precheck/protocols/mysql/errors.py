@@ -97,7 +97,8 @@ _HINTS = {
     1203: "raise max_user_connections, or close other connections of this account",
     1226: "raise the limits of this account, such as MAX_USER_CONNECTIONS",
     1227: "run GRANT REPLICA MONITOR (MariaDB) or GRANT REPLICATION CLIENT (MySQL) ON *.* TO USER",
-    1698: "use an account with a password: this one only accepts its Unix user (auth_socket)",
+    # MariaDB also returns this error for some unknown names.
+    1698: "the account may not exist, or may accept only its Unix user (auth_socket); check the name and the password",
     1792: "remove the part of #query= that writes",
     1820: "set a new password: ALTER USER ... IDENTIFIED BY ...",
     1862: "set a new password: ALTER USER ... IDENTIFIED BY ...",

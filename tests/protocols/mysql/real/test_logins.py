@@ -274,6 +274,13 @@ def test_unix_user(ask: Ask, maria: MariaDB) -> None:
     assert "Unix user" in verdict.hint
 
 
+def test_unknown_account_with_error_1698(ask: Ask, maria: MariaDB) -> None:
+    """For an unknown name, MariaDB imitates one of its accounts. This may be one with `unix_socket`."""
+    verdicts = (ask(f"mysql://unknown{at}:wrong@{maria.place}") for at in range(200))
+    verdict = next(one for one in verdicts if "error 1698" in one.seen)
+    assert "the account may not exist" in verdict.hint
+
+
 @pytest.mark.parametrize("product", ["maria", "mysql"])
 def test_accounts_that_require_tls(ask: Ask, request: pytest.FixtureRequest, product: str) -> None:
     """An account that requires TLS accepts no login without TLS."""
