@@ -9,7 +9,7 @@ The gate's init container. Takes a list of two: the chart's scope, and the value
 {{- end -}}
 - name: {{ $gate.name | default "precheck" }}
   image: {{ $gate.image | default "service-precheck" }}
-  imagePullPolicy: IfNotPresent
+  imagePullPolicy: {{ $gate.imagePullPolicy | default "IfNotPresent" }}
   args:
     {{- range $gate.args }}
     - {{ . | quote }}
@@ -19,7 +19,11 @@ The gate's init container. Takes a list of two: the chart's scope, and the value
     {{- end }}
   {{- with $gate.env }}
   env:
-    {{- toYaml . | nindent 4 }}
+    {{- tpl (toYaml .) $scope | nindent 4 }}
+  {{- end }}
+  {{- with $gate.envFrom }}
+  envFrom:
+    {{- tpl (toYaml .) $scope | nindent 4 }}
   {{- end }}
   {{- with $gate.volumeMounts }}
   volumeMounts:
