@@ -252,8 +252,10 @@ class Gate:
         for reader in self._readers:
             reader.join(30)
         for stream in (self._popen.stdin, self._popen.stdout, self._popen.stderr, self._report):
-            if stream is not None:
-                stream.close()
+            # The gate may have ended before it read all of its input.
+            with contextlib.suppress(BrokenPipeError):
+                if stream is not None:
+                    stream.close()
         if self._tty is not None:
             os.close(self._ours["stdout"])
         # A defect does not end the gate, so a test could miss it.
