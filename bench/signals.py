@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import os
 import random
-import select
 import signal
 import subprocess
 import time
@@ -68,22 +67,16 @@ def flooded(prefix: Sequence[str], words: Sequence[str]) -> float:
         try:
             assert outer.stdin is not None
             inner = _child(outer.pid)
-            ended = os.pidfd_open(inner)
-            try:
-                poll = select.poll()
-                poll.register(ended, select.POLLIN)
-                outer.stdin.write(b"\n")
-                outer.stdin.flush()
-                began = time.monotonic()
-                while not poll.poll(0):
-                    with contextlib.suppress(ProcessLookupError):
-                        os.kill(inner, signal.SIGTERM)
-                    time.sleep(0.0001)
-                    if time.monotonic() - began > 30:
-                        raise Failed(f"{' '.join(words)} never reacted to SIGTERM as process 1")
-                return time.monotonic() - began
-            finally:
-                os.close(ended)
+            outer.stdin.write(b"\n")
+            outer.stdin.flush()
+            began = time.monotonic()
+            while time.monotonic() - began < 30:
+                try:
+                    os.kill(inner, signal.SIGTERM)
+                except ProcessLookupError:
+                    return time.monotonic() - began
+                time.sleep(0.0001)
+            raise Failed(f"{' '.join(words)} never reacted to SIGTERM as process 1")
         finally:
             outer.kill()
 
