@@ -105,7 +105,7 @@ def test_asynchronous_checks(
 ) -> None:
     """Asynchronous checks run in the application's event loop, which survives whatever they raise. One that never ends
     is cancelled."""
-    monkeypatch.setattr(checks, "LIMIT", 0.1)
+    monkeypatch.setattr(checks, "PATIENCE", 1.0)
     used, cancelled = set(), threading.Event()
 
     async def fine() -> None:
@@ -123,8 +123,34 @@ def test_asynchronous_checks(
     with watched_in(loop, fine, leaves, waits) as running:
         running.wait_for(UP, DOWN, DOWN)
         assert used == {loop}
-        assert cancelled.is_set()
+        assert cancelled.wait(30)
         assert loop.is_running()
+
+
+def test_a_hanging_asynchronous_check_has_the_same_cause_as_a_plain_one(
+    loop: asyncio.AbstractEventLoop, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The monitor's own time limit does not look like an exception in the check. A real TimeoutError does."""
+    monkeypatch.setattr(checks, "PATIENCE", 0.5)
+
+    async def hangs() -> None:
+        await asyncio.Event().wait()
+
+    async def raises() -> None:
+        raise TimeoutError
+
+    async def begin() -> Monitor:
+        health = Monitor("file:///", every=0.1)
+        health.check(hangs)
+        health.check(raises)
+        health.serve(free_port())
+        return health
+
+    with closing(asyncio.run_coroutine_threadsafe(begin(), loop).result(30)) as health:
+        until(lambda: health["hangs"] is False and health.health().dependencies[1].probes >= 4)
+        _, hanging, raising = health.health().dependencies
+        assert [cause for cause, _ in hanging.failures] == ["no-reply"]
+        assert "failed" in dict(raising.failures)
 
 
 def test_line_in_the_check(loop: asyncio.AbstractEventLoop) -> None:

@@ -26,9 +26,7 @@ if TYPE_CHECKING:
 
     from ..net.stream import Attempt
 
-# Cancel an asynchronous function after this many seconds.
-LIMIT = 4.0
-# If a function has not returned after this many seconds, the check fails.
+# If a function has not returned after this many seconds, the check fails. An asynchronous one is then cancelled.
 PATIENCE = 5.0
 LOOP_ADVICE = (
     "call `serve` in the application's event loop, such as in `lifespan` or `async def main`; "
@@ -105,8 +103,7 @@ class Checks:
         try:
             verdict: Verdict = call.get(patience)
         except TimeoutError:
-            since = seconds(net.monotonic() - begun)
-            return Verdict("no-reply", f"{name} has not returned for {since}")
+            return _hanging(name, net.monotonic() - begun)
         del self._calls[name]
         return verdict
 
@@ -122,7 +119,7 @@ class Checks:
         try:
             result = function()
             if hasattr(result, "__await__"):
-                result = self._awaited(result)
+                result = self._awaited(name, result)
         except BaseException as error:
             result = error
         if isinstance(result, NotReady):
@@ -133,23 +130,28 @@ class Checks:
             return Verdict("failed", f"{name} returned False")
         return ready(f"{name} returned")
 
-    def _awaited(self, result: Awaitable[object]) -> object:
+    def _awaited(self, name: str, result: Awaitable[object]) -> object:
         """Return what an asynchronous function returns or raises."""
         import asyncio
 
         async def finish() -> object:
+            limit = asyncio.timeout(PATIENCE)
             try:
-                async with asyncio.timeout(LIMIT):
+                async with limit:
                     return await result
             except BaseException as error:
                 # SystemExit would end the application's event loop.
-                return error
+                return NotReady(_hanging(name, PATIENCE)) if limit.expired() else error
 
         if self.loop is None or self.loop.is_closed():
             if asyncio.iscoroutine(result):
                 result.close()
             return blocked("failed", "the check has no event loop to run in", LOOP_ADVICE)
         return asyncio.run_coroutine_threadsafe(finish(), self.loop).result()
+
+
+def _hanging(name: str, duration: float) -> Verdict:
+    return Verdict("no-reply", f"{name} has not returned for {seconds(duration)}")
 
 
 def _code(function: object) -> object:
