@@ -140,8 +140,9 @@ CAUSES = {
     ),
     "tls-client-cert": Advice(
         "The server requires a client certificate. The target has none, or the server does not accept it.",
-        "Add a certificate: `#cert=/tls/tls.crt#key=/tls/tls.key`. If the target already has one, it may have "
-        "expired, or the server trusts another authority. The server's log shows the reason.",
+        "Add a certificate: `#cert=/tls/tls.crt#key=/tls/tls.key`. For Redis and etcd, write `#cert-key=` "
+        "instead of `#key=`. If the target already has a certificate, it may have expired, or the server "
+        "trusts another authority. The server's log shows the reason.",
     ),
     "tls-plaintext": Advice(
         "The port does not use TLS.",
