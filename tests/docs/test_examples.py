@@ -121,9 +121,11 @@ def test_you_can_use_another_image(folder: Path) -> None:
 
 def test_sed_cannot_join_two_objects() -> None:
     """Our commands print several files as one text. So each file must start a new YAML document."""
-    files = sorted((EXAMPLES / "kubernetes").glob("*.yaml"))
+    # Helm and Kustomize read the files in the deeper folders, and separate the objects themselves.
+    folder = EXAMPLES / "kubernetes"
+    files = sorted((*folder.glob("*.yaml"), *folder.glob("*/*.yaml")))
     assert len(files) > 1
-    assert [path.name for path in files if not path.read_text().startswith("---\n")] == []
+    assert [path for path in files if not path.read_text().startswith("---\n")] == []
 
 
 def test_you_can_use_your_own_repository_with_flux() -> None:

@@ -1,3 +1,4 @@
+---
 # Flux applies a folder of a git repository and keeps it applied. The Kustomization is Ready when every
 # workload is. Until the timeout, Flux reports progress. After it, Flux reports a failure and restarts
 # nothing.

@@ -1,3 +1,4 @@
+---
 # This Job is complete when all its targets are ready. Flux, Argo CD and Helm can wait for that.
 apiVersion: batch/v1
 kind: Job

@@ -1,3 +1,4 @@
+---
 # Adds the gate to each new pod that has the annotation service-precheck/targets.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
