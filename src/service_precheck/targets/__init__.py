@@ -480,6 +480,14 @@ class Target(Frozen):
         """Add a sentence for the start of the log."""
         self._set(notes=(*self.notes, text))
 
+    def note_unknown(self, known: Collection[str]) -> None:
+        """Add a note about the parameters in the query that are not `known`. Case does not matter."""
+        names = {name.lower() for name in known}
+        # A part without a value may be the end of a password.
+        unknown = [name for name, value in self.parameters if value and name.lower() not in names]
+        if unknown:
+            self.add_note(unknown_note(unknown))
+
     def __str__(self) -> str:
         """Return the target with its options, with its secrets masked."""
         return self._spell(masked=True) + self._spell_options(True, self.given)
@@ -586,6 +594,13 @@ IN_PATH = b" *?{"
 _PLAIN = frozenset(
     b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~!$&'(),*+;=:/?[]{}|^\"<> `\\"
 )
+
+
+def unknown_note(names: Collection[str]) -> str:
+    """Return the note about parameters of a URL that the gate does not know."""
+    # If a password contains an &, its end looks like another parameter.
+    unknown = ", ".join(f"?{one}=" for one in dict.fromkeys(names) if one.isidentifier())
+    return f"the gate does not know {unknown or 'a parameter'}, and ignores it"
 
 
 def quoted(text: str, also: bytes = b"") -> str:

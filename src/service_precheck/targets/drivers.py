@@ -10,7 +10,7 @@ import sys
 
 from ..errors import split_advice
 from ..model import percent_decoded
-from . import Wrong, cut_password, quoted, schemes
+from . import Wrong, cut_password, quoted, schemes, unknown_note
 from .groups import GROUP_OPTIONS, as_member
 from .security import CUT_LOGIN
 
@@ -155,9 +155,7 @@ def translated(text: str, findings: Findings) -> str:
             _without_conflicts(address.options, address.for_queries) + address.for_queries
         )
     if address.unknown:
-        # If a password contains an &, its end looks like another parameter.
-        unknown = ", ".join(f"?{one}=" for one in address.unknown if one.isidentifier())
-        findings.notes.append(f"the gate does not know {unknown or 'a parameter'}, and ignores it")
+        findings.notes.append(unknown_note(address.unknown))
     return _written(name, address, given)
 
 

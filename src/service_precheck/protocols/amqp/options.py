@@ -31,6 +31,8 @@ TLS_ONLY = (
 )
 # RabbitMQ's own clients accept this parameter in the URL of a broker.
 QUERY = ("auth_mechanism",)
+# These parameters do not change whether a client can use the broker, so the gate ignores them.
+_HARMLESS = ("channel_max", "connection_timeout", "heartbeat")
 # These options need a login, because a broker does not show queues, exchanges and alarms without one.
 _NEED_LOGIN = ("queue", "exchange", "alarms")
 
@@ -69,6 +71,7 @@ class Spec(Frozen):
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
+    target.note_unknown((*QUERY, *_HARMLESS))
     spec = Spec(target)
     path = "a vhost" if spec.vhost != "/" else ""
     errors = [

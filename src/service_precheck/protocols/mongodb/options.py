@@ -21,6 +21,12 @@ QUERY = (
     "ssl",
     "tls",
 )
+# These parameters do not change whether a driver can connect, so the gate ignores them.
+_HARMLESS = (
+    *("appName", "compressors", "connectTimeoutMS", "heartbeatFrequencyMS", "journal"),
+    *("maxIdleTimeMS", "maxPoolSize", "minPoolSize", "readConcernLevel", "retryReads"),
+    *("retryWrites", "serverSelectionTimeoutMS", "socketTimeoutMS", "timeoutMS", "w", "wTimeoutMS"),
+)
 MECHANISMS = ("SCRAM-SHA-256", "SCRAM-SHA-1", "PLAIN")
 OPTIONS = (
     *security.LOGIN_OPTIONS,
@@ -137,6 +143,7 @@ def _parameters(target: Target) -> dict[str, str]:
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
+    target.note_unknown((*QUERY, *_HARMLESS, *_REPLACED))
     spec, query = Spec(target), _parameters(target)
     # If the gate does not support the login mechanism, the user may not need a password.
     supported = spec.mechanism in ("", *MECHANISMS)
