@@ -128,10 +128,10 @@ db 5432 cache 6379 | db:5432 cache:6379
 timeout 5 bash -c "cat </dev/null >/dev/tcp/db/5432" | --timeout 5s db:5432
 sh -c "until timeout 5 nc -z db 5432; do sleep 1; done" | db:5432
 wget -q --spider http://x || exit 1 | http://x#redirects=any
-sh -c "until curl -sI http://x | grep -q '200 OK'; do sleep 1; done" | http://x#method=HEAD#status=200
-sh -c "until [ $(curl -s -w '%{http_code}' http://x) = 204 ]; do sleep 1; done" | http://x#status=204
-sh -c 'while [[ "$(curl -s -w %{http_code} http://x)" != 200 ]]; do sleep 1; done' | http://x#status=200
-sh -c "until curl -s https://x | grep -q 'missing authentication credentials'; do sleep 1; done" | 'https://x#status=401#contains=missing authentication credentials'
+sh -c "until curl -sI http://x | grep -q '200 OK'; do sleep 1; done" | http://x#method=HEAD#status=200#redirects=none
+sh -c "until [ $(curl -so /dev/null -w '%{http_code}' http://x) = 204 ]; do sleep 1; done" | http://x#status=204#redirects=none
+sh -c 'while [[ "$(curl -s -o /dev/null -w %{http_code} http://x)" != 200 ]]; do sleep 1; done' | http://x#status=200#redirects=none
+sh -c "until curl -s https://x | grep -q 'missing authentication credentials'; do sleep 1; done" | 'https://x#status=401#redirects=none#contains=missing authentication credentials'
 curl -k --cacert /x https://x | https://x#insecure#status=200-599
 wait-port -t 5000 :3000 | --timeout 5000ms localhost:3000
 rabbitmq-diagnostics -q ping | amqp://localhost
@@ -402,6 +402,7 @@ curl -v http://a/h 2>&1 | grep Connected
 curl http://a/h | grep 'a  b'
 curl http://db:3306 | grep MariaDB
 [ $(curl -s http://a/count) = 200 ]
+wait4x http http://a/h --expect-status-code 302
 nc -z db 6379 | grep PONG
 mysqladmin ping -h db -u app -psecret99 | grep alive
 echo ruok | nc -u zk 2181

@@ -105,7 +105,7 @@ _CONNECTION = re.compile(
 )
 # ZooKeeper answers `imok` if somebody sends it `ruok`.
 _ZOOKEEPER = re.compile(r"echo\s+\W?ruok\W?\s*\|\s*nc(?: -[vN]| -[qw] ?\d+)* ([^\s-]\S*) ([^\s;]+)")
-# A comparison of the status that curl prints: `[ $(curl -w "%{http_code}" URL) = 200 ]`.
+# A comparison of the status that curl prints: `[ $(curl -o /dev/null -w "%{http_code}" URL) = 200 ]`.
 _STATUS = re.compile(
     r"(until|while)?\s*\[+\s*[\"']?\$\((curl\s[^()]*)\)[\"']?\s*(-eq|-ne|==?|!=)\s*[\"']?(\d{3})[\"']?\s*\]+"
 )
@@ -125,6 +125,10 @@ _REDIRECTION = re.compile(
 # gets it, several spaces in the pattern of grep, and error messages that grep searches for more than a status.
 _LITERAL_DOLLAR = re.compile(r"""-\w*c '[^']*'|"[^"]*"|('[^']*\$[\w{][^']*')|'[^']*'""")
 _ODD_GREP = re.compile(r"""grep[^;|&\n'"]*['"][^'"]*(?:  |\t)|2>&1 ?\| ?grep(?![^;|&]*\b\d{3}\b)""")
+# Pipes in which grep gets nothing to search: the output is discarded, or wget's headers go to standard error.
+_BLIND_GREP = re.compile(
+    r"(?:(?<![2>])>>? ?/dev/null|wget(?=[^;|]* -(?:\w*S|-server))(?![^;|]*2>&1))[^;|\n]*\| ?grep"
+)
 # Commands that change nothing and always succeed.
 _IDLE = re.compile(r"(?:echo|printf)(?: .*)?|date(?: \+.*)?|:|true|set(?: -[euxo]+| pipefail)+")
 # Patterns for the text before a variable, and the values that the variable may have there. The first match counts.
@@ -299,7 +303,7 @@ def translate_script(text: str) -> list[str]:
 
 def _commands(text: str) -> list[tuple[str, list[str]]]:
     """Return the words of each command in a script, with the `;` or `&&` before it."""
-    if _ODD_GREP.search(text) or any(_LITERAL_DOLLAR.findall(text)):
+    if _ODD_GREP.search(text) or _BLIND_GREP.search(text) or any(_LITERAL_DOLLAR.findall(text)):
         raise Unknown
     # The patterns would take long to search in many spaces.
     text = re.sub(r"\s+", lambda spaces: "\n" if "\n" in spaces[0] else " ", text)
@@ -363,6 +367,9 @@ def _with_status(found: re.Match[str]) -> str:
     """Write a comparison of curl's status as a command: `until curl URL | grep 200`."""
     loop, command, operator, status = found.groups()
     if (loop == "while") != (operator in ("-ne", "!=")) or "_code}" not in command:
+        return found[0]
+    if not re.search(r"(?:o|--output) ?/dev/null", command):
+        # curl prints the page before the status, so the comparison fails.
         return found[0]
     start = {"until": "until ", "while": "while ! "}.get(loop, "")
     return f"{start}{command} | grep {status}"

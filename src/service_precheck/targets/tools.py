@@ -469,8 +469,9 @@ def _pages(line: Line, statuses: str, limit: str, *, follows: bool) -> list[str]
     if line.get("output", "-") not in ("-", "/dev/null"):
         # The gate does not save the page.
         raise Unknown
-    if line.get("request", "GET") not in ("GET", "HEAD", "OPTIONS"):
-        # A loop ends after one success, but the gate may repeat a request that changes data.
+    if line.get("request", "GET") not in ("GET", "OPTIONS"):
+        # A loop ends after one success, but the gate may repeat a request that changes data. With `-X HEAD`,
+        # curl waits for a body that never comes.
         raise Unknown
     urls = [*line.all("url"), *line.words()]
     if len(urls) != 1 or not re.fullmatch(r"\d*|[0-4]\.\d+", limit):
@@ -493,7 +494,7 @@ def _pages(line: Line, statuses: str, limit: str, *, follows: bool) -> list[str]
             options += "#token-file=PATH"
         else:
             options += f"#header-file={name}=PATH"
-    options += _expectation(line, statuses)
+    options += _expectation(line, statuses, follows=follows)
     options += "#redirects=any" * follows
     http = schemes.load("http")
     assert http is not None
@@ -515,23 +516,38 @@ def _statuses(*, fails: bool, follows: bool) -> str:
     return "#status=200-399" if fails else "#status=200-599"
 
 
-def _expectation(line: Line, statuses: str) -> str:
+def _exact_status(status: str, *, follows: bool) -> str:
+    """Return the options for a tool that needs one status. Unlike curl, the gate follows redirects by default."""
+    if follows and status.startswith("3"):
+        # The tool would follow this redirect, but the gate would accept it.
+        raise Unknown
+    return f"#status={status}{'' if follows else '#redirects=none'}"
+
+
+def _expectation(line: Line, statuses: str, *, follows: bool) -> str:
     """Return the options for the pattern that grep looks for in the output of curl or wget, and for the status."""
     pattern = line.get("grep")
-    sources = [name for name in ("head", "include", "server-response") if name in line]
+    discards = "spider" in line or line.get("output") == "/dev/null"
+    # curl writes the headers to its output file, and wget writes them to standard error.
+    sources = [name for name in ("head", "include") if name in line and not discards]
+    sources += ["server-response"] * ("server-response" in line)
+    has_headers = bool(sources)
     if "write-out" in line:
         if not re.fullmatch(r"%\{(http|response)_code\}(\\n)?", line.get("write-out")):
             raise Unknown
         sources.append("write-out")
     status = re.fullmatch(r"(?:HTTP/\S+ )?(\d{3})(?: \w+)?", pattern)
-    if status and sources:
-        return f"#status={status[1]}"
-    if pattern and (sources or "spider" in line or line.get("output") == "/dev/null"):
+    if status and (has_headers or (sources and pattern == status[1])):
+        return _exact_status(status[1], follows=follows)
+    if pattern and (sources or discards):
         # The gate searches the body, but grep gets other text, or none.
         raise Unknown
     if "missing authentication" in pattern:
         # Elasticsearch's own example waits until the server requires a login.
-        statuses = "#status=401"
+        if not statuses.endswith(("499", "599")):
+            # wget and `curl -f` do not print the page of an error.
+            raise Unknown
+        statuses = _exact_status("401", follows=follows)
     return statuses + (pattern and f"#contains={_literal(pattern)}")
 
 
@@ -552,7 +568,9 @@ def _wait4x(line: Line) -> list[str]:
         )
         if not re.fullmatch(r"[\w.-]*", path):
             raise Unknown
-        options = f"#status={status}" if status else _statuses(fails=False, follows=True)
+        options = (
+            _exact_status(status, follows=True) if status else _statuses(fails=False, follows=True)
+        )
         options += (text and f"#contains={_literal(text)}") + (path and f"#json={path}")
         options += "#insecure" if "insecure-skip-tls-verify" in line else ""
         places = [f"{_page(place)}{options}" for place in places]
