@@ -402,6 +402,9 @@ curl -v http://a/h 2>&1 | grep Connected
 curl http://a/h | grep 'a  b'
 curl http://db:3306 | grep MariaDB
 [ $(curl -s http://a/count) = 200 ]
+psql -h db -U app -c 'show databases'
+mysql -h db -u app -e 'describe cluster'
+cqlsh db -e 'select 1'
 wait4x http http://a/h --expect-status-code 302
 nc -z db 6379 | grep PONG
 mysqladmin ping -h db -u app -psecret99 | grep alive

@@ -41,11 +41,13 @@ _UNIMPORTANT = frozenset(
         *("wait-for-dns", "wait-retry-interval", "zero"),
     )
 )
-# Queries that succeed as soon as the login works.
-_ANY_QUERY = re.compile(
-    r"(?i)|select (1|now\(\)|version\(\))|select \S+ from system\.local|show (databases|status|version)"
-    r"|desc(ribe)? (cluster|keyspaces)|status|exit|quit|\\(q|l|conninfo)"
-)
+# For each client, the queries that succeed as soon as the login works.
+_SELECT = r"|(?i:select (1|now\(\)|version\(\)))"
+_ANY_QUERY = {
+    "cqlsh": r"(?i)select \S+ from system\.local|show version|desc(ribe)? (cluster|keyspaces)|exit|quit",
+    "mysql": rf"{_SELECT}|(?i:show (databases|status)|status|exit|quit)|\\q",
+    "psql": rf"{_SELECT}|\\(q|l|conninfo)",
+}
 # A plain variable as shells and Kubernetes write it. `${PORT:-80}`, `$1` and `$(hostname)` have no translation.
 VARIABLE = re.compile(r"\$(?:\{([A-Za-z_]\w*)\}|([A-Za-z_]\w*)|\(([A-Z_][A-Z_\d]*)\))")
 
@@ -180,12 +182,12 @@ def _statement(query: str) -> str:
     return " ".join(query.split()).rstrip("; ")
 
 
-def _table(query: str) -> str:
+def _table(client: str, query: str) -> str:
     """Return the option for a query that needs a table, or "" if it needs only a login. Raises Unknown for others.
 
     `#query=` would be wrong: it needs a row and a count above 0, but the tools also succeed without them.
     """
-    if _ANY_QUERY.fullmatch(_statement(query)):
+    if re.fullmatch(_ANY_QUERY[client], _statement(query)):
         return ""
     pattern = r"(?i)select (?:\*|1|count\(\*\)) from ([\w.]+)(?: limit \d+)?"
     if found := re.fullmatch(pattern, _statement(query)):
@@ -284,7 +286,7 @@ def _pg_isready(line: Line) -> list[str]:
 def _psql(line: Line) -> list[str]:
     database = line.get("database") or line.word()
     # PostgreSQL reads names without quotes in lower case.
-    table = _table(line.get("command")).lower()
+    table = _table("psql", line.get("command")).lower()
     user = line.get("user") or line.word()
     if not _is_url(database):
         if "host" not in line:
@@ -312,7 +314,7 @@ def _mysql(line: Line) -> list[str]:
         raise Unknown
     query = line.get("execute")
     database = _used(query) or line.word() or line.get("database")
-    table = "" if _used(query) else _table(query)
+    table = "" if _used(query) else _table("mysql", query)
     return [_mysql_server(line, _path(database)) + line.login("USER") + table]
 
 
@@ -376,7 +378,7 @@ def _amqp(line: Line) -> list[str]:
 def _cassandra(line: Line) -> list[str]:
     """Translate `cqlsh`, if it has a query."""
     query = line.get("execute")
-    if not query or not (_used(query) or _ANY_QUERY.fullmatch(_statement(query))):
+    if not query or not (_used(query) or re.fullmatch(_ANY_QUERY["cqlsh"], _statement(query))):
         raise Unknown
     where = (":".join(line.words()) or "localhost") + _path(_used(query) or line.get("keyspace"))
     return [f"cassandra://{where}{line.login()}{'#tls' * ('ssl' in line)}"]
