@@ -407,6 +407,7 @@ mysql -h db -u app -e 'describe cluster'
 cqlsh db -e 'select 1'
 wait4x http http://a/h --expect-status-code 302
 nc -z db 6379 | grep PONG
+redis-cli -h db | grep PONG
 mysqladmin ping -h db -u app -psecret99 | grep alive
 echo ruok | nc -u zk 2181
 PGPASSWORD=secret99 psql $DATABASE_URL

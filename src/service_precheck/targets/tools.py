@@ -327,7 +327,8 @@ def _mysqladmin(line: Line) -> list[str]:
 
 
 def _redis(line: Line) -> list[str]:
-    line.take("ping")
+    if not line.take("ping") and "grep" in line:
+        raise Unknown
     if "url" in line:
         return [line.get("url") + line.login()]
     ca = f"#ca={line.get('cacert')}" if "cacert" in line else ""
