@@ -156,6 +156,9 @@ mysql -h db -u $(NAME) -D shop -e "SELECT 1 FROM Orders;" | mysql://db/shop#user
 mysql -h db -e "use shop" | mysql://db/shop#user=USER
 mysqladmin status -h db -u app -p$PW | mysql://db#user=app#password-env=PW
 psql -h db -U app -d shop -c "select * from Migrations" | postgresql://db/shop#user=app#password-env=PGPASSWORD#table=migrations
+psql postgresql://app@db/shop -c "select 1" | postgresql://db/shop#user=app#password-env=PGPASSWORD
+PGPASSWORD=$WORD psql postgresql://$DB_USER@db/shop | postgresql://db/shop#user=$(DB_USER)#password-env=WORD
+psql postgresql://db/shop?user=app | postgresql://db/shop?user=***#password-env=PGPASSWORD
 psql -h db shop app | postgresql://db/shop#user=app#password-env=PGPASSWORD
 psql $DATABASE_URL -c "select 1" | $(DATABASE_URL)
 pg_isready -d postgresql://app:secret99@db:5433/shop | postgresql://db:5433

@@ -293,8 +293,12 @@ def _psql(line: Line) -> list[str]:
             _schemeless(database)
         target = _postgresql(line, _path(database))
         return [] if "=" in database else [target + login(user or "USER", "$PGPASSWORD") + table]
-    if user or ("://" in database and not re.search("@|user=", database)):
-        database += login(user or "USER", "$PGPASSWORD")
+    if not user and (url := re.fullmatch(r"(\w+://)([\w.${}-]+)@([^@]*)", database)):
+        # Before the host, the message would mask a user without a password.
+        database, user = url[1] + url[3], url[2]
+    if user or ("://" in database and "@" not in database):
+        user = user or ("" if "user=" in database else "USER")
+        database += login(user, None if "password=" in database else "$PGPASSWORD")
     return [database + table]
 
 
