@@ -492,6 +492,7 @@ def test_redirects_none(pages: ScriptedHTTP, ask: Ask) -> None:
     verdict = ask(f"{pages.url}/a#redirects=none")
     assert verdict.cause == "redirect"
     assert verdict.seen == f"GET /a returned 307 Temporary Redirect, a redirect to {pages.url}/b"
+    assert not verdict.hint
     assert len(pages.requests) == 1
 
 

@@ -171,8 +171,10 @@ def _redirect(spec: Spec, response: Response, location: Location, request: str) 
         return found
     if spec.redirects == "same-origin" and found.origin == spec.location.origin:
         return found
-    hint = f"use {for_shell(str(found))} as the target"
+    # With `none`, the redirect may lead to a maintenance page, which must not become the target.
+    hint = ""
     if spec.redirects == "same-origin":
+        hint = f"use {for_shell(str(found))} as the target"
         hint += ", or add #redirects=any to follow redirects without credentials"
     raise blocked("redirect", f"{request} returned {response}, a redirect to {found}", hint)
 
