@@ -163,6 +163,12 @@ def test_a_variable_that_is_not_set() -> None:
         parse_all([("mysql://start@h#password-env=NOPE", "")], {})
     assert "the environment variable NOPE is not set" in str(caught.value)
     assert "('#password-env=NOPE'); set it before service-precheck starts" in str(caught.value)
+    assert str(caught.value).endswith(", or remove the option if the login needs no password")
+    with pytest.raises(OperatorError) as caught:
+        parse_all([("mysql://start@h#password-env=EMPTY", "")], {"EMPTY": ""})
+    assert str(caught.value).endswith(
+        "to allow an empty password, write USER:$(EMPTY)@HOST instead"
+    )
 
 
 @pytest.mark.parametrize(

@@ -557,4 +557,8 @@ def _check_variables(target: Target, environment: Mapping[str, str], findings: F
                     continue
                 wrong = f"the environment variable {variable} {why}"
                 right = "set it before service-precheck starts"
+                if name == "password-env" and is_unset:
+                    right += ", or remove the option if the login needs no password"
+                elif name == "password-env" and not environment[variable]:
+                    right += f"; to allow an empty password, write USER:$({variable})@HOST instead"
                 findings.add(f"#{name}={quoted(variable)}", wrong, right, is_unset=is_unset)
