@@ -36,7 +36,10 @@ def become(command: tuple[str, ...]) -> int:
     from .targets.masking import mask
 
     # This may be a whole command in quotes, with a password in it.
-    shown = mask(program)
+    shown: str = mask(program)
     hint = "; a script must begin with a line like #!/bin/sh" if reason == errno.ENOEXEC else ""
+    name, equals, _ = program.partition("=")
+    if equals and name.isidentifier() and name.isupper():
+        shown, hint = f"{name}=***", f"; to set a variable, write -- env {name}=VALUE COMMAND"
     output.write(output.STDERR, f"service-precheck: {shown}: {os.strerror(reason)}{hint}\n")
     return status

@@ -196,3 +196,13 @@ def test_after_tls(authority: Authority) -> None:
         done = run("-q", target, "--", "cat", "/proc/self/status")
     assert done.status == 0, done.stderr
     assert fields(done.stdout) == fields(run(command=["cat", "/proc/self/status"]).stdout)
+
+
+def test_an_assignment_before_the_command() -> None:
+    """Only a shell understands `NAME=VALUE COMMAND`. The message shows the name, but not the value."""
+    done = run("-q", "localhost", "--", "FOO=secret99", "env")
+    assert done.status == 127
+    assert done.stderr == (
+        "service-precheck: FOO=***: No such file or directory; "
+        "to set a variable, write -- env FOO=VALUE COMMAND\n"
+    )
