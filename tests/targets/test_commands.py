@@ -31,6 +31,10 @@ sh -c "until nc -z -w 2 db 5432 && echo ok; do sleep 1; done" | db:5432
 sh -c "until printf '.' && nc -z db 5432; do sleep 1; done" | db:5432
 sh -c "until (nc -vz db 6543); do sleep 1; done" | db:6543
 telnet db 5432 | db:5432
+exec nc -z db 5432 | db:5432
+sh -c "exec pg_isready -h db" | postgresql://db
+exec timeout 60s nslookup db | --timeout 60s db
+timeout 60s nslookup db | --timeout 60s db
 nslookup db.shop.svc | db.shop.svc
 nslookup $(DB_HOST) | $(DB_HOST)
 dig +short db | db
@@ -497,6 +501,8 @@ def test_secrets_in_unknown_commands(command: str) -> None:
         ("mc",),
         ("flask", "db", "redis"),
         ("n8n", "db"),
+        ("exec", "db"),
+        ("timeout", "db", "cache"),
         ("service",),
         ("service", "db:5432"),
         ("ping",),

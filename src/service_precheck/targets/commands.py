@@ -151,7 +151,7 @@ class _Migration(Exception):
 def _translate(arguments: Sequence[str], grep: str = "") -> list[str]:
     """Return the translation of a command, in whose output `grep` may look for a pattern. Raises Unknown."""
     words = list(arguments)
-    if words[:1] == ["ETCDCTL_API=3"]:
+    if words[:1] in (["exec"], ["ETCDCTL_API=3"]):
         return _translate(words[1:], grep)
     if words and words[0].startswith(_PASSWORDS):
         name, _, value = words[0].partition("=")
@@ -400,6 +400,9 @@ def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str]]:
             return "", []
         label, translation = recognized(words[1:], text.partition(" ")[2])
         return label or "a health check of Docker", translation
+    # `exec` runs the command after it, unless it only opens a file: `exec 3<>/dev/tcp/db/5432`.
+    if len(words) > 1 and words[0] == "exec" and not re.match(r"\d*[<>]", words[1]):
+        words = words[1:]
     name = _program(next((word for word in words if not _ASSIGNMENT.fullmatch(word)), ""))
     label = _OWNERS.get(name, name)
     if (name, *words[1:2]) in _OF_APPLICATIONS:
