@@ -358,7 +358,7 @@ def test_which_scheme_a_bare_target_has() -> None:
         ),
         (
             "any(a b)",
-            "these are several targets",
+            "this is a command or several targets",
             "write a b, as several arguments or lines, or with",
         ),
         ("any (a, b)", "there is no group 'any '", "write 'any(a, b)'"),

@@ -393,6 +393,25 @@ def test_a_bucket_without_a_server() -> None:
     assert message.startswith("s3:// needs the server's host and port before the bucket")
 
 
+@pytest.mark.parametrize(
+    "text",
+    ["kong start", "exec kong start", "ctl check db:5432", "a.sh && b.sh", "a | b", "ctl -x"],
+)
+def test_words_that_may_be_a_command(text: str) -> None:
+    """If somebody splits a command into targets, the gate waits forever for its words."""
+    (message,) = told(text)
+    assert "these are several targets" not in message
+    assert "; for a command, see docs/arriving.md. For several targets, write " in message
+
+
+@pytest.mark.parametrize("text", ["db:1 cache", "[db, cache]", "db and cache", "db or cache"])
+def test_words_that_are_no_command(text: str) -> None:
+    """The message mentions commands only if the text starts like one."""
+    (message,) = told(text)
+    assert message.startswith("these are several targets")
+    assert "command" not in message
+
+
 def test_words_with_a_slash() -> None:
     """A scheme before several words would not make them a target."""
     (message,) = told("s3cmd ls minio/bucket")

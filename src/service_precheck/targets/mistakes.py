@@ -246,7 +246,17 @@ class Explainer:
         """Explain several targets in one text, such as `db cache` or `["db", "cache"]`."""
         from .grammar import parse
 
-        wrong = "these are several targets"
+        # `kong start` looks just like `db cache`. If somebody splits it, the gate waits forever for two names.
+        may_be_command = re.match(r"[\w./~-]+ +(?!(?:and|or) |[ ,])", self._text)
+        wrong = (
+            "this is a command or several targets"
+            if may_be_command
+            else "these are several targets"
+        )
+        before = (
+            "for a command, see docs/arriving.md. For several targets, " if may_be_command else ""
+        )
+        right = before + _ONE_EACH
         words = re.split(r"[][()\s,;|&\"']+", self._text)
         words = [
             word for word in words if word.lower() not in ("", "-", "all:", "and", "any", "or")
@@ -256,15 +266,16 @@ class Explainer:
                 parse(word)
         except OperatorError:
             wrong = "the target contains a space"
-            self._add(wrong if " " in self._text else "this is not a target", _ONE_EACH)
+            self._add(wrong if " " in self._text else "this is not a target", right)
             return
         if len(words) == 1:
             self._add("there are other characters around the target", suggestion(words[0]))
         elif re.search(r"\bor\b|\bany\b|\|", self._text):
-            self._add(wrong, _ONE_EACH, f"any({', '.join(words)})")
+            group = suggestion(f"any({', '.join(words)})")
+            self._findings.add(self._text, wrong, right, before + group)
         else:
             after = ", as several arguments or lines, or with commas between members of a group"
-            self._findings.add(self._text, wrong, _ONE_EACH, suggestion(*words) + after)
+            self._findings.add(self._text, wrong, right, before + suggestion(*words) + after)
 
     def several_urls(self) -> bool:
         """Explain several URLs with commas, semicolons, bars or spaces between them. Return True if there are any."""
