@@ -70,6 +70,12 @@ def test_each_example_is_clean_on_its_own(folder: Path) -> None:
     assert [one.wrong for one in found_in(folder)] == []
 
 
+AUTOSCALER = {
+    "apiVersion": "autoscaling/v2",
+    "kind": "HorizontalPodAutoscaler",
+    "metadata": {"name": "more"},
+    "spec": {"scaleTargetRef": {"kind": "StatefulSet", "name": "zk"}},
+}
 PEERS = ("zk-0.zk", "zk-1.zk", "zk-2.zk")
 A, B = service("a"), service("b")
 
@@ -114,6 +120,10 @@ A, B = service("a"), service("b")
         ([workload("a", "dns://b#min=1"), workload("b"), B], ["name-only"]),
         ([workload("a", "dns://b#min=2#type=SRV"), workload("b"), B], ["name-only"]),
         ([workload("a", "dns://zk#min=3"), three(), headless("zk")], []),
+        ([workload("a", "dns://zk#min=4"), three(), headless("zk")], ["addresses"]),
+        ([workload("a", "dns://zk#min=4"), three(), headless("zk"), AUTOSCALER], []),
+        ([workload("a", "dns://b#min=2"), workload("b"), headless("b")], []),
+        ([workload("a", "dns://b#min=2"), workload("b", kind="DaemonSet"), headless("b")], []),
         (
             [
                 workload("a", "dns://b#min=2"),

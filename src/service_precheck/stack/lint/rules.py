@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from ...kubernetes.kinds import built_in
-from ...kubernetes.objects import parts
+from ...kubernetes.objects import part, parts
 from ...kubernetes.objects import text as text_of
 from ...model import Frozen
 from ...protocols.kube.options import NODE_NAME_HINT, Spec
@@ -186,6 +186,11 @@ def _host(workload: Workload, target: Target, graph: Graph, *, is_gate: bool) ->
         name = text_of(owner.thing, "spec", "serviceName")
         wrong = f"it waits for {text}, but the pods of {owner} have their names under the Service {name}"
         yield Finding(ERROR, "pod", workload, wrong, f"write {place.pod}.{name}")
+    elif _needs_several_addresses(target) and (
+        0 < (most := _most_pods(behind, stack)) < (least := target.number("min") or 1)
+    ):
+        wrong = f"it waits for {least} addresses of {text}, but {service} has only {most} pod{'s' * (most != 1)}"
+        yield Finding(WARNING, "addresses", workload, wrong, f"write #min={most}, or add replicas")
     elif is_gate and not service.is_headless and _only_looks_up(workload, target, place, graph):
         port = service.ports[0] if service.ports else "PORT"
         wrong = f"it waits for the name {text}, which resolves even if no pod of {service} runs"
@@ -220,6 +225,15 @@ def _needs_several_addresses(target: Target) -> bool:
         and not target.option("server")
         and (target.number("min") or 1) > 1
     )
+
+
+def _most_pods(workloads: list[Workload], stack: Stack) -> int:
+    """Return how many pods some workloads have together, or 0 if the manifests leave this open."""
+    scaled = {text_of(one.thing, "spec", "scaleTargetRef", "name") for one in stack.objects}
+    is_fixed = all(
+        "replicas" in part(one.thing, "spec") and one.name not in scaled for one in workloads
+    )
+    return sum(one.replicas for one in workloads) if is_fixed else 0
 
 
 def _only_looks_up(workload: Workload, target: Target, place: Place, graph: Graph) -> bool:
