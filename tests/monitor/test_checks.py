@@ -133,7 +133,10 @@ def test_a_hanging_asynchronous_check_has_the_same_cause_as_a_plain_one(
     """The monitor's own time limit does not look like an exception in the check. A real TimeoutError does."""
     monkeypatch.setattr(checks, "PATIENCE", 0.5)
 
+    calls = []
+
     async def hangs() -> None:
+        calls.append("hangs")
         await asyncio.Event().wait()
 
     async def raises() -> None:
@@ -147,7 +150,7 @@ def test_a_hanging_asynchronous_check_has_the_same_cause_as_a_plain_one(
         return health
 
     with closing(asyncio.run_coroutine_threadsafe(begin(), loop).result(30)) as health:
-        until(lambda: health["hangs"] is False and health.health().dependencies[1].probes >= 4)
+        until(lambda: len(calls) >= 3)
         _, hanging, raising = health.health().dependencies
         assert [cause for cause, _ in hanging.failures] == ["no-reply"]
         assert "failed" in dict(raising.failures)
