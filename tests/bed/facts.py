@@ -96,6 +96,15 @@ def facts_of(scheme: str) -> Facts:
     return all_facts().get(folder_of(scheme), Facts())
 
 
+def protocol_of(scheme: str) -> str:
+    """Return the protocol that a scheme speaks, such as `http` for `https`, `influxdb` and `s3`."""
+    # A service with a source folder of its own speaks HTTP or gRPC if it loads our client for it.
+    modules = {module for loads in facts_of(scheme).loads.values() for module in loads.own}
+    clients = {"net.grpc": "grpc", "net.http1": "http"}
+    folder = schemes.BUILT_IN[scheme].partition(".")[0]
+    return next((name for client, name in clients.items() if client in modules), folder)
+
+
 def check_version(scheme: str, server: str) -> None:
     """Fail unless the protocol's facts list this server. `server` is its name and version, like "MariaDB
     10.11.19". The documentation lists the same servers."""

@@ -11,16 +11,17 @@ from service_precheck.net.stream import Shared
 from service_precheck.targets import schemes
 from service_precheck.targets.grammar import Group, parse
 from tests.bed.asking import probe
+from tests.bed.facts import protocol_of
 from tests.bed.names import ScriptedDNS
 from tests.bed.pages import ScriptedHTTP, page, redirect
 from tests.bed.sockets import Connection, Server
 from tests.net.dns.simulated import Set
 
 SEARCH = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local")
-# The client sends the server's name only with these schemes, and with the TLS variant of any scheme.
-NAMED = {
-    *("http", "tls", "elasticsearch", "influxdb", "s3", "grpc", "etcd", "temporal"),
-    *(name for name in schemes.BUILT_IN if getattr(schemes.load(name), "plain", "")),
+OVER_TLS = {name for name in schemes.BUILT_IN if getattr(schemes.load(name), "plain", "")}
+# The client sends the server's name only in these protocols, and with the TLS variant of any scheme.
+NAMED = OVER_TLS | {
+    name for name in schemes.BUILT_IN if protocol_of(name) in ("http", "grpc", "tls")
 }
 # An empty SETTINGS frame of HTTP/2. The client sends its request after it. It is not a greeting of MySQL.
 SETTINGS = b"\0\0\0\4\0\0\0\0\0"
@@ -39,7 +40,7 @@ def test_every_scheme_accepts_a_final_dot(names: ScriptedDNS, scheme: str) -> No
 
     def read_request(connection: Connection) -> None:
         """Read until the client has sent the name, or anything if it never sends the name."""
-        if scheme in ("grpc", "etcd", "mysql", "temporal"):
+        if protocol_of(scheme) in ("grpc", "mysql") and scheme not in OVER_TLS:
             connection.write(SETTINGS)
         wanted = b"db.example.com" if scheme in NAMED else b""
         while connection.read() and wanted not in connection.received:
@@ -55,7 +56,9 @@ def test_every_scheme_accepts_a_final_dot(names: ScriptedDNS, scheme: str) -> No
             return
         server.wait_connections(1)
     sent = b"".join(bytes(connection.received) for connection in server.connections)
-    assert (b"db.example.com" in sent) == (scheme in NAMED)
+    assert (b"db.example.com" in sent) == (scheme in NAMED), (
+        "NAMED in this file must contain exactly the schemes that send the server's name"
+    )
     assert b"db.example.com." not in sent
 
 

@@ -19,7 +19,7 @@ from service_precheck.model import CAUSES, Verdict
 from service_precheck.targets import Scheme, Target, schemes
 from service_precheck.targets.grammar import parse
 from tests.bed.asking import Ask
-from tests.bed.facts import Lie, folder_of
+from tests.bed.facts import Lie, folder_of, protocol_of
 from tests.bed.mutation import mutate
 from tests.bed.recording import all_recordings, at, play, steady_random
 from tests.bed.sockets import Behaviour, Server, close, flood, hang, reset, say
@@ -75,6 +75,11 @@ OTHERS: dict[str, bytes] = {
     for name, recording in RECORDINGS.items()
     if not recording.speaks_tls
 }
+
+
+def protocol(name: str) -> str:
+    """Return the protocol of the target `TEXTS[name]`."""
+    return protocol_of(TEXTS[name].partition("://")[0])
 
 
 def speaks_tls(name: str) -> bool:
@@ -208,11 +213,16 @@ def test_a_server_of_another_protocol(
     name: str, other: str, ask: Ask, authority: Authority
 ) -> None:
     """A server of another protocol is never ready. It may send its data as a greeting or as a reply."""
-    if other in RECORDINGS and same_protocol(name, other):
+    if other in RECORDINGS and protocol(name) == protocol(other):
         return
     for behaviour in (say(OTHERS[other], close), then(OTHERS[other], close)):
         with Server(behaviour) as server:
-            not_ready(ask(at(TEXTS[name], server.address, authority), 2))
+            verdict = ask(at(TEXTS[name], server.address, authority), 2)
+        assert not verdict.ready, (
+            f"{name} accepts the reply of {other}; fix the probe, or add an exception at the start "
+            "of this test if the reply is valid in both protocols"
+        )
+        not_ready(verdict)
 
 
 SETTINGS = b"\0\0\x06\x04\0\0\0\0\0\0\x03\0\0\0\x64"
@@ -235,8 +245,8 @@ def test_another_protocol_is_named(
     """If a server replies in another protocol, the verdict names that protocol, in the same words for all
     schemes.
     """
-    # For etcd and gRPC, HTTP/2 is the right protocol. The Kafka probe reads the first bytes as a length.
-    right = reply == SETTINGS and TEXTS[name].startswith(("etcd:", "grpc:", "kafka:", "temporal:"))
+    # For gRPC, HTTP/2 is the right protocol. The Kafka probe reads the first bytes as a length.
+    right = reply == SETTINGS and protocol(name) in ("grpc", "kafka")
     if speaks_tls(name) or right:
         return
     with Server(then(reply, close)) as server:
@@ -244,16 +254,6 @@ def test_another_protocol_is_named(
     assert verdict.cause == "protocol"
     assert verdict.seen.partition(server.address)[2].startswith((" does not speak ", words))
     assert words in verdict.seen
-
-
-def same_protocol(name: str, other: str) -> bool:
-    """Return True if the target `TEXTS[name]` uses the protocol of the recording `other`."""
-    families = [TEXTS[name].partition("://")[0], RECORDINGS[other].target.partition("://")[0]]
-    # `https` uses the same protocol as `http`, and `rediss` the same as `redis`.
-    below = dict.fromkeys(("elasticsearch", "influxdb", "s3", "s3s"), "http")
-    below |= {"etcd": "grpc", "temporal": "grpc"}
-    first, second = (below.get(x, x) for x in families)
-    return first.startswith(second) or second.startswith(first)
 
 
 @pytest.mark.parametrize("name", TEXTS)
