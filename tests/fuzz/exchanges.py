@@ -143,6 +143,7 @@ _GRPC_ERRORS = (
     ),
 )
 # The errors and notices that a server may send instead of any reply, by the name of its scheme.
+# A scheme without an entry uses the entry of its protocol.
 ERRORS: dict[str, tuple[bytes, ...]] = {
     "amqp": (
         amqp.method(0, amqp.CLOSE, amqp.number(403, 2), amqp.short("ACCESS_REFUSED"), bytes(4)),
@@ -164,12 +165,8 @@ ERRORS: dict[str, tuple[bytes, ...]] = {
         b"\x84\0\0\0\x0e" + fields.blob(fields.blob(b"next")),
         b"\x84\x08\0\0\x08" + fields.blob(b"\0\1" + fields.text("slow") + b"\0\0\0\1"),
     ),
-    "elasticsearch": _HTTP_ERRORS,
-    "etcd": _GRPC_ERRORS,
     "grpc": _GRPC_ERRORS,
     "http": (*_HTTP_ERRORS, *REDIRECTS),
-    "https": (*_HTTP_ERRORS, *REDIRECTS),
-    "influxdb": _HTTP_ERRORS,
     "kafka": tuple(
         _with_length(
             fields.integer(number, 4) + fields.integer(code, 2) + fields.text("x") + bytes(4)
@@ -205,7 +202,6 @@ ERRORS: dict[str, tuple[bytes, ...]] = {
         b"-MOVED 3999 10.0.0.7:6379\r\n",
         b"$50\r\nloading:1\r\nloading_loaded_perc:5.0\r\nloading_eta_sec:9\r\n",
     ),
-    "temporal": _GRPC_ERRORS,
     "s3": (
         *_HTTP_ERRORS,
         *(_s3_error("400 Bad Request", code) for code in ("InvalidToken", "KeyTooLongError")),

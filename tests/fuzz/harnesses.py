@@ -27,6 +27,7 @@ from service_precheck.net.stream import Attempt, Shared
 from service_precheck.net.tls import TlsClient
 from service_precheck.targets import Target, Wrong, grammar, read_duration, schemes, write_duration
 from service_precheck.targets.groups import leaves
+from tests.bed.facts import protocol_of
 from tests.bed.memory import CLOSE, HANG, NEXT_CONNECTION, NEXT_REPLY, ask_in_memory, script_of
 from tests.bed.mutation import mutate
 from tests.bed.process import DEFECT
@@ -109,7 +110,9 @@ def _probes() -> Iterable[Harness]:
         exchanges[name] = (text, NEXT_CONNECTION.join((CLOSE, *connections)), 0)
     for name, (text, script, port) in exchanges.items():
         run = functools.partial(_probe, text, f"127.0.0.1:{port or 1234}")
-        change = functools.partial(_change_script, ERRORS.get(text.partition("://")[0], ()))
+        scheme = text.partition("://")[0]
+        errors = ERRORS.get(scheme) or ERRORS.get(protocol_of(scheme), ())
+        change = functools.partial(_change_script, errors)
         yield Harness(name, run, (script,), change)
 
 
