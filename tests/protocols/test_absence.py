@@ -92,7 +92,10 @@ def test_server_that_closes_connections_is_not_gone(enter: Enter) -> None:
         assert not is_gone(f"{scheme}://{server.address}")
 
 
-@pytest.mark.parametrize("scheme", ["cassandra", "etcd", "kafka", "mongodb", "zookeeper"])
+@pytest.mark.parametrize(
+    "scheme",
+    [name for name in schemes.BUILT_IN if getattr(schemes.load(name), "form", "") == "hosts"],
+)
 def test_all_hosts_must_be_gone(enter: Enter, scheme: str) -> None:
     """A target with several hosts is gone only if each of them is."""
     server = enter(Server(lambda connection: None))
