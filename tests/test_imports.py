@@ -16,6 +16,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.targets import schemes
+from tests.bed.facts import folder_of
 from tests.bed.pages import ScriptedHTTP, page
 from tests.bed.process import SOURCE
 from tests.bed.recording import Recording, all_recordings, play
@@ -205,7 +206,11 @@ def test_a_service_loads_what_its_facts_list(
     )
     probe = f"protocols.{schemes.BUILT_IN[recording.scheme.name]}"
     # If the target has a secret, the gate also loads `redaction` to mask it in the server's text.
-    assert ours - LOOKUP - {"redaction"} == WAITING | {"targets.security", probe} | own
+    ours -= LOOKUP | {"redaction"}
+    listed = WAITING | {"targets.security", probe} | own
+    where = f"`loads` in tests/protocols/{folder_of(recording.scheme.name)}/facts.py"
+    assert not ours - listed, f"add {sorted(ours - listed)} to {where}"
+    assert not listed - ours, f"the gate does not load {sorted(listed - ours)}; check {where}"
 
 
 @pytest.mark.parametrize(
