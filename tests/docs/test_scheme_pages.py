@@ -113,8 +113,11 @@ def test_causes_match_the_code(page: Path) -> None:
             known |= causes_in(PACKAGE / "net/tls.py", set())
         if name == "unix":
             known |= causes_in(PACKAGE / "net/stream.py", set())
-    assert len(listed) >= 3
-    assert (listed - known, own - listed) == (set(), set())
+    missing, impossible = sorted(own - listed), sorted(listed - known)
+    where = f"the table of causes in docs/schemes/{page.name}"
+    assert not missing, f"add {missing} to {where}"
+    assert not impossible, f"the code never reports {impossible}; remove them from {where}"
+    assert len(listed) >= 3, f"list at least three causes in {where}"
 
 
 def test_suggestions_are_on_their_page() -> None:
@@ -126,7 +129,7 @@ def test_suggestions_are_on_their_page() -> None:
         grammar.parse(target)
         host = re.split("[:/]+", target.rpartition("://")[2])[0]
         assert host not in schemes.BUILT_IN, (
-            f"{host} has a scheme now; see step 5 in CONTRIBUTING.md"
+            f"{host} has a scheme now; see step 6 in CONTRIBUTING.md"
         )
         with pytest.raises(OperatorError) as caught:
             grammar.parse(f"{host}://{host}")

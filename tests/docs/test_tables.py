@@ -231,5 +231,10 @@ def test_causes_of_services_match_the_code(name: str) -> None:
     """Each service's scheme lists all specific causes that its code can report, and no others."""
     listed = set(docs_tables.scheme(name).causes)
     in_code = causes_in(module_of(name), set())
-    assert listed <= in_code
-    assert in_code - OF_CONNECTIONS <= listed
+    missing, impossible = sorted(in_code - OF_CONNECTIONS - listed), sorted(listed - in_code)
+    where = f"`causes` in {module_of(name).relative_to(PACKAGE)}"
+    assert not missing, (
+        f"the probe or a module that it imports can report {missing}; add them to {where}, "
+        "and to the table of causes on the scheme's page"
+    )
+    assert not impossible, f"the code never reports {impossible}; remove them from {where}"
