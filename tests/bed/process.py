@@ -26,7 +26,7 @@
 | `fds()`, `threads()`, `signals("SigIgn")` | descriptors, thread names and signals, from /proc    |
 
 See `limits` and `world` for what a program can run `inside`, and `daemon` for servers. `need("knotd",
-"knot")` finds a program or skips the test.
+"knot")` finds a program from Debian or skips the test. `need_cached("minio")` does the same for conda-forge.
 """
 
 from __future__ import annotations
@@ -49,6 +49,8 @@ from pathlib import Path
 from typing import IO, TYPE_CHECKING, Protocol, Self
 
 import pytest
+
+from tools.servers import cache
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -115,11 +117,23 @@ class Wrapper(Protocol):
 
 
 def need(program: str, package: str) -> str:
-    """Return the path of a program. If it is missing, skip the test and name its Debian package."""
+    """Return the path of a program. If it is missing, skip the test and name its Debian package.
+
+    For a program that is not from Debian, use `need_cached`.
+    """
     path = shutil.which(program, path=f"{os.environ.get('PATH', '')}:/usr/sbin:/sbin")
     if path is None:
         pytest.skip(f"needs {program} (Debian package {package})")
     return path
+
+
+def need_cached(program: str) -> str:
+    """Return the path of a server that `tools.servers` installs from conda-forge or builds with Go. If
+    it is missing, skip the test."""
+    path = cache() / "bin" / program
+    if not path.exists():
+        pytest.skip(f"needs {program} (python -m tools.servers services)")
+    return str(path)
 
 
 def need_root(why: str) -> None:

@@ -16,10 +16,20 @@ import pytest
 
 from tests.bed.daemon import Daemon
 from tests.bed.limits import PID1, Cgroup
-from tests.bed.process import Gate
+from tests.bed.process import Gate, need_cached
+from tools.servers import link
 
 PYTHON = [sys.executable, "-I", "-S", "-c"]
 WAITER = ["/bin/sh", "-c", 'trap "exit 7" TERM; echo up; while :; do sleep 0.01; done']
+
+
+def test_a_cached_program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A test finds a program that `tools.servers` has installed. Until then, it names the command."""
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    with pytest.raises(pytest.skip.Exception, match=r"python -m tools\.servers services"):
+        need_cached("server")
+    link("server", Path(sys.executable))
+    assert Path(need_cached("server")).samefile(sys.executable)
 
 
 def test_output_and_exit_status() -> None:

@@ -17,12 +17,9 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
-import pytest
-
 from tests.bed.daemon import Daemon
 from tests.bed.ports import free_port
-from tests.bed.process import need
-from tools.servers import cache
+from tests.bed.process import need, need_cached
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -35,12 +32,7 @@ OLD, NEW = "Debian's", "the newest"
 
 def program(which: str) -> str:
     """Return the path of the program `etcd`, in Debian's version or the newest."""
-    if which == OLD:
-        return need("etcd", "etcd-server")
-    path = cache() / "bin" / "etcd"
-    if not path.exists():
-        pytest.skip("needs etcd 3.6 (python -m tools.servers services)")
-    return str(path)
+    return need("etcd", "etcd-server") if which == OLD else need_cached("etcd")
 
 
 class Etcd(Daemon):

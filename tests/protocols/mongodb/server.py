@@ -25,14 +25,13 @@ from urllib.parse import quote
 
 import bson
 import pymongo
-import pytest
 from pymongo.errors import OperationFailure, PyMongoError
 from pymongo.read_preferences import make_read_preference, read_pref_mode_from_name
 
 from tests.bed.daemon import Daemon
 from tests.bed.ports import free_port
+from tests.bed.process import need_cached
 from tests.bed.sockets import Connection, Server
-from tools.servers import cache
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -84,7 +83,7 @@ class MongoDB(Daemon):
         self._login = login
         if login[0]:
             words += ["--auth"]
-        super().__init__(program("mongod"), *words, *options, inside=inside)
+        super().__init__(need_cached("mongod"), *words, *options, inside=inside)
 
     def __enter__(self) -> Self:
         super().__enter__()
@@ -178,14 +177,6 @@ def writes(driver: Client) -> bool:
             return True
     except PyMongoError:
         return False
-
-
-def program(name: str) -> str:
-    """Return the path of one of MongoDB's programs."""
-    path = cache() / "bin" / name
-    if not path.exists():
-        pytest.skip("needs MongoDB (python -m tools.servers services)")
-    return str(path)
 
 
 # -- replies to `hello`

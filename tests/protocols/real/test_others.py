@@ -21,9 +21,8 @@ from service_precheck.targets import grammar
 from tests.bed.asking import Ask
 from tests.bed.daemon import Daemon
 from tests.bed.ports import free_port
-from tests.bed.process import PIP, need, run
+from tests.bed.process import PIP, need, need_cached, run
 from tests.protocols.postgresql.server import PostgreSQL
-from tools.servers import cache
 
 ROOT = Path(__file__).parents[3]
 PAGE = ROOT / "docs" / "schemes" / "others.md"
@@ -189,14 +188,6 @@ def suggested(url: str, *swap: object) -> str:
     return text
 
 
-def program(name: str) -> str:
-    """Return the path of a program from conda-forge, or skip the test."""
-    path = cache() / "bin" / name
-    if not path.exists():
-        pytest.skip(f"needs {name} (python -m tools.servers services)")
-    return str(path)
-
-
 def test_suggestions_for_nats_and_mail(nats: tuple[int, int], mail: int, ask: Ask) -> None:
     """The suggested targets are ready if these servers run."""
     assert ask(suggested(f"nats://127.0.0.1:{nats[0]}", 8222, nats[1])).ready
@@ -277,7 +268,7 @@ def test_suggestion_for_vault(ask: Ask, tmp_path: Path) -> None:
         f'storage "file" {{ path = "{tmp_path}/data" }}\ndisable_mlock = true\n'
         f'listener "tcp" {{ address = "{address}" tls_disable = true }}\n'
     )
-    vault = program("vault")
+    vault = need_cached("vault")
     env = {"VAULT_ADDR": f"http://{address}", "HOME": str(tmp_path)}
 
     def operator(*words: str) -> str:
@@ -297,7 +288,7 @@ def test_suggestion_for_vault(ask: Ask, tmp_path: Path) -> None:
 
 def test_suggestion_for_consul(ask: Ask, tmp_path: Path) -> None:
     """The suggested target is ready only after the servers have elected a leader."""
-    consul = program("consul")
+    consul = need_cached("consul")
     places = {name: [free_port() for _ in range(3)] for name in ("one", "two")}
 
     def member(name: str) -> Daemon:

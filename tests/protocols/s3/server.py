@@ -20,13 +20,12 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-import pytest
 import urllib3
 from minio import Minio, S3Error
 
 from tests.bed.daemon import Daemon
 from tests.bed.ports import free_port
-from tools.servers import cache
+from tests.bed.process import need_cached
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -34,14 +33,6 @@ if TYPE_CHECKING:
     from tests.bed.tls import Certificate
 
 USER, PASSWORD = "admin", "s3cret-word"
-
-
-def program(name: str) -> str:
-    """Return the path of a server's program. Skip the test if it is not installed."""
-    path = cache() / "bin" / name
-    if not path.exists():
-        pytest.skip(f"needs {name} (python -m tools.servers services)")
-    return str(path)
 
 
 class Store(Daemon):
@@ -102,7 +93,7 @@ class MinIO(Store):
     """MinIO with one drive. Its settings are environment variables, such as `MINIO_SITE_REGION`."""
 
     def __init__(self, certificate: Certificate | None = None, **settings: str) -> None:
-        minio = program("minio")
+        minio = need_cached("minio")
         login = {"MINIO_ROOT_USER": USER, "MINIO_ROOT_PASSWORD": PASSWORD}
         super().__init__(**login, MINIO_BROWSER="off", MINIO_UPDATE="off", **settings)
         if certificate is not None:
@@ -128,7 +119,7 @@ class SeaweedFS(Store):
     """SeaweedFS with one server for everything."""
 
     def __init__(self) -> None:
-        weed = program("weed")
+        weed = need_cached("weed")
         super().__init__()
         keys = [{"accessKey": USER, "secretKey": PASSWORD}]
         user = {"name": "admin", "credentials": keys, "actions": ["Admin"]}

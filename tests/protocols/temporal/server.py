@@ -10,20 +10,17 @@ import subprocess
 from typing import Self
 
 import grpc
-import pytest
 
 from tests.bed.daemon import Daemon
 from tests.bed.ports import free_port
-from tools.servers import cache
+from tests.bed.process import need_cached
 
 
 class Temporal(Daemon):
     """A server at `address`."""
 
     def __init__(self) -> None:
-        self._program = str(cache() / "bin" / "temporal")
-        if not (cache() / "bin" / "temporal").exists():
-            pytest.skip("needs Temporal (python -m tools.servers services)")
+        self._program = need_cached("temporal")
         self.port = free_port()
         self.address = f"127.0.0.1:{self.port}"
         words = ["server", "start-dev", "--headless", "--log-level", "warn"]

@@ -15,10 +15,10 @@ from tests.bed.daemon import Daemon
 from tests.bed.fixtures import Enter
 from tests.bed.opening import opened
 from tests.bed.ports import free_port
-from tests.bed.process import Gate
+from tests.bed.process import Gate, need_cached
 from tests.bed.sockets import Behaviour, Connection, Server
 from tests.bed.world import World
-from tests.protocols.mongodb.server import MongoDB, client, initiate, program, reads, writes
+from tests.protocols.mongodb.server import MongoDB, client, initiate, reads, writes
 
 pytestmark = [pytest.mark.xdist_group("mongodb"), pytest.mark.timeout(180)]
 
@@ -355,7 +355,7 @@ def test_router(ask: Ask, enter: Enter) -> None:
     initiate(server)
     port = free_port()
     words = (f"--configdb=config/{server.place}", "--bind_ip=127.0.0.1", "--nounixsocket")
-    router = enter(Daemon(program("mongos"), f"--port={port}", *words))
+    router = enter(Daemon(need_cached("mongos"), f"--port={port}", *words))
     place = f"127.0.0.1:{port}"
     router.wait_until(lambda: ask(f"mongodb://{place}").ready)
     with client(f"mongodb://{place}/") as admin:

@@ -28,11 +28,11 @@ from tests.bed.facts import check_version
 from tests.bed.fixtures import Enter
 from tests.bed.names import ScriptedDNS
 from tests.bed.opening import opened
-from tests.bed.process import Gate, run
+from tests.bed.process import Gate, need_cached, run
 from tests.bed.tls import Authority
 from tests.bed.world import World
 from tests.net.dns.simulated import Set
-from tests.protocols.s3.server import PASSWORD, USER, MinIO, SeaweedFS, Store, program
+from tests.protocols.s3.server import PASSWORD, USER, MinIO, SeaweedFS, Store
 
 pytestmark = [pytest.mark.xdist_group("s3"), pytest.mark.timeout(120)]
 LOGIN = f"{USER}:{PASSWORD}@"
@@ -215,7 +215,7 @@ def test_a_cluster_without_a_quorum(enter: Enter, tmp_path: Path) -> None:
     drives = [f"http://{node}{tmp_path}/{node[-1]}/{drive}" for node in nodes for drive in "ab"]
     # This variable allows drives that are only folders on one disk.
     env = {"MINIO_CI_CD": "1", "HOME": str(tmp_path)}
-    words = [(program("minio"), "server", "--address", node, *drives) for node in nodes]
+    words = [(need_cached("minio"), "server", "--address", node, *drives) for node in nodes]
     enter(Daemon(*words[0], inside=[world], env=env))
     target = f"s3://{nodes[0]}"
     waiting = enter(Gate(target, "-v", inside=[world]))
