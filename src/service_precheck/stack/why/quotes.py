@@ -46,6 +46,10 @@ _ASSIGNED = re.compile(
 _ADVICE = re.compile(
     r"#(?:[\w-]+-(?:file|env)|(?:cert-)?key)=(?:(?:PATH|NAME|VARIABLE)(?![^\s#,;)])|\s)"
 )
+# Go puts a colon between an action and its error: `load signing key: Get "http://vault": ...`.
+_WRAPPED = re.compile(
+    r'(?:Get|Head|Post|Put|Patch|Delete) \\?"https?://|dial (?:tcp|udp)\b|(?:open|read|stat) /|context deadline '
+)
 # `password x`, `the token is x`, `password for user app: x`
 _FOLLOWING = re.compile(
     rf"(?P<name>{_LABEL}s?)\s+(?:(?:is|was|set to|for(?: \S+?){{1,2}}(?=:)):?\s+)?+{_VALUE}",
@@ -118,7 +122,9 @@ def _assigned(found: re.Match[str]) -> str:
     # `/etc/tls/tls.key: permission denied`, `token-service:80`, and MySQL's `(using password: YES)`
     is_address = "/" in word or (re.match(r"\d+\b", value) and "-" in word)
     # The kubelet reports `failed to fetch token: serviceaccounts "default" is forbidden`.
-    is_prose = re.match(r"(YES|NO)\)|serviceaccounts$", value)
+    is_prose = re.match(r"(YES|NO)\)|serviceaccounts$", value) or (
+        found["sign"] == ":" and _WRAPPED.match(found.string, found.start("value"))
+    )
     option = re.search(r"#[\w-]+$", word)
     is_advice = option and _ADVICE.match(found.string, found.end("name") - len(option[0]))
     is_harmless = (found["sign"] == ":" and is_address) or is_prose or is_advice
