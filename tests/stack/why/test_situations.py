@@ -791,7 +791,7 @@ def test_last_words_with_only_a_cluster_ip() -> None:
     snapshot.logs = dict.fromkeys(snapshot.logs, log)
     text = snapshot.text("worker")
     assert text.startswith("worker is not up: the image registry.invalid/rabbitmq:4.0 cannot")
-    assert "because it cannot reach rabbitmq:\n" in text
+    assert "because it cannot reach rabbitmq:5672:\n" in text
 
 
 @pytest.mark.parametrize(

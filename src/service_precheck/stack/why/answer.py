@@ -123,7 +123,7 @@ class Answer:
     down: those of them that are not up. If there are findings all the same, others cannot use the workloads.
     ready_pods: how many pods of each of these are ready all the same, for example during a rollout.
     findings: the causes, the one with the most workloads first.
-    notes: sentences about what the search could not see.
+    notes: sentences about what the search could not see, and about other causes that may matter.
     """
 
     namespace: str

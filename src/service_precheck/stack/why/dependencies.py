@@ -31,6 +31,8 @@ if TYPE_CHECKING:
 
 # With these causes, the server needs more of its pods.
 _TOO_FEW = ("too-few", "no-leader", "no-quorum")
+# These kinds of causes explain why a connection to a ready Service fails.
+_DIAGNOSES = ("lookup", "policy", "port")
 
 
 @dataclass(frozen=True)
@@ -116,11 +118,21 @@ class Dependencies:
         found = self._symptoms.explain(target, "")
         return [Lead(described(target), found)] if found else []
 
+    def failed(self, target: Target, cause: str) -> list[Lead]:
+        """Return why an application's connection to a target without blockers has failed, if the cluster shows it."""
+        found = self._symptoms.explain(target, cause)
+        # The other causes only repeat the log, and would hide that the application fails.
+        if found is None or (isinstance(found, Cause) and found.kind not in _DIAGNOSES):
+            return []
+        return [Lead(self._name(target), found)]
+
+    def _name(self, target: Target) -> str:
+        # A log may show only the address of a Service.
+        place = self._cluster.place(target.host, "") if is_address(target.host) else None
+        return f"{place.service}:{target.port}" if place else described(target)
+
     def _target(self, target: Target, line: Line | None) -> list[Lead]:
-        name = described(target)
-        if is_address(target.host) and (place := self._cluster.place(target.host, "")):
-            # The log of a gate may show only the address of a Service.
-            name = f"{place.service}:{target.port}"
+        name = self._name(target)
         found = self._blockers(target, line)
         # A Service needs only one of its workloads, but a selector needs all of its objects.
         is_choice = len(found) > 1 and (target.scheme.name != "kube" or "service" in target.path)

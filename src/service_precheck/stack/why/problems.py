@@ -82,7 +82,17 @@ class Problems(Explainer):
         errors = errors_in(quotes)
         evidence = (self._pod.namespace, image, how, *errors) if errors else ()
         advice = self._service_link(container, quotes)
-        return self._step(words, self._cause("crash", sentence, advice, logs, evidence), *quotes)
+        cause = self._cause("crash", sentence, advice, logs, evidence)
+        return self._step(words, cause, *quotes, *self._addresses(quotes))
+
+    def _addresses(self, quotes: tuple[str, ...]) -> list[str]:
+        """Return a remark for each cluster IP in the lines of a log."""
+        addresses = dict.fromkeys(re.findall(r"\b\d{1,3}(?:\.\d{1,3}){3}\b", " ".join(quotes)))
+        return [
+            f"({address} is the service {self._cluster.called(service)})"
+            for address in addresses
+            if (service := self._cluster.service(self._cluster.place(address, "")))
+        ]
 
     def _service_link(self, container: Container, quotes: tuple[str, ...]) -> str:
         """Return advice if a container's last words contain the value of a Service's variable `NAME_PORT`, or ""."""
@@ -118,9 +128,10 @@ class Problems(Explainer):
         message = re.sub(r"rpc error: .*process: ", "", message[:2000])
         return " ".join(container.quoted(message.splitlines()[:3])).removesuffix(":")
 
-    def has_wrong_probe(self, container: Container) -> bool:
-        """Return True if the readiness probe asks for a page or a command that does not exist."""
-        return bool(_WRONG_PROBE.search(self._probe_failure(container, "readiness")))
+    def wrong_probe(self, container: Container) -> str:
+        """Return the readiness probe's message if it asks for a page or a command that does not exist, or ""."""
+        message = self._probe_failure(container, "readiness")
+        return message if _WRONG_PROBE.search(message) else ""
 
     def not_ready(self, container: Container) -> Step:
         """Explain why a container runs, but is not ready."""
@@ -158,7 +169,7 @@ class Problems(Explainer):
         words = f"has run for {duration(runs)}, but is not ready{which}"
         cause = self._cause("probe", sentence, advice, logs)
         lines = container.quoted(last_words(self._cluster.requests.log(container)))
-        quotes = tuple(f"its log: {line}" for line in lines)
+        quotes = (*(f"its log: {line}" for line in lines), *self._addresses(lines))
         return self._step(words, cause, message, _probe_command(container, probe), *quotes)
 
     def busy(self, container: Container) -> Step:

@@ -17,9 +17,10 @@ from ..waits import PROBE, STARTUP
 from . import gate_log, gates
 from .answer import Cause
 from .dependencies import Dependencies
+from .lookups import NO_NAME
 from .pods import time_of
 from .problems import Problems
-from .quotes import complaints, last_words
+from .quotes import complaints, failure, last_words
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -32,6 +33,8 @@ if TYPE_CHECKING:
 _LABEL = r"[a-z0-9][a-z0-9-]{0,62}"
 # A name or an address in a log, and its port.
 _WORD = re.compile(rf"(?<![\w.-])({_LABEL}(?:\.{_LABEL})*)(?![\w-])\.?(?::(\d{{2,5}})\b)?")
+# Other ways to write the port after a host: `"db" (10.0.0.1), port 80`, `host='db', port=80`, `('db', 80)`.
+_PORT = re.compile(r"""(?:["']?(?: \([\d.]+\))?,? port[ =]|', )(?=\d{2,5}\b)""")
 # The parts of a line that do not name a host, even if a Service has such a name. The groups may name one.
 _NO_HOST = re.compile(
     # A URL, a login and a path. Java writes an address after a slash.
@@ -119,8 +122,28 @@ def in_log(cluster: Cluster, container: Container, log: str, state: str = "") ->
         # The last error may be another one, so the reader must see it, too.
         lines = dict.fromkeys((line, *last_words(log)[-1:]))
         quotes = (*container.quoted(lines), *_weak_gate(cluster, container, target))
-        leads += [replace(lead, quotes=quotes) for lead in dependencies.follow(target)]
+        found = dependencies.follow(target)
+        # A loop has no `state`. Its command shows more about its targets than its log does.
+        if not found and state and (cause := failure(line, log)):
+            found = dependencies.failed(target, cause)
+            found = found if found and _is_current(cluster, container, target) else []
+        leads += [replace(lead, quotes=quotes) for lead in found]
     return dependencies.steps(leads, state and f"{state}, because it cannot reach {{}}")
+
+
+def _is_current(cluster: Cluster, container: Container, target: Target) -> bool:
+    """Return True unless a container has complained about a target only before its pods were ready."""
+    place = cluster.place(target.host, container.pod.namespace)
+    service = cluster.service(place)
+    pods = cluster.selected(service, place.pod) if place and service else []
+    # A node needs a moment to learn about a new endpoint.
+    since = min((pod.ready_since for pod in pods if pod.ready_since), default=0) + 5
+    has_ended = container.is_crashing(cluster.now)
+    if since < (time_of(container.end, "startedAt") if has_ended else container.running_since):
+        return True
+    previous = has_ended and bool(container.running_since)
+    log = cluster.requests.log(container, previous=previous, since=since)
+    return any(one.host == target.host for one, _ in _complaints(cluster, container, log))
 
 
 def recovered(cluster: Cluster, container: Container, log: str) -> str:
@@ -161,7 +184,7 @@ def _complaints(cluster: Cluster, container: Container, log: str) -> Iterator[tu
             unknown += (
                 one for one in _AWAITED.findall(line[:500]) if one not in prints_host.string
             )
-        for host, port in _WORD.findall(_NO_HOST.sub(r" \1\2 ", line[:500])):
+        for host, port in _WORD.findall(_NO_HOST.sub(r" \1\2 ", _PORT.sub(":", line[:500]))):
             # Each other namespace costs a request, so a name with a dot must look like a host.
             is_host = port or ".svc" in host or "." not in host or host[-1].isdecimal()
             place = cluster.place(host, pod.namespace) if is_host or host in unknown else None
@@ -171,12 +194,16 @@ def _complaints(cluster: Cluster, container: Container, log: str) -> Iterator[tu
             is_peer = place.pod and host in unknown and container.must_end and container.is_looping
             if is_peer or (not service.selects(pod) if service else host in unknown):
                 seen.add(place)
-                name = host
+                name, number = host, port
+                ports = service.ports if service and not service.is_headless else ()
+                if not port and len(ports) == 1 and failure(line, log) not in ("", *NO_NAME):
+                    # Some clients do not log the port.
+                    number = str(*ports)
                 if is_address(host) and not port:
                     # An address without a port is not a target, but the name of its Service is.
                     is_near = place.namespace == pod.namespace
                     name = place.service if is_near else f"{place.service}.{place.namespace}.svc"
-                yield from ((target, line) for target in _target(name, port))
+                yield from ((target, line) for target in _target(name, number))
 
 
 def _weak_gate(cluster: Cluster, container: Container, target: Target) -> list[str]:

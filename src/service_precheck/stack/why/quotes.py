@@ -78,9 +78,29 @@ _ERROR = re.compile(
 )
 # A connection has failed, or the program waits for one.
 _COMPLAINT = re.compile(
-    r"refused|unreachable|unavailable|timed out|i/o timeout|no such host|unknown.{0,15}host|bad address|ENOTFOUND"
+    r"refused|unreachable|unavailable|timed out|i/o timeout|no such host|unknown.{0,15}host|bad address|\bENOTFOUND"
     r"|NXDOMAIN|no route|no response|waiting|not (?:yet )?(?:ready|reachable|up)\b|connect(?:ion)?(?: to \S+)? (?:error|fail)"
-    r"|(?:can't|cannot|could not|couldn't|unable to|failed to|error) (?:connect|reach|resolve|dial|translate|find)",
+    r"|(?:can't|cannot|could not|couldn't|unable to|failed to|error) (?:connect|reach|resolve|dial|translate|find)"
+    r"|ETIMEDOUT|E(?:HOST|NET)UNREACH|deadline exceeded|timeout expired|connect(?:ion)? ?timeout(?![\w=:])",
+    re.IGNORECASE,
+)
+# How a connection has failed, under the names of the gate's causes. MySQL's clients print only the error's number.
+_FAILURES = {
+    cause: re.compile(pattern, re.IGNORECASE)
+    for cause, pattern in {
+        "refused": r"conn(?:ection)? ?refused|\d refused|' \(11[15]\)|curl: \(7\)(?!.*(?:route|unreach))",
+        "connect-timeout": r"(?<!read )timed ?out|i/o timeout|deadline exceeded|timeout expired|' \(110\)"
+        r"|connect(?:ion)? ?timeout(?![\w=:])",
+        "unreachable": r"no route|unreach",
+        "name-not-found": r"no such host|unknown.{0,15}host|bad address|\bENOTFOUND|not (?:resolve|translate) host",
+    }.items()
+}
+# After one of these, an earlier failure to connect is not the program's problem.
+_UNRELATED = re.compile(
+    r"syntax ?error|no such file|(?:file|module|class) ?not ?found|ENOENT|cannot find module|out ?of ?memory"
+    r"|\b(?:import|key|memory|name|value)error|(?:invalid|unknown|missing) (?:config|field|option|setting|argument)"
+    r"|(?:permission|access) denied|authentication failed|unauthorized|does not exist|already in use"
+    r"|(?<!not )\bconnected to|connection established",
     re.IGNORECASE,
 )
 _GOES_ON = re.compile(r"continuing|ignor(?:ing|ed)|falling back|skipping|optional", re.IGNORECASE)
@@ -88,6 +108,7 @@ _GIVES_UP = re.compile(
     r"giv\w+ up|exiting|abort|retries|attempts|start|exit (?:code|status)", re.IGNORECASE
 )
 _SEVERE = re.compile(r"error|fatal|panic|exception", re.IGNORECASE)
+_MILD = re.compile(r"\b(?:warn(?:ing)?|info|debug|waiting)\b", re.IGNORECASE)
 
 
 def masked(line: str, known: Iterable[str] = ()) -> str:
@@ -176,17 +197,36 @@ def complaints(log: str) -> list[str]:
     for line in reversed(_messages(log)):
         start = line[:LONGEST]
         if not _COMPLAINT.search(start):
+            if _UNRELATED.search(start):
+                break
             has_other_error |= bool(_ERROR.search(start) and not _GIVES_UP.search(start))
-        # A program that has gone on after a complaint, and has then failed, has another problem.
-        elif not _GOES_ON.search(start) and (not has_other_error or _SEVERE.search(start)):
+            continue
+        # Other errors usually follow from a failed connection. But a program goes on after a mere warning.
+        is_over = has_other_error and _MILD.search(start) and not _SEVERE.search(start)
+        if not is_over and not _GOES_ON.search(start):
             found.append(line)
     return found
+
+
+def failure(line: str, log: str) -> str:
+    """Return the gate's cause for a complaint in a log, or "" if it does not show that a connection has failed."""
+    # Java and .NET print the reason in the next line.
+    reason = re.match(r"\s*(?:--->|Caused by:).*", log.rpartition(line)[2][:LONGEST])
+    words = f"{line[:LONGEST]} {reason[0] if reason else ''}"
+    return next((cause for cause, pattern in _FAILURES.items() if pattern.search(words)), "")
+
+
+def fails_to_connect(log: str) -> bool:
+    """Return True if the end of a log shows a failed connection, and not only as a warning."""
+    return any(failure(line, log) and not _MILD.search(line[:LONGEST]) for line in complaints(log))
 
 
 def _messages(log: str) -> list[str]:
     """Return the last ten different lines of a log, without stack traces."""
     # If a line ends with the label, the next one contains the secret.
     log = re.sub(rf"(?i)({_LABEL}:) *\n", r"\1 ", _COLOUR.sub("", log))
+    # Before version 14, libpq names the host and the port only in indented lines.
+    log = re.sub(r"\n\t(?=Is the server running on host|TCP/IP connections on port)", " ", log)
     lines = [line.rstrip() for line in log.splitlines() if line.strip()]
     lines = [line for line in lines if not _FRAME.match(line[:LONGEST])] or lines
     return [line.strip() for line in dict.fromkeys(reversed(lines))][:10][::-1]

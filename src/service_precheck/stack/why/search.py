@@ -21,6 +21,8 @@ if TYPE_CHECKING:
     from .cluster import Cluster
 
 Steps = dict[Subject, list[Step]]
+# The note about other causes names at most this many.
+MOST_OTHERS = 3
 
 
 def why(cluster: Cluster, question: str) -> Answer:
@@ -41,7 +43,28 @@ def why(cluster: Cluster, question: str) -> Answer:
     # If something is broken, leave out what is only slow.
     findings = [one for one in findings if one.cause.kind != STARTING] or findings
     notes = tuple(cluster.requests.notes())
+    if question and any(_is_unexplained(one.cause) for one in findings):
+        notes = (*_other_causes(cluster, findings), *notes)
     return Answer(cluster.home, name, tuple(workloads), tuple(down), ready, tuple(findings), notes)
+
+
+def _is_unexplained(cause: Cause) -> bool:
+    """Return True for a failing probe or a crash that may only follow from another cause."""
+    return cause.kind == "probe" or (cause.kind == "crash" and not cause.advice)
+
+
+def _other_causes(cluster: Cluster, findings: list[Finding]) -> list[str]:
+    """Return one sentence about the causes in the namespace that no known wait leads to, if there are any."""
+    explained = {workload for one in findings for workload in one.workloads}
+    others = [
+        one.cause
+        for one in _findings(cluster, _search(cluster, active(cluster)))
+        if one.cause.kind != STARTING and explained.isdisjoint(one.workloads)
+    ]
+    sentences = [one.sentence for one in sorted(others, key=_is_unexplained)]
+    if len(sentences) > MOST_OTHERS:
+        sentences[MOST_OTHERS:] = [f"and {len(sentences) - MOST_OTHERS} more"]
+    return [f"Also broken in this namespace: {'; '.join(sentences)}."] if sentences else []
 
 
 def _search(cluster: Cluster, found: list[Workload] | Service, name: str = "") -> Steps:

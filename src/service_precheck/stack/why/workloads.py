@@ -11,7 +11,7 @@ from .answer import STARTING, Cause, Step
 from .obstacles import Obstacles, rejected, unlabelled
 from .pods import time_of
 from .problems import WITHOUT_WORDS, Problems
-from .quotes import complaints
+from .quotes import complaints, fails_to_connect
 from .symptoms import not_listening
 
 TYPE_CHECKING = False
@@ -214,12 +214,13 @@ def _container(cluster: Cluster, container: Container) -> list[Step]:
         return found
     if container.must_end or container.is_ready:
         return [problems.busy(container)]
-    found = programs.in_probe(cluster, container)
-    if not found and problems.has_wrong_probe(container):
-        return [problems.not_ready(container)]
-    found = found or programs.in_log(
-        cluster, container, cluster.requests.log(container), "is not ready"
-    )
+    if found := programs.in_probe(cluster, container):
+        return found
+    log, wrong = cluster.requests.log(container), problems.wrong_probe(container)
+    # An application may serve the probe's page only after it has connected.
+    if not wrong or ("statuscode" in wrong and fails_to_connect(log)):
+        found = programs.in_log(cluster, container, log, "is not ready")
+        found = [replace(one, quotes=(*one.quotes, wrong)) if wrong else one for one in found]
     return found or [problems.not_ready(container)]
 
 
@@ -229,7 +230,7 @@ def _waiting(cluster: Cluster, container: Container) -> list[Step]:
 
 
 def _crash(cluster: Cluster, container: Container) -> list[Step]:
-    """Return why a container has ended. If its last words name a Service that is down, the search goes on there."""
+    """Return why a container has ended. If its last words complain about a Service, the search goes on there."""
     problems = Problems(cluster, container.pod)
     if text(container.end, "reason") in WITHOUT_WORDS:
         return [problems.crash(container)]

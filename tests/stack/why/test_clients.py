@@ -1,0 +1,162 @@
+"""An application that fails to connect to a Service gets the same diagnosis as a wait for this Service."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.stack.snapshot import Snapshot
+from tests.stack.why.test_situations import ago, condition, crashing_with, first_line, with_log
+
+TRACEBACK = 'Traceback (most recent call last):\n  File "/app/main.py", line 9\n    connect()\n'
+NC = "nc: can't connect to remote host (ADDRESS): Connection refused\n"
+REFUSALS = {
+    "psycopg2": f'{TRACEBACK}psycopg2.OperationalError: connection to server at "mq" (ADDRESS), port 5672 failed: '
+    "Connection refused\n\tIs the server running on that host and accepting TCP/IP connections?\n\n"
+    "(Background on this error at: https://sqlalche.me/e/20/e3q8)",
+    "old libpq": 'psql: could not connect to server: Connection refused\n\tIs the server running on host "mq" '
+    "(ADDRESS) and accepting\n\tTCP/IP connections on port 5672?",
+    "JDBC": "org.postgresql.util.PSQLException: Connection to mq:5672 refused. Check that the hostname and port are "
+    "correct.\n\tat org.postgresql.Driver.connect(Driver.java:297)\nCaused by: java.net.ConnectException: "
+    "Connection refused\n\t... 12 more\nERROR o.s.boot.SpringApplication: Application run failed",
+    "Go": "panic: dial tcp ADDRESS:5672: connect: connection refused\n\ngoroutine 1 [running]:\nmain.main()\n"
+    "\t/app/main.go:9 +0x1d\nexit status 2",
+    "Node": "Error: connect ECONNREFUSED ADDRESS:5672\n    at TCPConnectWrap.afterConnect (node:net:1555:16) {\n"
+    "  errno: -111,\n  code: 'ECONNREFUSED'\n}\n\nNode.js v20.11.0\nnpm error Lifecycle script failed",
+    "pika": "ERROR:pika.adapters.utils.connection_workflow:TCP Connection attempt failed: ConnectionRefusedError(111, "
+    f"'Connection refused'); dest=(2, 1, 6, '', ('ADDRESS', 5672))\n{TRACEBACK}pika.exceptions.AMQPConnectionError",
+    "redis-py": "ConnectionRefusedError: [Errno 111] Connection refused\n\nDuring handling of the above exception, "
+    f"another exception occurred:\n\n{TRACEBACK}redis.exceptions.ConnectionError: Error 111 connecting to mq:5672. "
+    "Connection refused.",
+    "requests": f"{TRACEBACK}requests.exceptions.ConnectionError: HTTPConnectionPool(host='mq', port=5672): Max "
+    "retries exceeded with url: / (Caused by NewConnectionError('<urllib3.connection.HTTPConnection object at "
+    "0x7f>: Failed to establish a new connection: [Errno 111] Connection refused'))",
+    "curl": "curl: (7) Failed to connect to mq port 5672 after 2 ms: Couldn't connect to server",
+    "wget": "Resolving mq (mq)... ADDRESS\nConnecting to mq (mq)|ADDRESS|:5672... failed: Connection refused.",
+    "nc": "nc: connect to mq (ADDRESS) port 5672 (tcp) failed: Connection refused",
+    "BusyBox": NC,
+    "BusyBox and pika": f"{NC}pika.exceptions.AMQPConnectionError",
+    "BusyBox and Dalli": f"{NC}W, Dalli::RingError: No server available",
+    "MySQL": "ERROR 2003 (HY000): Can't connect to MySQL server on 'mq:5672' (111)",
+    "MariaDB": "ERROR 2002 (HY000): Can't connect to server on 'mq' (115)",
+    "Npgsql": "Unhandled exception. Npgsql.NpgsqlException (0x80004005): Failed to connect to ADDRESS:5672\n"
+    " ---> System.Net.Sockets.SocketException (111): Connection refused\n   at Npgsql.Connector.Connect()",
+    ".NET": "Unhandled exception. System.Net.Http.HttpRequestException: Connection refused (mq:5672)\n"
+    "   --- End of inner exception stack trace ---",
+    "Ruby": "/usr/lib/ruby/net/http.rb:1603:in `initialize': Failed to open TCP connection to mq:5672 (Connection "
+    'refused - connect(2) for "mq" port 5672) (Errno::ECONNREFUSED)\n\tfrom app.rb:3:in `<main>\'',
+}
+TIMEOUTS = {
+    "Go": 'panic: load signing key: Get "http://mq:5672/v1/kv/jwt": context deadline exceeded',
+    "Java": "javax.naming.CommunicationException: mq:5672 [Root exception is java.net.SocketTimeoutException: "
+    "connect timed out]",
+    "Node": "Error: connect ETIMEDOUT ADDRESS:5672",
+    "libpq": 'connection to server at "mq" (ADDRESS), port 5672 failed: timeout expired',
+    "MySQL": "ERROR 2003 (HY000): Can't connect to MySQL server on 'mq:5672' (110)",
+}
+CRASH = "worker is not up: it keeps crashing with exit status 1."
+DEAF = "worker is not up: rabbitmq runs, but nothing listens on its port 5672."
+
+
+def with_ready_server(log: str, seconds: int = 900) -> Snapshot:
+    """Return a stack in which `worker` crashes, although the pod behind `mq` has been ready for so many seconds."""
+    snapshot = crashing_with(log, "mq")
+    pod = snapshot.one("Pod", "rabbitmq")
+    condition(pod, "Ready").update(status="True", lastTransitionTime=ago(snapshot, seconds))
+    state = {"running": {"startedAt": ago(snapshot, seconds)}}
+    pod["status"]["containerStatuses"][0].update(ready=True, state=state)
+    snapshot.one("Deployment", "rabbitmq")["status"].update(
+        readyReplicas=1, availableReplicas=1, conditions=[]
+    )
+    return snapshot
+
+
+@pytest.mark.parametrize("end", ["", "\nFATAL: startup failed"], ids=["", "and FATAL"])
+@pytest.mark.parametrize("client", REFUSALS)
+def test_refusals(client: str, end: str) -> None:
+    """Each client's message leads to a server that is down, to one that does not listen, and to a wrong targetPort."""
+    log = REFUSALS[client] + end
+    assert "cannot be pulled" in first_line(crashing_with(log, "mq"), "worker")
+    snapshot = with_ready_server(log)
+    assert first_line(snapshot, "worker") == DEAF
+    assert "because it cannot reach mq:5672:" in snapshot.text("worker")
+    for port in ("amqp", 5673):
+        snapshot.one("Service", "mq")["spec"]["ports"][0]["targetPort"] = port
+        assert f"mq has the targetPort {port}" in first_line(snapshot, "worker")
+
+
+@pytest.mark.parametrize("client", TIMEOUTS)
+def test_timeouts(client: str) -> None:
+    """After a timeout, the answer names a policy. Without one, the crash remains the cause."""
+    snapshot = with_ready_server(TIMEOUTS[client])
+    assert first_line(snapshot, "worker") == CRASH
+    snapshot.one("Service", "mq")["spec"]["internalTrafficPolicy"] = "Local"
+    assert "mq has internalTrafficPolicy: Local" in first_line(snapshot, "worker")
+    assert first_line(snapshot, "service/mq").startswith("mq is ready, but others cannot use it")
+
+
+def test_host_aliases() -> None:
+    """The Service is ready, but its name leads the application elsewhere."""
+    snapshot = with_ready_server(TIMEOUTS["Java"])
+    snapshot.one("Pod", "worker")["spec"]["hostAliases"] = [{"ip": "10.1.2.3", "hostnames": ["mq"]}]
+    assert "worker maps mq to 10.1.2.3 in its hostAliases" in first_line(snapshot, "worker")
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "SyntaxError: invalid syntax",
+        "FileNotFoundError: [Errno 2] No such file or directory: 'app.yaml'",
+        "java.lang.OutOfMemoryError: Java heap space",
+        "FATAL: invalid config: unknown field timeot",
+        'FATAL: password authentication failed for user "app"',
+        "connected to mq\nFATAL: startup failed",
+    ],
+)
+def test_an_unrelated_later_error(line: str) -> None:
+    """The application has got past the connection, so it has another problem."""
+    log = f"ERROR: dial tcp mq:5672: connect: connection refused\n{line}"
+    assert first_line(crashing_with(log, "mq"), "worker") == CRASH
+
+
+def test_a_refusal_from_before_the_server_was_ready() -> None:
+    """Only a refusal by a ready pod shows that nothing listens."""
+    assert "gave up before mq was ready" in first_line(with_ready_server(NC, 1), "worker")
+    snapshot = with_ready_server(NC, 60)
+    state = {"running": {"startedAt": ago(snapshot, 900)}}
+    snapshot.one("Pod", "worker")["status"]["containerStatuses"][0].update(
+        state=state, lastState={}
+    )
+    assert first_line(snapshot, "worker").startswith(DEAF[:-1])
+    snapshot.logs |= {f"{key} --since-time": "" for key in snapshot.logs}
+    assert "the readiness probe of worker fails" in first_line(snapshot, "worker")
+
+
+def test_a_cluster_ip_in_last_words() -> None:
+    """The answer names the Service behind an address that it quotes."""
+    text = with_ready_server("error: ADDRESS has closed the stream").text("worker")
+    assert "(10.96.97.4 is the service mq)" in text
+
+
+def test_other_causes_after_an_unexplained_crash() -> None:
+    """A log may name no host, although the application needs a workload that is broken."""
+    also = (
+        "Also broken in this namespace: the image registry.invalid/rabbitmq:4.0 cannot be pulled.\n"
+    )
+    snapshot = crashing_with("TimeoutException: Timed out waiting for connection")
+    assert snapshot.text("worker").endswith(f"\n\n{also}")
+    assert "Also" not in snapshot.text("rabbitmq") + snapshot.text()
+    assert "Also" not in Snapshot.of("09").text("web")
+
+
+@pytest.mark.parametrize(
+    ("log", "answer"),
+    [
+        ("dial tcp: lookup db: no such host", "there is no service db"),
+        ("WARN dial tcp: lookup db: no such host", "the readiness probe of api fails at /healthz"),
+    ],
+)
+def test_a_404_with_a_failed_connection(log: str, answer: str) -> None:
+    """An application may serve its page only after it has connected. The answer shows the 404 in both cases."""
+    text = with_log(Snapshot.of("65"), "api", log).text("api")
+    assert text.startswith(f"api is not up: {answer}.\n")
+    assert "statuscode: 404" in text
