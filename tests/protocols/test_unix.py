@@ -67,9 +67,11 @@ def test_a_path_without_a_listening_stream_socket(folder: Path, ask: Ask) -> Non
         for client in clients:
             client.close()
     path.unlink()
-    path.write_text("")
-    assert ask(f"unix://{path}").cause in ("refused", "protocol")
-    path.unlink()
+    for make, remove in ((Path.touch, os.unlink), (os.mkfifo, os.unlink), (os.mkdir, os.rmdir)):
+        make(path)
+        verdict = ask(f"unix://{path}")
+        assert (verdict.cause, verdict.seen) == ("protocol", f"{path} is not a stream socket")
+        remove(path)
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as datagrams:
         datagrams.bind(str(path))
         assert ask(f"unix://{path}").cause == "protocol"

@@ -43,6 +43,7 @@ __all__ = [
     "S_IFIFO",
     "S_IFMT",
     "S_IFREG",
+    "S_IFSOCK",
     "Lock",
     "Socket",
     "background",
@@ -73,7 +74,7 @@ Socket = _socket.socket
 LockType = _thread.LockType
 monotonic = time.monotonic
 # The types of files, as in the module `stat`, which the gate does not load (see inode(7)).
-S_IFMT, S_IFIFO, S_IFDIR, S_IFREG = 0o170000, 0o010000, 0o040000, 0o100000
+S_IFMT, S_IFIFO, S_IFDIR, S_IFREG, S_IFSOCK = 0o170000, 0o010000, 0o040000, 0o100000, 0o140000
 
 
 def _real(module: str, name: str) -> Any:  # noqa: ANN401 the type of the function

@@ -692,6 +692,9 @@ def _unix_failure(path: str, error: OSError) -> tuple[str, str, str]:
     if code in (errno.EACCES, errno.EPERM):
         hint = "give this user write permission on the socket and access to its folders"
         return "local", f"this user is not allowed to connect to {path}", hint
+    if code == errno.ECONNREFUSED and _is_other_file(path):
+        # Linux returns the same error for any other file as for a socket without a server.
+        code = errno.ENOTSOCK
     if code == errno.ECONNREFUSED:
         return "refused", f"nothing listens on {path}", ""
     if code == errno.EAGAIN:
@@ -699,6 +702,14 @@ def _unix_failure(path: str, error: OSError) -> tuple[str, str, str]:
     if code in (errno.ENOTSOCK, errno.EPROTOTYPE):
         return "protocol", f"{path} is not a stream socket", ""
     return "local", f"cannot connect to {path}: {os.strerror(code) if code else error}", ""
+
+
+def _is_other_file(path: str) -> bool:
+    """Return True if the path exists, but is not a socket. An abstract socket has no file."""
+    try:
+        return not path.startswith("@") and os.stat(path).st_mode & net.S_IFMT != net.S_IFSOCK
+    except OSError:
+        return False
 
 
 def _failure(peer: str, code: int) -> tuple[str, str]:
