@@ -19,7 +19,7 @@ FACTS = Facts(
     lies={
         "postgresql": (
             Lie(b"\x01f\x00\x00\x00\x03off", b"\x01t\x00\x00\x00\x03off", "read-only"),
-            Lie(b"v=U", b"v=V", "protocol"),
+            Lie(b"v=i", b"v=A", "protocol"),
         ),
         "postgresql-standby": (
             Lie(b"\x01t\x00\x00\x00\x02on", b"\x01f\x00\x00\x00\x02on", "not-ready"),
@@ -27,7 +27,7 @@ FACTS = Facts(
         "postgresql-stranger": (Lie(b"NR", b"NQ", "protocol"),),
         "postgresql-tls": (
             Lie(b"\x01f\x00\x00\x00\x03off", b"\x01t\x00\x00\x00\x03off", "read-only"),
-            Lie(b"v=c", b"v=d", "protocol"),
+            Lie(b"v=S", b"v=A", "protocol"),
         ),
     },
     needs_login=("#role=primary", "#max-lag=3s", "#table=a", "#query=SELECT 1", "/shop"),

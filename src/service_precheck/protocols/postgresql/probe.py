@@ -3,8 +3,8 @@
 See "Frontend/Backend Protocol" in PostgreSQL's documentation. The probe speaks version 3.0 of this
 protocol, which PostgreSQL 10 and later and their poolers support. It requests TLS (SSLRequest), opens a
 session (StartupMessage), logs in, sends one query, and ends the session (Terminate). With `tls=off` or on a
-Unix socket, it does not request TLS. The option `query` adds a read-only transaction. An attempt costs the
-server one backend process.
+Unix socket, it does not request TLS. The options `table` and `query` each add a read-only transaction. An
+attempt costs the server one backend process.
 
 Without a user, the probe opens a session for the user `service-precheck`. The server replies with its state
 or with a request for a password, and the probe closes the connection. The server does not log this (see
@@ -128,6 +128,8 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verd
         if len(rows) != 1:
             raise server.invalid(f"{'several rows' if rows else 'no rows'} instead of one")
         proven = state.check(spec, server.peer, rows[0])
+        if spec.table:
+            state.read_table(spec, server, rows[0])
         if spec.query:
             from ...net.sql import check_row
 
@@ -155,7 +157,7 @@ SCHEMES = (
         proves="the server handles logins; with a user, it also accepts the login, answers queries in the database, and passes the checks that the options add",
         not_proves="that commits succeed: the disk may be full, or the primary may wait for a standby",
         example="postgresql://app@db.shop.svc/orders#password-file=/run/secrets/db#role=primary",
-        cost="one backend process and one query",
+        cost="one backend process and one query; `table` and `query` each add a query",
         logins=("trust", "password", "md5", "scram-sha-256", "cert", "peer"),
         causes=(
             "starting",

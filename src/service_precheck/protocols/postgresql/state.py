@@ -1,4 +1,4 @@
-"""Check a server's role, its lag and a table with a single query.
+"""Check a server's role, its lag and a table with a single query. If the table exists, try to read it.
 
 See "Recovery Control Functions" and `pg_stat_wal_receiver` in PostgreSQL's documentation. These functions
 take no locks, and any user may call them.
@@ -8,14 +8,17 @@ from __future__ import annotations
 
 from ...errors import blocked
 from ...model import printable, seconds
+from .client import ServerError
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from .client import Row
+    from .client import Client, Row
     from .options import Spec
 
 # A century in seconds. No real lag is longer.
 _CENTURY = 3.2e9
+# These settings end with the query that follows them. They need no BEGIN, which some poolers refuse.
+_READ_SETTINGS = "SET TRANSACTION READ ONLY; SET LOCAL lock_timeout = '100ms'"
 _RECEIVES = (
     "EXISTS (SELECT FROM pg_stat_wal_receiver WHERE coalesce(status, 'streaming') = 'streaming')"
 )
@@ -53,9 +56,11 @@ def query(spec: Spec) -> str:
         # Unlike a SELECT from the table, this waits for no lock, and logs no error while the table is
         # missing.
         table = f"to_regclass({_literal(spec.table)})"
-        columns += [f"{table} IS NOT NULL", f"has_any_column_privilege({table}, 'SELECT')"]
-        columns.append(_hiding_schema(spec.table))
-        columns.append(f"(SELECT relispopulated FROM pg_class WHERE oid = {table})")  # noqa: S608
+        columns += [f"has_any_column_privilege({table}, 'SELECT')", _hiding_schema(spec.table)]
+        for value in ("relispopulated", "relpersistence = 'u' AND pg_is_in_recovery()"):
+            columns.append(f"(SELECT {value} FROM pg_class WHERE oid = {table})")  # noqa: S608
+        # The last column is the table's name, which the server quotes for `read_table`.
+        columns.append(table)
     return f"SELECT {', '.join(columns)}"
 
 
@@ -107,15 +112,15 @@ def check(spec: Spec, peer: str, row: Row) -> str:
 
 
 def _check_table(spec: Spec, peer: str, columns: list[str | None]) -> str:
-    """Check that the user can read the table, and return a description for the verdict. Raises NotReady."""
-    exists, readable, hiding_schema, populated, *_ = columns
+    """Check the table's entry in the catalog, and return a description for the verdict. Raises NotReady."""
+    readable, hiding_schema, populated, unlogged, name, *_ = columns
     table, user = printable(spec.table, 100), printable(spec.user)
-    if exists != "t" and hiding_schema:
+    if not name and hiding_schema:
         schema = printable(hiding_schema, 100)
         seen = f"{peer} has the table {table} in the schema {schema}, but {user} may not use the schema"
         hint = f"run GRANT USAGE ON SCHEMA {_identifier(schema)} TO {_identifier(user)}"
         raise blocked("forbidden", seen, hint)
-    if exists != "t":
+    if not name:
         has_schema = any("." in unquoted for unquoted in spec.table.split('"')[::2])
         where = "this database" if has_schema else "the search path"
         raise blocked("missing-object", f"{peer} has no table {table} in {where}")
@@ -125,7 +130,31 @@ def _check_table(spec: Spec, peer: str, columns: list[str | None]) -> str:
     if populated == "f":
         seen = f"{peer} has the materialized view {table}, but it is not populated"
         raise blocked("not-ready", seen, f"run REFRESH MATERIALIZED VIEW {table}")
+    if unlogged == "t":
+        raise blocked(
+            "not-ready", f"{peer} is a standby, and cannot read the unlogged table {table}"
+        )
     return f"has the table {table}"
+
+
+def read_table(spec: Spec, server: Client, row: Row) -> None:
+    """Let the server run a read of the table that returns no rows. `row` has passed `check`. Raises NotReady.
+
+    A read without columns needs a privilege on any one column. The server checks all privileges of the
+    subquery, but `OFFSET 0` and `WHERE false` keep it from planning the subquery. Planning would open every
+    partition, and evaluate row security policies, which may need settings that only the application has.
+    """
+    read = f"SELECT FROM (SELECT FROM {row[-1]!s} OFFSET 0) AS t WHERE false"  # noqa: S608
+    try:
+        server.query(f"{_READ_SETTINGS}; {read}")
+    except ServerError as error:
+        if error.fatal:
+            raise
+        # No error is final here, because a migration may still change the table.
+        cause = "forbidden" if error.code == "42501" else "not-ready"
+        seen = f"{server.peer} cannot read {printable(spec.table, 100)}: {error}"
+        hint = "another session has locked it, such as a migration" if error.code == "55P03" else ""
+        raise blocked(cause, seen, hint) from error
 
 
 def _check_lag(max_lag: float, peer: str, text: str | None, receives: bool) -> str:

@@ -70,6 +70,21 @@ def test_roles(pair: Pair, ask: Ask) -> None:
     assert ask(target(standby)).ready
 
 
+def test_unlogged_table(pair: Pair, ask: Ask) -> None:
+    """A standby lists an unlogged table in its catalog, but cannot read it."""
+    primary, standby = pair
+    primary.sql(
+        "CREATE UNLOGGED TABLE cache (id int); CREATE TABLE durable (id int);"
+        "GRANT SELECT ON cache, durable TO app"
+    )
+    standby.wait_until(lambda: ask(target(standby, "#table=durable")).ready)
+    assert ask(target(primary, "#table=cache")).ready
+    verdict = ask(target(standby, "#table=cache"))
+    assert verdict.cause == "not-ready"
+    assert "unlogged" in verdict.seen
+    assert not works(target(standby), "TABLE cache")
+
+
 def test_read_only_primary(pair: Pair, ask: Ask) -> None:
     """With `role=primary`, a primary is not ready if its sessions are read-only by default."""
     primary, _ = pair

@@ -134,10 +134,61 @@ def test_table(server: PostgreSQL, ask: Ask) -> None:
     server.sql("GRANT USAGE ON SCHEMA ware TO app", database="shop")
     server.sql("GRANT SELECT (id) ON ware.stock TO app", database="shop")
     assert ask(f"{place}#table=ware.stock").ready
-    # The check works even while another session has locked the table.
+
+
+def test_locked_table(server: PostgreSQL, ask: Ask) -> None:
+    """The probe does not stay in the queue for a migration's lock. Writers do not delay it."""
+    target = f"postgresql://app:{WORD}@{server.address}/shop#table=held"
+    server.sql("CREATE TABLE held (id int); GRANT SELECT ON held TO app", database="shop")
     with server.connect(database="shop") as connection, connection.transaction():
-        connection.execute("LOCK TABLE ware.stock")
-        assert ask(f"{place}#table=ware.stock").ready
+        connection.execute("LOCK TABLE held IN EXCLUSIVE MODE")
+        assert ask(target).ready
+        connection.execute("ALTER TABLE held ADD name text")
+        verdict = ask(target)
+        assert verdict.cause == "not-ready"
+        assert "55P03" in verdict.seen
+        assert server.sql("SELECT count(*) FROM pg_locks WHERE NOT granted") == [(0,)]
+    assert ask(target).ready
+
+
+def test_view_of_a_forbidden_table(server: PostgreSQL, ask: Ask) -> None:
+    """With `security_invoker`, the user also needs a privilege on the table behind the view."""
+    place = f"postgresql://app:{WORD}@{server.address}/shop"
+    server.sql("CREATE TABLE base (id int, secret text)", database="shop")
+    views = {"plain": "id", "total": "sum(id)"}
+    for name, column in views.items():
+        view = f"CREATE VIEW {name} WITH (security_invoker) AS SELECT {column} FROM base"
+        server.sql(f"{view}; GRANT SELECT ON {name} TO app", database="shop")
+        verdict = ask(f"{place}#table={name}")
+        assert verdict.cause == "forbidden"
+        assert "permission denied for table base" in verdict.seen
+        assert not works(place, f"TABLE {name}")
+    server.sql("GRANT SELECT (id) ON base TO app", database="shop")
+    for name in views:
+        assert ask(f"{place}#table={name}").ready
+        assert works(place, f"TABLE {name}")
+
+
+def test_kinds_of_relations(server: PostgreSQL, ask: Ask) -> None:
+    """An index or a type is not a table, even for its owner. A sequence counts."""
+    place = f"postgresql://postgres@localhost/postgres#unix-socket={server.path}"
+    server.sql("CREATE TABLE keyed (id serial PRIMARY KEY); CREATE TYPE pair AS (a int)")
+    for name in ("keyed_pkey", "pair"):
+        verdict = ask(f"{place}#table={name}")
+        assert (verdict.cause, verdict.final) == ("not-ready", False)
+        assert "42809" in verdict.seen
+    assert ask(f"{place}#table=keyed_id_seq").ready
+
+
+def test_table_with_a_policy(server: PostgreSQL, ask: Ask) -> None:
+    """The probe reads no row, so a policy may use a setting that only the application has."""
+    server.sql(
+        "CREATE TABLE rented (tenant text PRIMARY KEY); GRANT SELECT ON rented TO app;"
+        "ALTER TABLE rented ENABLE ROW LEVEL SECURITY;"
+        "CREATE POLICY own ON rented USING (tenant = current_setting('app.tenant'))",
+        database="shop",
+    )
+    assert ask(f"postgresql://app:{WORD}@{server.address}/shop#table=rented").ready
 
 
 @pytest.mark.parametrize(
