@@ -3,6 +3,8 @@
 The program starts without a shell (posix_spawn(3)). If its name contains no `/`, it is looked up in PATH.
 It inherits the working directory, but has an empty standard input and default signal handling. It runs in
 its own process group, and `Command.end` kills the whole group.
+
+Inside an application, the child process is a supervisor, which does all this for us. See `supervisor`.
 """
 
 from __future__ import annotations
@@ -18,7 +20,7 @@ from .net import os
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
 # Keep only the last KEPT bytes of the output. After MOST_QUICK bytes, pause for PAUSE seconds between reads,
 # so that reading endless output does not use up the CPU.
@@ -103,7 +105,7 @@ class Command:
     error is kept separate from standard output.
     """
 
-    __slots__ = ("_child", "_outputs", "_process", "_status")
+    __slots__ = ("_child", "_outputs", "_process", "_report", "_status")
 
     def __init__(
         self,
@@ -115,14 +117,25 @@ class Command:
         separate_errors: bool = False,
     ) -> None:
         self._outputs: list[_Output] = []
+        # The supervisor's pipe, or None without a supervisor.
+        self._report: _Output | None = None
+        # The status that waitpid(2) has returned, once it has.
+        self._status: int | None = None
+        self._process = _Descriptor(-1)
+        words = (path, *arguments)
         writing: list[int] = []
         try:
             for _ in range(2 if separate_errors else 1):
-                reader, writer = os.pipe()
-                writing.append(writer)
-                self._outputs.append(_Output(reader))
-                os.set_blocking(reader, False)
-            self._child = _spawn(path, arguments, environment, writing[0], writing[-1])
+                self._outputs.append(_open_pipe(writing))
+            output, errors, report = writing[0], writing[-1], None
+            if not signals.owns_children:
+                from .supervisor import find_interpreter, supervised
+
+                if interpreter := find_interpreter():
+                    words, environment = supervised(interpreter, words, environment)
+                    self._report = _open_pipe(writing)
+                    report = writing[-1]
+            self._child = _spawn(path, words, environment, (report, output, errors))
         except (OSError, ValueError) as error:
             self._close()
             raise _start_error(path, error, hint) from error
@@ -132,9 +145,8 @@ class Command:
         finally:
             for writer in writing:
                 os.close(writer)
-        # The status that waitpid(2) has returned, once it has.
-        self._status: int | None = None
-        self._process = _Descriptor(-1)
+        if self._report is not None:
+            self._await_start(self._report, path, hint)
         if sys.platform == "linux":
             try:
                 self._process.number = os.pidfd_open(self._child)
@@ -178,20 +190,49 @@ class Command:
         process id. On macOS, `wait` may have collected the status already, but such a process is very unlikely.
         """
         try:
-            for kill in (os.killpg, os.kill) if self._status is None else (os.killpg,):
-                try:
-                    kill(self._child, _signal.SIGKILL)
-                except OSError:
-                    continue
+            self._kill()
             until = net.monotonic() + GRACE
             while not self._has_ended() and net.monotonic() < until:
                 net.sleep(0.001)
             self._collect()
-            return None if self._status is None else os.waitstatus_to_exitcode(self._status)
+            status = self._status
+            if self._report is not None:
+                self._report.read()
+                lines = self._report.tail.split()
+                status = int(lines[1]) if len(lines) > 1 else None
+            return None if status is None else os.waitstatus_to_exitcode(status)
         finally:
             signals.children.discard(self._child)
+            signals.supervisors.discard(self._child)
             self._process.close()
             self._close()
+
+    def _await_start(self, report: _Output, path: str, hint: str) -> None:
+        """Wait until the supervisor has started the program. Raise NotReady if it cannot."""
+        try:
+            while report.open and not report.tail and not self._has_ended():
+                net.wait((report,), (), net.monotonic() + LOOK)
+                report.read()
+            report.read()
+            if not report.tail:
+                raise blocked("local", f"cannot run {path}: its supervisor process has failed")
+            if code := int(report.tail.split()[0]):
+                raise _start_error(path, OSError(code, os.strerror(code)), hint)
+        except BaseException:
+            self.end()
+            raise
+
+    def _kill(self) -> None:
+        kills: tuple[Callable[[int, int], None], ...]
+        kills = (os.killpg, os.kill) if self._status is None else (os.killpg,)
+        if self._report is not None:
+            # The application may have reaped the supervisor, and then its process id is free.
+            kills = () if self._has_ended() else (os.kill,)
+        for kill in kills:
+            try:
+                kill(self._child, signals.stop_signal(self._child))
+            except OSError:
+                continue
 
     def _has_ended(self) -> bool:
         if sys.platform == "darwin":
@@ -219,15 +260,35 @@ class Command:
     def _close(self) -> None:
         for output in self._outputs:
             output.close()
+        if self._report is not None:
+            self._report.close()
+
+
+def _open_pipe(writing: list[int]) -> _Output:
+    """Return the reading end of a new pipe, and append its writing end to `writing`."""
+    reader, writer = os.pipe()
+    writing.append(writer)
+    os.set_blocking(reader, False)
+    return _Output(reader)
 
 
 def _spawn(
-    path: str, arguments: tuple[str, ...], environment: Mapping[str, str], output: int, errors: int
+    path: str,
+    words: tuple[str, ...],
+    environment: Mapping[str, str],
+    pipes: tuple[int | None, int, int],
 ) -> int:
-    """Start a program and return its process id, which is also the id of its process group."""
+    """Start a program and return its process id, which is also the id of its process group.
+
+    `words` is the command line of the program `path`, or of its supervisor. `pipes` become the descriptors 0
+    to 2. Only a supervisor has the first one.
+    """
     _touch(path)
+    report, output, errors = pipes
     actions = (
-        (os.POSIX_SPAWN_OPEN, 0, "/dev/null", os.O_RDONLY, 0),
+        (os.POSIX_SPAWN_OPEN, 0, "/dev/null", os.O_RDONLY, 0)
+        if report is None
+        else (os.POSIX_SPAWN_DUP2, report, 0),
         (os.POSIX_SPAWN_DUP2, output, 1),
         (os.POSIX_SPAWN_DUP2, errors, 2),
     )
@@ -235,12 +296,12 @@ def _spawn(
         if not signals.begin_spawn():
             raise blocked("local", f"{path} was not started: the gate is exiting")
         child = os.posix_spawnp(
-            path,
-            (path, *arguments),
+            words[0],
+            words,
             environment,
             file_actions=actions,
             setpgroup=0,
-            setsigmask=(),
+            setsigmask=() if report is None else _signal.valid_signals(),
             # Restore the default actions. Python ignores SIGPIPE and SIGXFSZ, and a parent process may have
             # ignored the other signals.
             setsigdef=(
@@ -253,6 +314,8 @@ def _spawn(
                 _signal.SIGCHLD,
             ),
         )
+        if report is not None:
+            signals.supervisors.add(child)
         signals.children.add(child)
     finally:
         signals.end_spawn()

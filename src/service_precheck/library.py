@@ -269,6 +269,7 @@ def _is_ours(frame: FrameType) -> bool:
 atexit.register(_end_threads)
 # Commands and temporary files belong to the process that created them. A fork of that process must not remove them.
 os.register_at_fork(after_in_child=signals.children.clear)
+os.register_at_fork(after_in_child=signals.supervisors.clear)
 os.register_at_fork(after_in_child=signals.files.clear)
 
 

@@ -28,6 +28,10 @@ if TYPE_CHECKING:
 
 # Process groups of the commands that are running. They are killed when the gate exits.
 children: set[int] = set()
+# The members of `children` that are supervisors of commands. See `supervisor`.
+supervisors: set[int] = set()
+# True in our own programs. False inside an application, which may reap any child process.
+owns_children = False
 # Threads that are starting a command, which is not in `children` yet. While there are any, no ended process
 # is reaped, because it could be that command.
 spawning: set[int] = set()
@@ -61,6 +65,8 @@ def keep_exit_statuses() -> None:
 
     Usually, this makes no system call. The library must not call it, because the signals belong to its program.
     """
+    global owns_children  # noqa: PLW0603 it describes the whole process
+    owns_children = True
     if sys.platform != "win32" and _signal.getsignal(_signal.SIGCHLD) == _signal.SIG_IGN:
         _signal.signal(_signal.SIGCHLD, _signal.SIG_DFL)
         _unignored.append(_signal.SIGCHLD)
@@ -138,6 +144,11 @@ def end_spawn() -> None:
         _exit(number, None)
 
 
+def stop_signal(child: int) -> int:
+    """Return the signal that ends a member of `children`. A supervisor must live to kill its command."""
+    return _signal.SIGTERM if child in supervisors else _signal.SIGKILL
+
+
 def kill_children() -> None:
     """Kill the process groups of all commands, and let no new command start. Remove temporary files.
 
@@ -151,7 +162,7 @@ def kill_children() -> None:
         time.sleep(0.001)
     for group in tuple(children):
         try:
-            os.killpg(group, _signal.SIGKILL)
+            os.killpg(group, stop_signal(group))
         except OSError:
             continue
     for path in tuple(files):

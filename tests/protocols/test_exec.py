@@ -19,6 +19,12 @@ from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
 
 
+@pytest.fixture(autouse=True, params=["gate", "application"])
+def _host(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Run each test with a direct child process, and with a supervisor."""
+    monkeypatch.setattr(signals, "owns_children", request.param == "gate")
+
+
 def command(*words: str) -> str:
     """Return an `exec:` target for a command line."""
     return f"exec://{quoted(words[0])}" + "".join(f"#arg={quoted(word)}" for word in words[1:])
@@ -136,6 +142,14 @@ def test_secrets_in_the_environment_are_masked(
     seen = ask(shell(f'echo "is:" ${name}; exit 1')).seen
     assert "***" in seen
     assert "canary" not in seen
+
+
+def test_the_environment_is_unchanged(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A command gets no further variables, such as the LC_CTYPE that Python sets for itself."""
+    for name in tuple(os.environ):
+        monkeypatch.delenv(name)
+    monkeypatch.setenv("ONLY", "ü")
+    assert ask(command("/usr/bin/env", "-0")).seen.endswith(r"status 0: ONLY=ü\x00")
 
 
 def test_standard_input_is_empty(ask: Ask) -> None:
@@ -332,7 +346,7 @@ def test_running_commands_are_killed_when_the_gate_exits(
     wait_until(lambda: (tmp_path / "pid").exists() and bool((tmp_path / "pid").read_text()))
     # The command may write its process id before the module `signals` has recorded that id.
     wait_until(lambda: not signals.spawning)
-    assert signals.children == {int((tmp_path / "pid").read_text())}
+    assert signals.children == (signals.supervisors or {int((tmp_path / "pid").read_text())})
     signals.kill_children()
     probing.join(30)
     assert verdicts[0].seen == "/bin/sh was killed by signal 9 (Killed)"
@@ -345,12 +359,15 @@ def test_running_commands_are_killed_when_the_gate_exits(
 
 
 def test_an_unknown_exit_status_is_local(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
-    """If a program that uses the library ignores SIGCHLD, the exit status of a command is unknown.
+    """If an application ignores SIGCHLD, the kernel discards exit statuses. Only a supervisor can get them.
 
-    The kernel discards it. The cause is `local`.
+    A frozen application cannot start one. Then the cause is `local`.
     """
+    monkeypatch.setattr(signals, "owns_children", False)
     before = signal.signal(signal.SIGCHLD, signal.SIG_IGN)
     try:
+        assert ask(shell("exit 3")).seen == "/bin/sh exited with status 3"
+        monkeypatch.setattr(sys, "frozen", True, raising=False)
         verdict = ask("exec:///bin/true")
     finally:
         signal.signal(signal.SIGCHLD, before)
@@ -394,6 +411,7 @@ def test_commands_leave_nothing_behind(ask: Ask) -> None:
     ask(command("/bin/sleep", "100"), timeout=0.1)
     assert (descriptors(), own_children()) == before
     assert not signals.children
+    assert not signals.supervisors
     assert not signals.spawning
 
 

@@ -58,7 +58,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         raise blocked("no-reply", f"{path} was still running after {attempt.limit()}{output}")
     output = f": {line}" if line else ""
     if status is None:
-        # This can happen only in a program that uses service-precheck as a library.
+        # This can happen only in an application, if the command has no supervisor or somebody has killed it.
         hint = "this program must not ignore SIGCHLD, nor wait for processes that it did not start"
         raise blocked("local", f"the exit status of {path} is unknown", hint)
     if status:

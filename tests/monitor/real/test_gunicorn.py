@@ -122,3 +122,20 @@ def test_the_master_runs_no_checks(tmp_path: Path) -> None:
         (tmp_path / "connected").touch()
         server.wait_for("/readyz", "pass")
         assert str(server.pid) not in (tmp_path / "callers").read_text().split()
+
+
+def test_the_master_does_not_reap_commands(tmp_path: Path) -> None:
+    """The master reaps every child, and before gunicorn 27, it halts if one exits with status 3.
+
+    So a command is not its child, and each probe gets the exit status.
+    """
+    parents = tmp_path / "parents"
+    parents.touch()
+    target = f"exec:///bin/sh#arg=-c#arg=echo $PPID >> {parents}; exit 3#name=cache#optional"
+    with Gunicorn(tmp_path, target, "--preload") as server:
+        server.wait_until(lambda: len(parents.read_text().split()) >= 5)
+        assert str(server.pid) not in parents.read_text().split()
+        assert server.ask("/readyz") == (200, "warn\n")
+        metrics = server.ask("/metrics")[1]
+        assert '"not-ready"' in metrics
+        assert '"local"' not in metrics
