@@ -7,7 +7,6 @@ import os
 import pty
 import select
 import shutil
-import signal
 import subprocess
 import time
 from contextlib import contextmanager
@@ -58,12 +57,18 @@ def typing(shell: str, folder: Path) -> Iterator[Callable[[str], str]]:
         pytest.skip(f"needs {shell}")
     file = folder / f"start.{shell}"
     file.write_text(f"{DUMP[shell]}\n{script(shell)}\nprintf 'rea''dy\\n'\n")
-    pid, terminal = pty.fork()
-    if not pid:
-        os.chdir(folder)
-        plain = ["--norc", "--noprofile"] if shell == "bash" else ["-f"]
-        environment = {"PATH": os.environ["PATH"], "TERM": "dumb", "HOME": str(folder), "PS1": "$ "}
-        os.execve(program, [shell, *plain, "-i"], environment)
+    plain = ["--norc", "--noprofile"] if shell == "bash" else ["-f"]
+    terminal, inner = pty.openpty()
+    running = subprocess.Popen(
+        [program, *plain, "-i"],
+        stdin=inner,
+        stdout=inner,
+        stderr=inner,
+        cwd=folder,
+        env={"PATH": os.environ["PATH"], "TERM": "dumb", "HOME": str(folder), "PS1": "$ "},
+        start_new_session=True,
+    )
+    os.close(inner)
     try:
 
         def until(mark: str) -> str:
@@ -83,8 +88,8 @@ def typing(shell: str, folder: Path) -> Iterator[Callable[[str], str]]:
         until("ready")
         yield tab
     finally:
-        os.kill(pid, signal.SIGKILL)
-        os.waitpid(pid, 0)
+        running.kill()
+        running.wait()
         os.close(terminal)
 
 
