@@ -60,7 +60,8 @@ def typing(shell: str, folder: Path) -> Iterator[Callable[[str], str]]:
     plain = ["--norc", "--noprofile"] if shell == "bash" else ["-f"]
     terminal, inner = pty.openpty()
     running = subprocess.Popen(
-        [program, *plain, "-i"],
+        # zsh needs a controlling terminal, and gets it by opening the terminal's path.
+        ["/bin/sh", "-c", 'exec "$@" <>"$0"', os.ttyname(inner), program, *plain, "-i"],
         stdin=inner,
         stdout=inner,
         stderr=inner,
