@@ -166,6 +166,15 @@ def test_not_is_ready_when_its_member_is_gone(sim: Simulation) -> None:
     assert outcome.states[0].verdict == ready("refused the connection, so it is gone")
 
 
+def test_not_reports_when_a_whole_group_is_gone(sim: Simulation) -> None:
+    """The log ends with "ready". It has no lines about the group itself, which the gate does not want to be ready."""
+    sim.returns("a", DOWN)
+    sim.returns("b", DOWN)
+    assert sim.run("not(any(x://a, x://b))").status == OPEN
+    assert {call.state.target for call in sim.record.changes} == {"not(any(x://a, x://b))"}
+    assert sim.record.changes[-1].state.ready
+
+
 def test_not_explains_that_its_member_is_still_there(sim: Simulation) -> None:
     """If a is up, the verdict on `not(a)` says so. The gate does not report that a itself is ready."""
     sim.returns("a", UP)

@@ -352,12 +352,12 @@ class Tree:
         """Yield the new states of a node and of the groups around it, but only those that have changed.
 
         Two causes may alternate from one attempt to the next. So a cause is not news if the dependency already had
-        it in the last RECENT seconds.
+        it in the last RECENT seconds. Nodes below `not` have no news of their own.
         """
         now = net.monotonic()
         changed: Node | None = node
         while changed is not None and changed is not self.root:
-            if isinstance(changed, Branch) or changed.wanted:
+            if changed.wanted:
                 # Creating the text about a group takes long, so compare only these three values.
                 ready, failed = changed.value is True, self.has_failed(changed)
                 cause = changed.cause()
