@@ -117,7 +117,7 @@ def test_every_test_has_a_docstring() -> None:
         for file, node in functions
         if not ast.get_docstring(node)
     ]
-    assert silent == []
+    assert silent == [], "start each of these tests with a docstring that states its claim"
 
 
 @pytest.fixture(scope="module")

@@ -101,4 +101,7 @@ def test_never_ready_early(recording: Recording) -> None:
             if changed.count(lie.changed) >= script.count(lie.changed):
                 verdict = harness.run(changed)
                 assert isinstance(verdict, Verdict)
-                assert not verdict.ready, (lie, verdict, changed)
+                assert not verdict.ready, (
+                    f"after random changes, the probe is ready ({verdict.seen}) although the replies contain {lie}; "
+                    f"make its check stricter, or choose another lie. The replies: {changed!r}"
+                )

@@ -24,5 +24,6 @@ NOTE = "the gate does not know ?magic=, and ignores it"
     ],
 )
 def test_an_unknown_parameter_gets_a_note(text: str, notes: tuple[str, ...]) -> None:
+    """The note names each parameter that the gate ignores, unless it is harmless or may be part of a password."""
     (target,) = leaves(parse_all([(text, "f:1")]))
     assert target.notes == notes
