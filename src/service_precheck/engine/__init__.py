@@ -129,7 +129,7 @@ def group_verdict(group: Group, ready: bool, members: tuple[State, ...]) -> Verd
         if ready:
             return Verdict(None, f"{verdict.seen.removesuffix(' yet')}, so it is gone")
         if verdict.ready:
-            return Verdict("not-ready", f"{verdict.seen}, so it is still there")
+            return Verdict("not-ready", f"{verdict.seen}, so it is still there", verdict.hint)
         return verdict.replace(seen=f"{verdict.seen}, so it may still be there")
     good = [member.name for member in members if member.ready]
     count = f"{len(good)} of {len(members)} ready"

@@ -221,9 +221,9 @@ class Prober:
                 leaf.secrets.forget()
             try:
                 with leaf.secrets:
-                    return probe(attempt)
+                    return _count_greeting(leaf, attempt, probe(attempt))
             except NotReady as error:
-                verdict = error.verdict
+                verdict = _count_greeting(leaf, attempt, error.verdict)
                 if attempt.accepted and verdict.cause in NOBODY:
                     # One server of the target refused, but another one accepted. So the target is not gone.
                     return verdict.replace(stale=True)
@@ -304,7 +304,7 @@ class Prober:
 
         `pause` replaces the delay of the schedule, unless the server refused the login or asked for more time. It
         also applies to a watch, and to an attempt that does not end: they then repeat their last verdict.
-        `longest` limits the delay, whatever its reason.
+        `longest` limits the delay, whatever its reason. But after MySQL's greeting, the delay is at least a second.
         """
         if leaf.running and not leaf.watching and pause is None:
             return
@@ -327,6 +327,9 @@ class Prober:
             soonest = max(floor, schedule.LEAST, wait * (1 - schedule.JITTER))
         if verdict.retry_after is not None and verdict.retry_after > soonest:
             wait = soonest = max(wait, verdict.retry_after)
+        if leaf.greetings:
+            wait = soonest = max(wait, schedule.greeted_wait(leaf.greetings, interval))
+            longest = max(longest, schedule.GREETED_FIRST)
         wait, soonest = min(wait, longest), min(soonest, longest)
         if leaf.refusals:
             leaf.refused_until = leaf.checked + wait
@@ -362,7 +365,8 @@ class Prober:
         """
         if self._once or leaf.optional or leaf.watching or not leaf.settled:
             return False
-        return now - leaf.checked > min(FRESH, leaf.interval or self._interval or FRESH)
+        interval = None if leaf.greetings else leaf.interval or self._interval
+        return now - leaf.checked > min(FRESH, interval or FRESH)
 
     @property
     def busy(self) -> bool:
@@ -381,6 +385,26 @@ class Prober:
         self._closed = True
         for leaf in self._tree.leaves:
             leaf.drop()
+
+
+def _count_greeting(leaf: Leaf, attempt: Attempt, verdict: Verdict) -> Verdict:
+    """Count an attempt that left MySQL's greeting unanswered, and return its verdict with advice.
+
+    MySQL does not count connections to its Unix socket, and a scheme from another package may log in.
+    """
+    target = leaf.target
+    scheme = target.scheme.name
+    if not attempt.mysql_servers or scheme in ("mysql", "unix") or scheme not in schemes.BUILT_IN:
+        leaf.greetings = 0
+        return verdict
+    leaf.greetings += 1
+    if verdict.ready and leaf.wanted and leaf.needed == 1 and leaf.greetings < 3:
+        # The gate needs one check of a port, and perhaps a second one before it opens.
+        return verdict
+    is_single = target.port and "," not in target.host
+    where = net.host_port(target.host, target.port or 0) if is_single else "HOST:PORT"
+    why = "MySQL and MariaDB block an address after 100 connections without a login"
+    return verdict.replace(hint=f"write mysql://{where}, because {why}")
 
 
 def _late(leaf: Leaf) -> Callable[[], News]:

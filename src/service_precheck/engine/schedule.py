@@ -21,6 +21,8 @@ JITTER = 0.03
 
 # The delays after refused logins grow, because servers lock accounts.
 REFUSED_FIRST, REFUSED_MOST = 1.0, 30.0
+# MySQL blocks an address after 100 connections without a login. With these delays, that takes over an hour.
+GREETED_FIRST, GREETED_MOST = 1.0, 60.0
 
 
 def ceiling(waited: float) -> float:
@@ -53,3 +55,13 @@ def refused_wait(refusals: int, interval: float | None = None) -> float:
     """
     longest = min(REFUSED_MOST, max(REFUSED_FIRST, interval or REFUSED_MOST))
     return min(longest, REFUSED_FIRST * 2.0 ** min(refusals - 1, 10))
+
+
+def greeted_wait(greetings: int, interval: float | None = None) -> float:
+    """Return the delay after this many unanswered greetings of MySQL in a row: 1, 2, 3 and so on, up to 60 s.
+
+    `interval` limits the delay, but not to less than a second.
+    """
+    return max(
+        GREETED_FIRST, min(GREETED_FIRST * greetings, GREETED_MOST, interval or GREETED_MOST)
+    )

@@ -37,6 +37,7 @@ class Leaf:
         "due",
         "expired",
         "final_refusal",
+        "greetings",
         "interval",
         "kept",
         "late_at",
@@ -96,6 +97,8 @@ class Leaf:
         # The last final success, unless the target has changed since then. It counts even after the target is gone.
         self.completed: Verdict | None = None
         self.attempts = self.successes = self.refusals = 0
+        # How many attempts in a row have received MySQL's greeting, although the scheme cannot answer it.
+        self.greetings = 0
         # The time from which the last verdict dates, and the time at which the next attempt is due.
         self.checked = self.due = begun
         # While `refusals` is not 0, the time at which to retry the login with the same credentials.
@@ -143,7 +146,7 @@ class Leaf:
         if verdict is None or not verdict.ready or self.successes >= self.needed:
             return verdict
         count = f"{self.successes} of {self.needed} successes in a row"
-        return Verdict("not-ready", f"{verdict.seen}, {count}")
+        return Verdict("not-ready", f"{verdict.seen}, {count}", verdict.hint)
 
     def cause(self) -> str | None:
         """Return the cause if the target is not ready. None if it is ready, or if there is no verdict yet."""

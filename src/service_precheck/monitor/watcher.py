@@ -170,7 +170,8 @@ class Watcher:
 
     def _longest_pause(self, leaf: Leaf, verdict: Verdict) -> float:
         """Return the limit for the pause that a verdict requires, so that what is known stays fresh."""
-        if self._failures[leaf] >= FAILURES and _is_unfinished(verdict):
+        is_futile = leaf.greetings and not (leaf.wanted and verdict.ready)
+        if self._failures[leaf] >= FAILURES and (is_futile or _is_unfinished(verdict)):
             # A server may block this address after too many unfinished logins, also for the application.
             return FOREVER
         interval = leaf.interval or self._every

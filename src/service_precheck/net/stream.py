@@ -98,7 +98,8 @@ class Attempt:
     `kept` is something like an open connection (`Stream.keep`), and `lifetime` is how long the target has
     kept connections open before it closed them (`Stream.check_stays_open`). `sends_login()` returns True if
     the target contains a login. `note` writes a sentence to the gate's log at once.
-    `accepted` lists the servers that have accepted a connection.
+    `accepted` lists the servers that have accepted a connection, and `mysql_servers` those that have sent MySQL's
+    greeting.
 
     Two fields allow an attempt to use earlier look-ups. `since` is the time of the target's last verdict: if another
     target's look-up of the same name has failed since then, this counts. `reuses_addresses` lets `connect` try the
@@ -107,7 +108,7 @@ class Attempt:
 
     __slots__ = (
         *("accepted", "cancelled", "deadline", "kept", "lifetime", "note", "reuses_addresses"),
-        *("sends_login", "several_hosts", "shared", "since", "started"),
+        *("mysql_servers", "sends_login", "several_hosts", "shared", "since", "started"),
     )
 
     def __init__(self, deadline: float, shared: Shared) -> None:
@@ -116,6 +117,7 @@ class Attempt:
         self.shared = shared
         self.several_hosts = False
         self.accepted: list[str] = []
+        self.mysql_servers: list[str] = []
         self.cancelled: Callable[[], bool] | None = None
         self.kept: Kept | None = None
         self.lifetime = 0.0
@@ -141,7 +143,7 @@ class Attempt:
         share.several_hosts = self.several_hosts
         share.sends_login = self.sends_login
         share.note = self.note
-        share.accepted = self.accepted
+        share.accepted, share.mysql_servers = self.accepted, self.mysql_servers
         share.reuses_addresses = self.reuses_addresses
         return share
 
@@ -461,6 +463,9 @@ class Stream:
                     raise self._failure(error) from error
                 net.readable(self._sock, self._next_look())
             else:
+                # MySQL's greeting is a short packet with the number 0, the protocol version 10 and a server version.
+                if not self.received and got[1:5] == b"\0\0\0\n" and got[5:6].isdigit():
+                    self.attempt.mysql_servers.append(self.peer)
                 self.received = self.received or bool(got)
                 return got
         limit = self.attempt.limit()

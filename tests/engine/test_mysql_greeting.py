@@ -1,0 +1,73 @@
+"""MySQL blocks an address after 100 connections without a login. So other schemes slow down at its greeting."""
+
+from __future__ import annotations
+
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from service_precheck.monitor.health import Health
+from service_precheck.monitor.watcher import Watcher
+from service_precheck.targets.grammar import parse_all
+from tests.bed.process import run
+from tests.bed.sockets import Server, say
+
+GREETING = b"\x5a\0\0\0\n5.5.5-10.11.6-MariaDB\0".ljust(94, b"x")
+
+
+@pytest.mark.parametrize(
+    "target", ["not({})", "{}#successes=200", "http://{}", "tls://{}", "redis://{}"]
+)
+def test_the_gate_slows_down_and_suggests_mysql(target: str) -> None:
+    """The gate connects at most once a second, even with a shorter interval."""
+    with Server(say(GREETING)) as server:
+        done = run("--timeout=1.9", "--interval=50ms", target.format(server.address))
+        assert len(server.connections) <= 2
+    assert done.status == 124
+    assert f"write mysql://{server.address}" in done.stderr
+
+
+def test_the_pauses_grow() -> None:
+    """The gate connects after 0, 1 and 3 seconds, and for a last time shortly before its deadline."""
+    with Server(say(GREETING)) as server:
+        run("--timeout=5.5", f"not({server.address})")
+        assert len(server.connections) <= 4
+
+
+def test_one_successful_check_needs_no_advice() -> None:
+    """One connection does no harm."""
+    with Server(say(GREETING)) as server:
+        done = run(server.address)
+    assert done.status == 0
+    assert "mysql://" not in done.stderr
+
+
+def test_other_greetings_do_not_slow_the_gate_down() -> None:
+    """Only MySQL counts these connections."""
+    with Server(say(b"220 mail\r\n")) as server:
+        done = run("--timeout=5", f"{server.address}#successes=6")
+    assert done.status == 0
+    assert "mysql://" not in done.stderr
+
+
+def test_the_monitor_connects_at_most_once_a_second() -> None:
+    """A shorter interval does not apply to a port of MySQL."""
+    times: list[float] = []
+    third = threading.Event()
+
+    def post(_: Health) -> None:
+        if len(server.connections) >= 3:
+            times.append(time.monotonic())
+            third.set()
+
+    with Server(say(GREETING)) as server, ThreadPoolExecutor() as pool:
+        root = parse_all([(f"{server.address}#interval=100ms", "")])
+        watcher = Watcher(root, 10.0, post, lambda _: None, Health())
+        began = time.monotonic()
+        pool.submit(watcher.run)
+        reached = third.wait(30)
+        watcher.close()
+    assert reached
+    assert times[0] - began >= 2.0
