@@ -336,7 +336,10 @@ def test_time_runs_out_during_the_last_check() -> None:
     assert needs_advice(outcome)
     assert written(lambda report: report.end(outcome), states.Gate()) == [
         "gave up after 2 s: everything was ready, but the last check did not finish",
-        ADVICE,
+        (
+            "  service-precheck exits with status 124. What to do: raise --timeout, because the gate checks "
+            "targets once more before it opens"
+        ),
     ]
 
 

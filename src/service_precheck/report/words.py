@@ -145,8 +145,10 @@ def ended_by(number: int) -> str:
 def advice(outcome: Outcome) -> str:
     """Return a line that tells first-time users where to read more."""
     causes = dict.fromkeys(state.cause for state in leaves(blocking(outcome.states)) if state.cause)
-    command = " ".join(("precheck causes", *causes))
-    return f"service-precheck exits with status {outcome.status}. What to do: {command}"
+    action = " ".join(("precheck causes", *causes))
+    if not blocking(outcome.states):
+        action = "raise --timeout, because the gate checks targets once more before it opens"
+    return f"service-precheck exits with status {outcome.status}. What to do: {action}"
 
 
 def needs_advice(outcome: Outcome) -> bool:
