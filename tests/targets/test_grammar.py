@@ -462,7 +462,7 @@ def test_which_scheme_a_bare_target_has() -> None:
         ("a#optional#on-lost=leave", "contradict each other", "remove #on-lost=leave if"),
         ("any(a, b)#on-lost=leave#optional", "contradict each other", "or else #optional"),
         ("any(any(" * 20 + "a", "more than 32 levels deep", "use fewer levels"),
-        ("$(DB_HOST):5432", "variable DB_HOST is not set", "container's env"),
+        ("$(DB_HOST):5432", "variable DB_HOST is not set", "export it"),
         ("any(a, $(B))", "variable B is not set", "container's env"),
         ("a\0b", "'\\x00' is not a printable character", "remove it"),
         ("a\x1b[31m", "'\\x1b'", "write %1B"),

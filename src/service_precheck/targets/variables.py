@@ -143,4 +143,5 @@ def _for_missing(name: str, environment: Mapping[str, str], *, is_secret: bool) 
         right = f"{host}, the Service's name" if field == "HOST" else "the number of the port"
         return f"write {right}, because Kubernetes sets this variable only if the Service is older than the pod"
     near = closest(name, environment, 0.7)
-    return f"did you mean $({near})?" if near else "set it in the container's env"
+    right = "set it in the container's env, or export it in your shell script"
+    return f"did you mean $({near})?" if near else right
