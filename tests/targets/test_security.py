@@ -92,7 +92,8 @@ def test_a_tls_option_implies_tls(text: str, wants: bool) -> None:
         ("mysql://:secret@a", "the password needs a user"),
         ("kafka://:secret@a", "the password needs a user"),
         ("mongodb://:secret@a", "the password needs a user"),
-        ("flag://u%07@a", "the user or the password contains a control character"),
+        ("flag://u%07@a", "the user contains a character that is not printable; remove it"),
+        ("flag://u:a%C2%A0b@a", "not printable; pass it with #password-env=NAME"),
     ],
 )
 def test_mistakes(text: str, wrong: str) -> None:

@@ -112,8 +112,13 @@ def check_login(
         wrong.append(CUT_LOGIN)
     if ";password=" in target.path.lower():
         wrong.append("a semicolon does not start a parameter; use #password-file=PATH")
-    if not (user + target.password).isprintable():
-        wrong.append("the user or the password contains a control character; remove it")
+    if not user.isprintable():
+        wrong.append("the user contains a character that is not printable; remove it")
+    if not target.password.isprintable():
+        wrong.append(
+            "the password contains a line break or another character that is not printable; "
+            "pass it with #password-env=NAME, or remove the character if it is not part of the password"
+        )
     return tuple(wrong)
 
 

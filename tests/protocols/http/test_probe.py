@@ -950,7 +950,7 @@ def test_mistakes_in_options(options: str, words: str) -> None:
     [
         ("http://a:b@x/#user=c", "the user is given twice"),
         ("http://a:b@x/#password-file=/x", "more than one password"),
-        ("http://a:b%0A@x/", "control character"),
+        ("http://a:b%0A@x/", "not printable"),
         ("https://x/#alpn=h2", "uses only HTTP/1.1"),
         ("https://x/#key=/k", "needs a certificate"),
     ],
