@@ -15,7 +15,7 @@ VALUES = {
     "PORT": "5432",
     "ODD": ODD,
     "URL": "postgres://app:o#d$(d)@db/shop",
-    "API": "http://api:8080\n",
+    "API": "http://api:8080",
     "BROKERS": "a:9092,b:9092",
     "IPV6": "fd00::1",
     "EMPTY": "",
@@ -214,3 +214,33 @@ def test_a_value_in_place_of_a_name() -> None:
     with pytest.raises(OperatorError, match=r"write PW without \$\( \)") as caught:
         parse_all([("mysql://app@db#password-env=$(PW)", "")], {"PW": "hunter22"})
     assert "hunter22" not in str(caught.value)
+
+
+@pytest.mark.parametrize("value", ["{}\n", "{}\r\n", " {}", "{} "])
+@pytest.mark.parametrize(
+    ("text", "plain"),
+    [
+        ("$(V)", "postgresql://app:Secret9x@db/shop"),
+        ("$(V):5432", "db"),
+        ("any(a:1, db:$(V))", "5432"),
+        ("app:$(V)@tcp(db:3306)/shop", "Secret9x"),
+    ],
+)
+def test_white_space_around_a_value_is_a_mistake(text: str, plain: str, value: str) -> None:
+    """The application gets the value untrimmed, so it would fail after the gate has opened."""
+    with pytest.raises(OperatorError) as raised:
+        parse_all([(text, "")], {"V": value.format(plain)})
+    assert "variable V starts or ends with white space" in str(raised.value)
+    assert "echo | base64" in str(raised.value)
+    assert "Secret9x" not in str(raised.value)
+
+
+def test_a_line_break_after_a_replaced_value_is_a_mistake() -> None:
+    """Kubernetes and shells replace variables before the gate starts. YAML's `>` adds a line break, too."""
+    with pytest.raises(OperatorError) as raised:
+        read("postgresql://app:Secret9x@db/shop\n")
+    assert "echo | base64" in str(raised.value)
+    assert "Secret9x" not in str(raised.value)
+    # No application reads options or groups.
+    assert str(read("db:5432#successes=2\n")) == str(read("db:5432#successes=2"))
+    assert str(read("any(a:1, b:1)\n")) == "any(a:1, b:1)"

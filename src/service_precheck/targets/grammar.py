@@ -26,7 +26,16 @@ from . import (
     schemes,
     swallows_target,
 )
-from .groups import GROUP_OPTIONS, LONGEST, MOST_MISTAKES, Findings, Group, Node, leaves
+from .groups import (
+    ECHO_ADDS_LINE_BREAK,
+    GROUP_OPTIONS,
+    LONGEST,
+    MOST_MISTAKES,
+    Findings,
+    Group,
+    Node,
+    leaves,
+)
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -83,6 +92,10 @@ def parse_all(
 
             text = replaced(text, environment, findings)
         node = None if findings.found else _read(text, findings)
+        if not findings.found and given.endswith("\n") and "#" not in given and "(" not in given:
+            # Kubernetes or a shell may have put a variable here, which the application gets untrimmed.
+            right = f"remove it, or write >- in YAML; {ECHO_ADDS_LINE_BREAK}"
+            findings.add(text, "the target ends with a line break", right)
         if findings.found:
             mistakes += [mistake.at(place) for mistake in _explained(given, text, findings)]
         elif node is not None:

@@ -19,6 +19,8 @@ _ROWS = {option.name: option for option in GROUP_OPTIONS}
 MOST_MISTAKES = 100
 # The most characters in the text of one target or group.
 LONGEST = 65_536
+# The usual reason for a line break at the end of a value.
+ECHO_ADDS_LINE_BREAK = "`echo | base64` adds a line break to a Secret, so use `printf %s`"
 
 
 class Group(Frozen):

@@ -12,7 +12,7 @@ from __future__ import annotations
 from ..errors import closest
 from ..net import is_address, secret_problem
 from . import IN_PATH, quoted, schemes
-from .groups import GROUPS, LONGEST, as_member
+from .groups import ECHO_ADDS_LINE_BREAK, GROUPS, LONGEST, as_member
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -69,6 +69,12 @@ def replaced(text: str, environment: Mapping[str, str], findings: Findings) -> s
                 f"the environment variable {name} {why}",
                 f"{right}, or remove it from the target",
             )
+        elif special is None and value != value.strip():
+            # The application would get the value as it is, and fail after the gate has opened.
+            wrong = (
+                f"the environment variable {name} starts or ends with white space or a line break"
+            )
+            findings.add(text, wrong, f"remove it from the value; {ECHO_ADDS_LINE_BREAK}")
         value = _in_address(value, member) if special is None else quoted(value, special)
         done += as_member(value) if in_group else value
     return done + text[at:]
