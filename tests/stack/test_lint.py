@@ -686,6 +686,46 @@ def test_a_misspelled_variable_of_a_service() -> None:
     assert found.right.startswith("did you mean $(MYSQL_SERVICE_HOST)?")
 
 
+@pytest.mark.parametrize(
+    ("target", "has_links", "found"),
+    [
+        ("127.0.0.1:$(DB_PORT)", True, "error target"),
+        ("b:$(B_PORT)", True, "error target"),
+        ("any(b:80#name=x, http://b:$$(B_PORT)/x)", True, "error target"),
+        ("b:$(B_PORT_80_TCP)", True, "error target"),
+        ("b:$(B_PORT_80_TCP_PORT)", True, ""),
+        ("b:$(B_SERVICE_PORT)", True, ""),
+        ("$(B_PORT)", True, ""),
+        ("http://b#header=X-Peer:$(B_PORT)", True, ""),
+        ("$(DB_PORT)", True, "warning missing"),
+        ("b:$(DB_PORT_80_TCP_PORT)", True, "warning missing"),
+        ("$(ZK_SERVICE_HOST):80", True, "error target"),
+        ("$(B_PORT)", False, "error target"),
+        ("$(B_SERVICE_HOST):80", False, "error target"),
+        ("$(KUBERNETES_SERVICE_HOST):$(KUBERNETES_SERVICE_PORT)", False, ""),
+        ("$(KUBERNETES_PORT)", False, ""),
+    ],
+)
+def test_service_links(target: str, has_links: bool, found: str) -> None:
+    """A link needs a Service with a cluster IP. `B_PORT` contains a URL, so it is never a port."""
+    thing = with_pod(workload("a", target), enableServiceLinks=has_links)
+    graph = graph_of(thing, workload("b"), B, three(), headless("zk"))
+    assert ", ".join(f"{one.level} {one.rule}" for one in findings(graph)) == found
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"env": [{"name": "B_PORT", "valueFrom": {"secretKeyRef": {"name": "x", "key": "y"}}}]},
+        {"envFrom": [{"secretRef": {"name": "x"}}]},
+        {"image": "x", "command": ["service-precheck"]},
+    ],
+)
+def test_service_links_yield_to_other_sources(fields: Json) -> None:
+    """A Secret or another image may set the variable to a number."""
+    assert not list(findings(graph_of(with_secrets("b:$(B_PORT)", **fields), workload("b"), B)))
+
+
 def test_a_gate_with_unknown_values_waits(tmp_path: Path) -> None:
     """The summary counts a gate even if lint cannot know its targets."""
     (tmp_path / "a.yaml").write_text(yaml.safe_dump(workload("a", "$(B_SERVICE_HOST):80")))

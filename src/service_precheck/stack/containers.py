@@ -14,9 +14,12 @@ if TYPE_CHECKING:
     from ..kubernetes.objects import Json
     from .objects import Stack, Workload
 
-# The variables of the container runtime, and those that Kubernetes sets for each Service.
-_AUTOMATIC = re.compile(
-    r"HOME|HOSTNAME|PATH|\w+_SERVICE_(HOST|PORT\w*)|\w+_PORT(_\d+_(TCP|UDP|SCTP)\w*)?"
+# The container runtime sets these variables.
+_AUTOMATIC = ("HOME", "HOSTNAME", "PATH")
+# Kubernetes sets these variables, the service links, for each Service. Those that match `url` contain `tcp://IP:PORT`.
+_LINK = re.compile(
+    r"(?P<service>[A-Z\d_]+?)_(?:SERVICE_(?:HOST|PORT(?:_\w+)?)"
+    r"|PORT_\d+_(?:TCP|UDP|SCTP)_(?:ADDR|PORT|PROTO)|(?P<url>PORT(?:_\d+_(?:TCP|UDP|SCTP))?))"
 )
 
 
@@ -45,17 +48,39 @@ def variables(container: Json, workload: Workload, stack: Stack) -> dict[str, st
     return found
 
 
-def may_have(name: str, container: Json, workload: Workload, stack: Stack) -> bool:
-    """Return True if a container may get a variable from its manifest, from Kubernetes or from its runtime."""
-    return bool(_AUTOMATIC.fullmatch(name)) or _may_set(name, container, workload, stack)
+def may_have(
+    name: str, container: Json, workload: Workload, stack: Stack, *, as_port: bool = False
+) -> bool:
+    """Return True if a container may get a variable from its manifest, from Kubernetes or from its runtime.
+
+    With `as_port`, a service link that contains a URL does not count.
+    """
+    if name in _AUTOMATIC or _may_set(name, container, workload, stack):
+        return True
+    link = _LINK.fullmatch(name)
+    if not link or (as_port and link["url"]):
+        return False
+    return _may_link(_service_of(link), workload, stack)
 
 
 def linked_service(name: str, container: Json, workload: Workload, stack: Stack) -> str:
     """Return the name of the Service without which a container lacks a variable, or ""."""
-    found = re.fullmatch(r"([A-Z\d_]+)_SERVICE_(?:HOST|PORT(?:_\w+)?)", name)
-    if not found or found[1] == "KUBERNETES" or _may_set(name, container, workload, stack):
+    link = _LINK.fullmatch(name)
+    if not link or link["service"] == "KUBERNETES" or _may_set(name, container, workload, stack):
         return ""
-    return found[1].lower().replace("_", "-")
+    return _service_of(link)
+
+
+def _service_of(link: re.Match[str]) -> str:
+    return link["service"].lower().replace("_", "-")
+
+
+def _may_link(name: str, workload: Workload, stack: Stack) -> bool:
+    """Return True if a workload's pods may get the variables of a Service, which may be outside the stack."""
+    service = stack.services.get((workload.namespace, name))
+    has_no_address = service and (service.is_headless or service.external_name)
+    are_on = workload.pod.get("enableServiceLinks") is not False
+    return name == "kubernetes" or (are_on and not has_no_address)
 
 
 def _may_set(name: str, container: Json, workload: Workload, stack: Stack) -> bool:
@@ -75,7 +100,7 @@ def links(workload: Workload, stack: Stack) -> dict[str, str]:
     """Return the variables that Kubernetes sets for each Service. The name takes the place of the address."""
     found = {}
     for (namespace, name), service in stack.services.items():
-        if namespace == workload.namespace and service.ports:
+        if namespace == workload.namespace and service.ports and _may_link(name, workload, stack):
             start = name.upper().replace("-", "_")
             found[f"{start}_SERVICE_HOST"] = name
             found[f"{start}_SERVICE_PORT"] = str(service.ports[0])

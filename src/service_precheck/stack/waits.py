@@ -33,6 +33,8 @@ _NO_GATE = frozenset(("causes", "completion", "demo", "explain", "lint", "monito
 INIT, MAIN, SIDECAR = "init container", "container", "sidecar"
 PROBE, STARTUP = "readiness probe", "startup probe"
 _VARIABLE = re.compile(r"\$\(([A-Za-z_.-][\w.-]*)\)")
+# A variable in the place of a port, in a target without its options.
+_PORT_VARIABLE = re.compile(r":\$\((\w+)\)(?!@)")
 # The value of an option such as `#password-env=`.
 _NAMED_VARIABLE = re.compile(r"-env=([^#,)\s]+)")
 # Signs that a program waits, or at least fails without the hosts in its command.
@@ -230,6 +232,9 @@ def gate(
     listed = _as_started(given.get(TARGETS_VARIABLE, ""), values if is_literal else {})
     texts += lines(listed, TARGETS_VARIABLE)
 
+    addresses = " ".join(re.sub(r"#[^,]*", "", word) for word, _ in texts)
+    ports = _PORT_VARIABLE.findall(addresses)
+
     def unknown_in(pattern: re.Pattern[str]) -> tuple[str, ...]:
         return tuple(
             name
@@ -237,7 +242,10 @@ def gate(
             for name in pattern.findall(word)
             if name not in values
             # Another image may set any variable.
-            and (not has_gate_image(container) or may_have(name, container, workload, stack))
+            and (
+                not has_gate_image(container)
+                or may_have(name, container, workload, stack, as_port=name in ports)
+            )
         )
 
     unknown = unknown_in(_VARIABLE)
