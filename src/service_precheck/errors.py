@@ -149,3 +149,20 @@ def closest(name: str, known: Iterable[str], likeness: float = 0.6) -> str:
     names = {one.lower(): one for one in known}
     near = get_close_matches(name[:80].lower(), names, 1, likeness)
     return names[near[0]] if near else ""
+
+
+def similar(name: str, names: Iterable[str], separator: str = "-") -> str:
+    """Return the name that somebody probably meant, or "".
+
+    Shared words alone do not count: `shop-prod-db` is not a misspelling of `shop-prod-web`.
+    """
+
+    def rest(one: str, other: str) -> str:
+        shared = other.lower().split(separator)
+        return separator.join(word for word in one.lower().split(separator) if word not in shared)
+
+    def is_close(other: str) -> bool:
+        mine, theirs = rest(name, other), rest(other, name)
+        return not mine or not theirs or bool(closest(mine, [theirs], 0.65))
+
+    return closest(name, filter(is_close, names), 0.7)

@@ -244,3 +244,24 @@ def test_a_line_break_after_a_replaced_value_is_a_mistake() -> None:
     # No application reads options or groups.
     assert str(read("db:5432#successes=2\n")) == str(read("db:5432#successes=2"))
     assert str(read("any(a:1, b:1)\n")) == "any(a:1, b:1)"
+
+
+@pytest.mark.parametrize(
+    ("name", "other", "is_meant"),
+    [
+        ("DB_HOST", "DB_PORT", False),
+        ("DB_PORT", "DB_HOST", False),
+        ("DB_HOST", "db_port", False),
+        ("SHOP_DB_HOST", "SHOP_DB_PASSWORD", False),
+        ("DB_PORT", "DB_PROT", True),
+        ("DB_HOST", "db_host", True),
+        ("DB_HOST", "DBHOST", True),
+        ("DB_HOST", "DB_HOSTNAME", True),
+        ("DB_HOST", "APP_DB_HOST", True),
+    ],
+)
+def test_a_shared_prefix_is_not_a_misspelling(name: str, other: str, is_meant: bool) -> None:
+    """The advice must not put the port in the place of the host."""
+    with pytest.raises(OperatorError) as caught:
+        parse_all([(f"$({name}):80", "")], {other: "1"})
+    assert (f"did you mean $({other})?" in str(caught.value)) == is_meant

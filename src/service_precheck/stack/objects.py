@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ..errors import closest
+from ..errors import similar
 from ..kubernetes.kinds import built_in
 from ..kubernetes.objects import number, part, parts, text
 from ..kubernetes.rules import judge
@@ -242,22 +242,6 @@ def classified(thing: Json, namespace: str = "", source: str = "") -> Object:
         return Workload(thing, namespace, source)
     is_service = kind == "Service" and text(thing, "apiVersion") == "v1"
     return (Service if is_service else Object)(thing, namespace, source)
-
-
-def similar(name: str, names: Iterable[str]) -> str:
-    """Return the name that somebody probably meant, or "".
-
-    Shared words alone do not count: `shop-prod-db` is not a misspelling of `shop-prod-web`.
-    """
-
-    def rest(one: str, other: str) -> str:
-        return "-".join(word for word in one.split("-") if word not in other.split("-"))
-
-    def is_close(other: str) -> bool:
-        mine, theirs = rest(name, other), rest(other, name)
-        return not mine or not theirs or bool(closest(mine, [theirs], 0.65))
-
-    return closest(name, filter(is_close, names), 0.7)
 
 
 def as_selector(labels: Json) -> str:

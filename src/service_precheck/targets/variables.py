@@ -9,7 +9,7 @@ The gate loads this module only for a text that contains `$`.
 
 from __future__ import annotations
 
-from ..errors import closest
+from ..errors import similar
 from ..net import is_address, secret_problem
 from . import IN_PATH, quoted, schemes
 from .groups import ECHO_ADDS_LINE_BREAK, GROUPS, LONGEST, as_member
@@ -148,6 +148,6 @@ def _for_missing(name: str, environment: Mapping[str, str], *, is_secret: bool) 
         host = service.lower().replace("_", "-")
         right = f"{host}, the Service's name" if field == "HOST" else "the number of the port"
         return f"write {right}, because Kubernetes sets this variable only if the Service is older than the pod"
-    near = closest(name, environment, 0.7)
+    near = similar(name, environment, "_")
     right = "set it in the container's env, or export it in your shell script"
     return f"did you mean $({near})?" if near else right

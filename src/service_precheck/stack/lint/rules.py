@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from ...errors import similar
 from ...kubernetes.kinds import built_in
 from ...kubernetes.objects import part, parts
 from ...kubernetes.objects import text as text_of
@@ -11,7 +12,7 @@ from ...targets import OPTIONAL, Target
 from ...targets.groups import leaves
 from ..containers import command, linked_service, may_have
 from ..names import LOCAL, place_of
-from ..objects import Service, Workload, as_selector, similar
+from ..objects import Service, Workload, as_selector
 from ..roles import rbac_command
 from ..waits import (
     INIT,

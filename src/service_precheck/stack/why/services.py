@@ -8,9 +8,10 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import cache
 
+from ...errors import similar
 from ...kubernetes.objects import number, parts, text
 from ..names import place_of
-from ..objects import as_selector, similar
+from ..objects import as_selector
 from .answer import Cause, Subject, immutable, listed, named
 
 TYPE_CHECKING = False
