@@ -726,6 +726,22 @@ def test_service_links_yield_to_other_sources(fields: Json) -> None:
     assert not list(findings(graph_of(with_secrets("b:$(B_PORT)", **fields), workload("b"), B)))
 
 
+@pytest.mark.parametrize(
+    ("things", "targets", "rules"),
+    [
+        ([], ("db:3306", "db", "$(DB_SERVICE_HOST):80"), ["missing"]),
+        ([], ("db:3306", "cache:6379"), ["missing", "missing"]),
+        ([workload("db", replicas=0), service("db")], ("db:80", "db"), ["off"]),
+        ([service("db")], ("db:80", "db"), ["selector"]),
+    ],
+)
+def test_one_finding_for_each_cause(
+    things: list[Json], targets: tuple[str, ...], rules: list[str]
+) -> None:
+    """Several waits of a workload may fail for the same reason."""
+    assert [one.rule for one in findings(graph_of(workload("a", *targets), *things))] == rules
+
+
 def test_a_gate_with_unknown_values_waits(tmp_path: Path) -> None:
     """The summary counts a gate even if lint cannot know its targets."""
     (tmp_path / "a.yaml").write_text(yaml.safe_dump(workload("a", "$(B_SERVICE_HOST):80")))

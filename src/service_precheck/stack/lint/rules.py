@@ -48,25 +48,31 @@ _SHELLS = ("ash", "bash", "dash", "sh")
 class Finding(Frozen):
     """A mistake in a stack: what is wrong with an object, and what to write instead.
 
-    `rule` is the name of the rule, and `level` is ERROR or WARNING.
+    `rule` is the name of the rule, and `level` is ERROR or WARNING. `cause` is the same for findings that differ
+    only in the wait that they name.
     """
 
-    __slots__ = ("level", "right", "rule", "subject", "wrong")
+    __slots__ = ("cause", "level", "right", "rule", "subject", "wrong")
     level: str
     rule: str
     subject: Object
     wrong: str
     right: str
+    cause: str
 
-    def __init__(self, level: str, rule: str, subject: Object, wrong: str, right: str) -> None:
-        self._set(level=level, rule=rule, subject=subject, wrong=wrong, right=right)
+    def __init__(
+        self, level: str, rule: str, subject: Object, wrong: str, right: str, cause: str = ""
+    ) -> None:
+        self._set(
+            level=level, rule=rule, subject=subject, wrong=wrong, right=right, cause=cause or wrong
+        )
 
 
 def findings(graph: Graph) -> Iterator[Finding]:
     """Yield all mistakes in a stack, each once, unless their object has an annotation that ignores them."""
     seen = set()
     for finding in _all(graph):
-        key = finding.rule, finding.subject, finding.wrong
+        key = finding.level, finding.rule, finding.subject, finding.cause
         ignored = text_of(finding.subject.annotations, IGNORE).replace(",", " ").split()
         if key not in seen and finding.rule not in ignored:
             seen.add(key)
@@ -314,11 +320,11 @@ def _missing(workload: Workload, text: str, what: str, near: str, *, is_sure: bo
     wrong = f"it waits for {text}, but there is no {what}"
     if not near:
         right = f"create it or remove the wait, unless the {what} is already in the cluster"
-        return Finding(WARNING, "missing", workload, wrong, right)
+        return Finding(WARNING, "missing", workload, wrong, right, what)
     if not is_sure:
         right = f"did you mean {near}? If not, the {what} may already be in the cluster"
-        return Finding(WARNING, "missing", workload, wrong, right)
-    return Finding(ERROR, "missing", workload, wrong, f"did you mean {near}?")
+        return Finding(WARNING, "missing", workload, wrong, right, what)
+    return Finding(ERROR, "missing", workload, wrong, f"did you mean {near}?", what)
 
 
 def _no_pods(service: Service, workload: Workload, text: str, stack: Stack) -> Finding | None:
@@ -331,7 +337,9 @@ def _no_pods(service: Service, workload: Workload, text: str, stack: Stack) -> F
 
 def _off(other: Workload, workload: Workload, text: str) -> Finding:
     wrong = f"it waits for {text}, but {other} {other.is_off}"
-    return Finding(WARNING, "off", workload, wrong, f"start {other}, or remove the wait")
+    return Finding(
+        WARNING, "off", workload, wrong, f"start {other}, or remove the wait", str(other)
+    )
 
 
 def _target_port(service: Service, target: Target, stack: Stack) -> Finding | None:
@@ -362,9 +370,11 @@ def _selector(service: Service, workload: Workload, text: str, stack: Stack) -> 
     near = stack.meant_by(service)
     if near is None:
         right = "correct the selector, unless its pods are already in the cluster"
-        return Finding(WARNING, "selector", service, wrong, right)
+        return Finding(WARNING, "selector", service, wrong, right, str(workload))
     right = f"the pods of {near} have {near.labels_for(service)}"
-    return Finding(ERROR if stack.is_complete else WARNING, "selector", service, wrong, right)
+    return Finding(
+        ERROR if stack.is_complete else WARNING, "selector", service, wrong, right, str(workload)
+    )
 
 
 def _object(
