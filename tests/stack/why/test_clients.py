@@ -160,3 +160,42 @@ def test_a_404_with_a_failed_connection(log: str, answer: str) -> None:
     text = with_log(Snapshot.of("65"), "api", log).text("api")
     assert text.startswith(f"api is not up: {answer}.\n")
     assert "statuscode: 404" in text
+
+
+@pytest.mark.parametrize(
+    "log",
+    [
+        "level=warn msg=oidc discovery failed, retrying issuer=http://mq:5672",
+        "WARN fetching amqp://app@mq/jobs failed\nWARN fetching http://192.0.2.1/ failed",
+        "no brokers at mq:5672, will try again in 5 s",
+        '{"msg":"handshake","err":"EOF","peer":"ADDRESS:5672"}',
+        "ERROR: no metadata from mq:5672\nFATAL: startup failed",
+    ],
+)
+def test_any_failure_with_the_address_of_a_service_that_is_down(log: str) -> None:
+    """The wording does not matter if the Service is down. If it is ready, such a line shows no wait."""
+    snapshot = crashing_with(log, "mq")
+    assert "cannot be pulled" in first_line(snapshot, "worker")
+    state = {"running": {"startedAt": ago(snapshot, 900)}}
+    snapshot.one("Pod", "worker")["status"]["containerStatuses"][0].update(
+        state=state, lastState={}
+    )
+    assert "cannot be pulled" in first_line(snapshot, "worker")
+    assert first_line(with_ready_server(log), "worker") == CRASH
+    assert first_line(with_ready_server(log, 1), "worker") == CRASH
+
+
+@pytest.mark.parametrize(
+    "log",
+    [
+        "broker=amqp://mq:5672 timeout=5s retry=true",
+        "ERROR: the section mq failed to load",
+        "ERROR: fetching http://typo:80/mq failed",
+        "fetching http://mq:5672 failed, continuing without it",
+        "WARN fetching http://mq:5672 failed\nFATAL: the licence has expired",
+        "fetching http://mq:5672 failed\nSyntaxError: invalid syntax",
+    ],
+)
+def test_other_lines_about_a_service_that_is_down(log: str) -> None:
+    """A line needs a failure and an address, and the application must not have gone on."""
+    assert first_line(crashing_with(log, "mq"), "worker") == CRASH

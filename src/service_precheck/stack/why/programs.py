@@ -20,12 +20,13 @@ from .dependencies import Dependencies
 from .lookups import NO_NAME
 from .pods import time_of
 from .problems import Problems
-from .quotes import complaints, failure, last_words
+from .quotes import complaints, failure, last_words, setbacks
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ..names import Place
     from .answer import Step
     from .cluster import Cluster
     from .pods import Container
@@ -43,6 +44,7 @@ _NO_HOST = re.compile(
     r"|\b[\w-]+\.(?:cc?|cpp|cs|go|java|js|php|py|rb|rs|ts):\d+"
     r"|\b(?:(?:remote|such|unknown|to|resolve|translate) host|to (?:the )?server|dial tcp)(?![\w-]|[.:]\w)"
 )
+_URL_HOST = re.compile(r"://(?:\S*@)?([\w.-]*\w)")
 # The end of a host, as opposed to that of a scheme, a user, or the first group of an IPv6 address.
 _END = r"(?![\w-]|\.\w|:[:/]|:\w*:\w|\S*@)"
 # How BusyBox, libpq, MySQL, Node, Go and Java report a name that does not exist.
@@ -177,7 +179,8 @@ def _complaints(cluster: Cluster, container: Container, log: str) -> Iterator[tu
     """Yield each Service of another workload and each awaited peer that a log complains about, with the last line."""
     pod, seen = container.pod, set()
     prints_host = _PRINTS_HOST.search(" ".join(command(container.spec)))
-    for line in complaints(log):
+    clear = complaints(log)
+    for line in dict.fromkeys((*clear, *setbacks(log))):
         unknown = _UNKNOWN_HOST.findall(line[:500])
         if prints_host and container.must_end:
             # A word that the script itself contains may be prose.
@@ -190,6 +193,10 @@ def _complaints(cluster: Cluster, container: Container, log: str) -> Iterator[tu
             place = cluster.place(host, pod.namespace) if is_host or host in unknown else None
             service = cluster.service(place)
             if not place or place in seen:
+                continue
+            # A line in other words counts only if it has the address of a Service that is down.
+            is_addressed = port or host in _URL_HOST.findall(line[:500])
+            if line not in clear and not (is_addressed and _is_down(cluster, place)):
                 continue
             is_peer = place.pod and host in unknown and container.must_end and container.is_looping
             if is_peer or (not service.selects(pod) if service else host in unknown):
@@ -204,6 +211,14 @@ def _complaints(cluster: Cluster, container: Container, log: str) -> Iterator[tu
                     is_near = place.namespace == pod.namespace
                     name = place.service if is_near else f"{place.service}.{place.namespace}.svc"
                 yield from ((target, line) for target in _target(name, number))
+
+
+def _is_down(cluster: Cluster, place: Place) -> bool:
+    """Return True if a Service exists, but no ready pod is behind this place."""
+    service = cluster.service(place)
+    return service is not None and not any(
+        pod.is_ready(cluster.now) for pod in cluster.selected(service, place.pod)
+    )
 
 
 def _weak_gate(cluster: Cluster, container: Container, target: Target) -> list[str]:

@@ -84,6 +84,12 @@ _COMPLAINT = re.compile(
     r"|ETIMEDOUT|E(?:HOST|NET)UNREACH|deadline exceeded|timeout expired|connect(?:ion)? ?timeout(?![\w=:])",
     re.IGNORECASE,
 )
+# Something has failed, or the program tries again. A setting such as `timeout=5s` does not count.
+_SETBACK = re.compile(
+    rf"{_ERROR.pattern}|retrying|reconnecting|\btry(?:ing)? again|backing off|\b(?:err|down|lost)\b"
+    r"|\b(?:retry|attempt|back-?off|timeout)(?![\w=:\"'-])",
+    re.IGNORECASE,
+)
 # How a connection has failed, under the names of the gate's causes. MySQL's clients print only the error's number.
 _FAILURES = {
     cause: re.compile(pattern, re.IGNORECASE)
@@ -193,18 +199,28 @@ def _last_rounds(log: str) -> str:
 
 def complaints(log: str) -> list[str]:
     """Return the lines from the end of a log about failed connections, the last one first. They are not masked."""
+    return _still_open(log, _COMPLAINT)
+
+
+def setbacks(log: str) -> list[str]:
+    """Return the lines from the end of a log about any failure or retry, the last one first. They are not masked."""
+    return _still_open(log, _SETBACK)
+
+
+def _still_open(log: str, wanted: re.Pattern[str]) -> list[str]:
+    """Return the `wanted` lines from the end of a log, except those that the program has got past."""
     found, has_other_error = [], False
     for line in reversed(_messages(log)):
         start = line[:LONGEST]
-        if not _COMPLAINT.search(start):
-            if _UNRELATED.search(start):
-                break
-            has_other_error |= bool(_ERROR.search(start) and not _GIVES_UP.search(start))
-            continue
+        if _UNRELATED.search(start) and not _COMPLAINT.search(start):
+            break
         # Other errors usually follow from a failed connection. But a program goes on after a mere warning.
         is_over = has_other_error and _MILD.search(start) and not _SEVERE.search(start)
-        if not is_over and not _GOES_ON.search(start):
+        is_wanted = wanted.search(start)
+        if is_wanted and not is_over and not _GOES_ON.search(start):
             found.append(line)
+        if not _COMPLAINT.search(start) and not (is_wanted and _MILD.search(start)):
+            has_other_error |= bool(_ERROR.search(start) and not _GIVES_UP.search(start))
     return found
 
 
