@@ -1007,3 +1007,21 @@ def test_a_waiter_with_the_wrong_port() -> None:
     """A workload is up if the mistake is in the workload that waits for it."""
     snapshot = waiting_for_api("api:81: refused the connection [refused]")
     assert first_line(snapshot, "api") == "api is up."
+
+
+@pytest.mark.parametrize("limits", [{}, {"cpu": "1"}, {"memory": "256Mi"}])
+def test_a_request_above_a_default_limit(limits: Json) -> None:
+    """If the template does not have the limit that Kubernetes quotes, it comes from a limit range."""
+    snapshot = Snapshot.of("59")
+    orders = snapshot.one("Deployment", "orders")
+    resources = {"requests": {"memory": "384Mi"}, "limits": limits}
+    orders["spec"]["template"]["spec"]["containers"][0]["resources"] = resources
+    condition(orders, "ReplicaFailure")["message"] = (
+        'Pod "orders-1" is invalid: spec.containers[0].resources.requests: Invalid value: "384Mi": '
+        "must be less than or equal to memory limit of 256Mi"
+    )
+    text, is_default = snapshot.text("shop"), "memory" not in limits
+    assert (
+        "orders requests more memory than the default limit of a limit range" in text
+    ) == is_default
+    assert ("Next: kubectl describe limitrange " in text) == is_default

@@ -29,6 +29,9 @@ _NOT_FOUND = re.compile(
     re.IGNORECASE,
 )
 _NO_KEY = re.compile(r"couldn't find key (\S+) in (Secret|ConfigMap) [\w-]+/([\w.-]+)")
+_ABOVE_LIMIT = re.compile(
+    r"spec\.(\w+)\[(\d+)\]\.resources\.requests: [^,]*? less than or equal to (\S+) limit"
+)
 _IMAGE_REASONS = ("ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName")
 _VOLUME_REASONS = ("FailedMount", "FailedAttachVolume", "FailedMapVolume")
 # A busy kubelet reports these problems, and solves them on its own.
@@ -84,6 +87,11 @@ def rejected(cluster: Cluster, subject: Subject, message: str, time: float) -> S
         command = cluster.command(workload.namespace, "describe limitrange")
         advice = f"then change the limit range, or the resources of {workload}"
         cause = Cause("rejected", sentence, (workload,), command, advice)
+    elif resource := _defaulted_limit(workload, message):
+        sentence = f"{cluster.called(workload)} requests more {resource} than the default limit of a limit range"
+        command = cluster.command(workload.namespace, "describe limitrange")
+        advice = f"then raise the default, or set the {resource} limit in {workload}"
+        cause = Cause("rejected", sentence, (workload,), command, advice)
     sentence = f"Kubernetes refuses to create the pods of {cluster.called(workload)}"
     command = cluster.command(workload.namespace, f"get {workload} -o yaml")
     advice = f"then correct the template in {workload}"
@@ -94,6 +102,15 @@ def rejected(cluster: Cluster, subject: Subject, message: str, time: float) -> S
         cause = replace(cause, advice=f"{cause.advice}; after a fix, {restart} retries at once")
     age = f" (last reported {cluster.since(time)} ago)" if time else ""
     return Step(subject, f"cannot create a pod{age}", cause, (message,))
+
+
+def _defaulted_limit(workload: Workload, message: str) -> str:
+    """Return the resource whose request exceeds a limit that the workload's template does not set, or ""."""
+    for field, index, resource in _ABOVE_LIMIT.findall(message):
+        for container in parts(workload.pod, field)[int(index) :][:1]:
+            if resource not in part(container, "resources", "limits"):
+                return str(resource)
+    return ""
 
 
 def unlabelled(cluster: Cluster, workload: Workload, name: str, labels: str) -> Cause:
