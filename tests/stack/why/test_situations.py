@@ -1025,3 +1025,27 @@ def test_a_request_above_a_default_limit(limits: Json) -> None:
         "orders requests more memory than the default limit of a limit range" in text
     ) == is_default
     assert ("Next: kubectl describe limitrange " in text) == is_default
+
+
+def test_a_job_that_was_deleted_after_its_success() -> None:
+    """The events of a job outlive it. They tell the reader whether a migration has run already."""
+    snapshot = Snapshot.of("69")
+    snapshot.objects.append(
+        {
+            "kind": "Event",
+            "metadata": {"name": "done", "namespace": "shop"},
+            "involvedObject": {"kind": "Job", "name": "other"},
+            "reason": "Completed",
+            "lastTimestamp": ago(snapshot, 400),
+        }
+    )
+    newer = snapshot.one("Job", "migrate-v42")
+    snapshot.objects.remove(newer)
+    assert first_line(snapshot, "shop") == "shop is not up: there is no job migrate-v41."
+    snapshot.objects[-1]["involvedObject"]["name"] = "migrate-v41"
+    text = snapshot.text("shop")
+    assert "the job migrate-v41 succeeded 6 min ago, but no longer exists." in text
+    assert "without ttlSecondsAfterFinished" in text
+    # Nobody should run the migration of an old release again.
+    snapshot.objects.append(newer)
+    assert "but there is migrate-v42" in first_line(snapshot, "shop")

@@ -172,6 +172,13 @@ class Cluster:
         own = (Event.of(one) for one in things if _is_part(part(one, "involvedObject"), about))
         return sorted(own, key=lambda event: -event.time)
 
+    def completed(self, namespace: str, job: str) -> float:
+        """Return the time at which a job with this name last succeeded, or 0. Its events outlive it."""
+        things = self.requests.get("events", namespace, "--field-selector=reason=Completed")
+        about = ((one, part(one, "involvedObject")) for one in things)
+        own = (one for one, to in about if (to.get("kind"), to.get("name")) == ("Job", job))
+        return max((Event.of(one).time for one in own), default=0)
+
     def since(self, time: float) -> str:
         """Return how long ago a time was."""
         return duration(self.now - time)

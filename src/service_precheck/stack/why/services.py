@@ -75,6 +75,10 @@ def no_object(cluster: Cluster, kind: str, namespace: str, name: str, waiter: Wo
     if near := _similar(cluster, kind, namespace, name):
         sentence += f", but there is {near}"
         advice = f"then correct the name in {waiter}"
+    elif kind == "job" and (time := cluster.completed(namespace, name)):
+        job = cluster.called(named(kind, namespace, name))
+        sentence = f"the job {job} succeeded {cluster.since(time)} ago, but no longer exists"
+        advice = f"then remove the wait in {waiter}, or run the job again without ttlSecondsAfterFinished"
     elif kind == "job":
         advice = "then create it; if it has run already, remove its ttlSecondsAfterFinished"
     return Cause("missing", sentence, (waiter,), cluster.command(namespace, f"get {kind}s"), advice)
