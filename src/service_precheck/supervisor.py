@@ -39,6 +39,11 @@ def reap(children, options):
         pass
 
 try:
+    # A server may have made its listening socket inheritable. A process that keeps it blocks the server's restart.
+    try:
+        os.closerange(3, max(map(int, os.listdir("/dev/fd"))) + 1)
+    except OSError:
+        os.closerange(3, os.sysconf("SC_OPEN_MAX"))
     try:
         # Adopt the command's orphans (PR_SET_CHILD_SUBREAPER), because the application may be process 1.
         import ctypes

@@ -76,3 +76,12 @@ def test_a_command_ends_with_the_application(tmp_path: Path) -> None:
     )
     assert ran.returncode == 0
     wait_until(lambda: not any(alive(int(pid)) for pid in pids.read_text().split()))
+
+
+def test_a_command_inherits_no_descriptors() -> None:
+    """A background process that inherits a server's listening socket would block the server's restart."""
+    target = shell("test ! -e /proc/$$/fd/77 && test ! -e /proc/$PPID/fd/77")
+    ran = run_python(
+        f"import os, service_precheck\nos.dup2(1, 77)\nprint(bool(service_precheck.check({target!r})))"
+    )
+    assert ran.stdout == "True\n"
