@@ -102,7 +102,8 @@ class Command:
 
     Only one thread at a time may use the object. If the program cannot be started, the constructor raises
     NotReady (`local`). `hint` is the advice to show if the program does not exist. With `separate_errors`, standard
-    error is kept separate from standard output.
+    error is kept separate from standard output. `deadline` is the latest time at which the caller calls `end`. If
+    it does not, a supervisor kills the program shortly afterwards.
     """
 
     __slots__ = ("_child", "_outputs", "_process", "_report", "_status")
@@ -112,6 +113,7 @@ class Command:
         path: str,
         arguments: tuple[str, ...],
         environment: Mapping[str, str],
+        deadline: float,
         hint: str = "",
         *,
         separate_errors: bool = False,
@@ -132,7 +134,8 @@ class Command:
                 from .supervisor import find_interpreter, supervised
 
                 if interpreter := find_interpreter():
-                    words, environment = supervised(interpreter, words, environment)
+                    limit = deadline + GRACE - net.monotonic()
+                    words, environment = supervised(interpreter, words, environment, limit)
                     self._report = _open_pipe(writing)
                     report = writing[-1]
             self._child = _spawn(path, words, environment, (report, output, errors))
@@ -146,7 +149,7 @@ class Command:
             for writer in writing:
                 os.close(writer)
         if self._report is not None:
-            self._await_start(self._report, path, hint)
+            self._await_start(self._report, path, hint, deadline + GRACE)
         if sys.platform == "linux":
             try:
                 self._process.number = os.pidfd_open(self._child)
@@ -207,10 +210,15 @@ class Command:
             self._process.close()
             self._close()
 
-    def _await_start(self, report: _Output, path: str, hint: str) -> None:
+    def _await_start(self, report: _Output, path: str, hint: str, deadline: float) -> None:
         """Wait until the supervisor has started the program. Raise NotReady if it cannot."""
         try:
             while report.open and not report.tail and not self._has_ended():
+                if net.monotonic() >= deadline:
+                    # It cannot handle SIGTERM yet.
+                    self._send(os.kill, _signal.SIGKILL)
+                    problem = "its supervisor process did not start in time"
+                    raise blocked("local", f"cannot run {path}: {problem}")
                 net.wait((report,), (), net.monotonic() + LOOK)
                 report.read()
             report.read()
@@ -229,10 +237,13 @@ class Command:
             # The application may have reaped the supervisor, and then its process id is free.
             kills = () if self._has_ended() else (os.kill,)
         for kill in kills:
-            try:
-                kill(self._child, signals.stop_signal(self._child))
-            except OSError:
-                continue
+            self._send(kill, signals.stop_signal(self._child))
+
+    def _send(self, kill: Callable[[int, int], None], number: int) -> None:
+        try:
+            kill(self._child, number)
+        except OSError:
+            return
 
     def _has_ended(self) -> bool:
         if sys.platform == "darwin":

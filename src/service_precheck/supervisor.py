@@ -7,6 +7,10 @@ So the application starts only the supervisor, which always exits with status 0.
 because a fork of a process with threads can hang. It starts with all signals blocked, and kills the command's
 process group when the command ends or SIGTERM arrives.
 
+An application that is killed, or that becomes a daemon, cannot send SIGTERM. So the supervisor also ends the
+command when its own parent changes, and at a time limit. It does not watch the pipe, because the application's
+forks keep that open.
+
 Descriptor 0 of the supervisor is the writing end of a pipe. It writes two lines there: the errno of the
 command's start, which is 0 after a success, and then the command's status from waitpid(2).
 """
@@ -26,10 +30,12 @@ if TYPE_CHECKING:
 _PREFIX = "COMMAND_"
 # The supervisor needs these variables of the application to start, and to find the command.
 _NEEDED = ("LD_LIBRARY_PATH", "DYLD_LIBRARY_PATH", "PATH")
+# The supervisor checks its parent and its time limit at this interval, in seconds.
+_LOOK = 0.25
 
 # This is a text, because the package may be in an archive.
 _PROGRAM = f"""# service-precheck
-import _signal as signal, posix as os, sys
+import _signal as signal, posix as os, sys, time
 
 def reap(children, options):
     try:
@@ -39,6 +45,7 @@ def reap(children, options):
         pass
 
 try:
+    parent, deadline = os.getppid(), time.monotonic() + float(sys.argv[1])
     # A server may have made its listening socket inheritable. A process that keeps it blocks the server's restart.
     try:
         os.closerange(3, max(map(int, os.listdir("/dev/fd"))) + 1)
@@ -50,13 +57,14 @@ try:
         ctypes.CDLL(None).prctl(36, ctypes.c_ulong(1))
     except (ImportError, OSError, AttributeError):
         pass
-    # Without a handler, macOS discards the signal.
+    # Without a handler, macOS discards the signals.
     signal.signal(signal.SIGCHLD, lambda *_: None)
+    signal.signal(signal.SIGALRM, lambda *_: None)
     prefix = b"{_PREFIX}"
     try:
         child = os.posix_spawnp(
-            sys.argv[1],
-            sys.argv[1:],
+            sys.argv[2],
+            sys.argv[2:],
             {{k[len(prefix):]: v for k, v in os.environ.items() if k.startswith(prefix)}},
             file_actions=[(os.POSIX_SPAWN_OPEN, 0, "/dev/null", os.O_RDONLY, 0)],
             setpgroup=0,
@@ -69,7 +77,10 @@ try:
     statuses = {{}}
     try:
         os.write(0, b"0\\n")
-        while child not in statuses and signal.sigwait((signal.SIGCHLD, signal.SIGTERM)) == signal.SIGCHLD:
+        signal.setitimer(signal.ITIMER_REAL, {_LOOK}, {_LOOK})
+        while child not in statuses and os.getppid() == parent and time.monotonic() < deadline:
+            if signal.sigwait((signal.SIGCHLD, signal.SIGALRM, signal.SIGTERM)) == signal.SIGTERM:
+                break
             reap(-1, os.WNOHANG)
     finally:
         for kill in (os.killpg,) if child in statuses else (os.killpg, os.kill):
@@ -98,9 +109,9 @@ def find_interpreter() -> str:
 
 
 def supervised(
-    interpreter: str, words: tuple[str, ...], environment: Mapping[str, str]
+    interpreter: str, words: tuple[str, ...], environment: Mapping[str, str], limit: float
 ) -> tuple[tuple[str, ...], dict[str, str]]:
-    """Return the command line and the environment of a supervisor that runs a command."""
+    """Return the command line and the environment of a supervisor that runs a command for `limit` seconds."""
     variables = {name: value for name, value in child_environment().items() if name in _NEEDED}
     variables |= {_PREFIX + name: value for name, value in environment.items()}
-    return (interpreter, "-ISB", "-c", _PROGRAM, *words), variables
+    return (interpreter, "-ISB", "-c", _PROGRAM, str(limit), *words), variables

@@ -85,3 +85,31 @@ def test_a_command_inherits_no_descriptors() -> None:
         f"import os, service_precheck\nos.dup2(1, 77)\nprint(bool(service_precheck.check({target!r})))"
     )
     assert ran.stdout == "True\n"
+
+
+@pytest.mark.parametrize(
+    ("limit", "leave"),
+    [
+        ("10m", "os.kill(os.getpid(), 9)"),
+        # The fork keeps the reading ends of the supervisor's pipes open.
+        ("10m", "os.fork() and os._exit(0); os.closerange(1, 3); wait_while(f'/proc/{pid}')"),
+        # The process stays, but it knows nothing about the command any more.
+        ("2s", "os.execlp('sh', 'sh', '-c', f'while test -e /proc/{pid}; do sleep 0.1; done')"),
+    ],
+    ids=["killed", "daemon", "exec"],
+)
+def test_a_command_ends_without_the_application(limit: str, leave: str, tmp_path: Path) -> None:
+    """If the application cannot kill the command any more, the supervisor does."""
+    file = tmp_path / "pid"
+    script = f"echo $$ > {file}.new; mv {file}.new {file}; exec sleep 60"
+    target = f"{shell(script)}#attempt-timeout={limit}"
+    ran = run_python(
+        "import os, threading, time, service_precheck\n"
+        "def wait_while(path):\n"
+        "    while os.path.exists(path): time.sleep(0.01)\n"
+        f"threading.Thread(target=service_precheck.wait, args=[{target!r}], daemon=True).start()\n"
+        f"while not os.path.exists({str(file)!r}): time.sleep(0.01)\n"
+        f"pid = int(open({str(file)!r}).read())\n{leave}"
+    )
+    assert "Error" not in ran.stderr
+    wait_until(lambda: not alive(int(file.read_text())))

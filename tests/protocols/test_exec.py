@@ -429,3 +429,14 @@ def test_invalid_options_are_errors(text: str, error: str) -> None:
     with pytest.raises(OperatorError) as caught:
         grammar.parse(text)
     assert reports(caught.value, error)
+
+
+def test_a_supervisor_that_hangs_is_killed(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The time limit also applies to the start of the supervisor, whose interpreter may hang."""
+    monkeypatch.setattr(signals, "owns_children", False)
+    monkeypatch.setattr("service_precheck.supervisor._PROGRAM", "import time; time.sleep(10)")
+    before = own_children()
+    verdict = ask("exec:///bin/true", timeout=0.1)
+    assert verdict.cause == "local"
+    assert verdict.seen == "cannot run /bin/true: its supervisor process did not start in time"
+    assert own_children() == before

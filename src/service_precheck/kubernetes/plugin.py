@@ -194,7 +194,12 @@ class Plugin:
         environment = {**net.child_environment(), **dict(self._environment)}
         try:
             self._run = Command(
-                self._path, self._arguments, environment, self._hint, separate_errors=True
+                self._path,
+                self._arguments,
+                environment,
+                self._began + PATIENCE,
+                self._hint,
+                separate_errors=True,
             )
         except NotReady as error:
             self._failed = self._began, error

@@ -47,7 +47,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     path = target.path
     variables = child_environment()
     keep_variables(variables)
-    command = Command(path, target.texts("arg"), variables)
+    command = Command(path, target.texts("arg"), variables, attempt.deadline)
     try:
         ended = command.wait(attempt.deadline)
     finally:
