@@ -132,6 +132,13 @@ def test_the_command_inherits_environment_and_working_directory(
         ("MYSQL_PWD", "canary-1"),
         ("DATABASE_URL", "postgresql://app:canary-2@db/shop"),
         ("PRECHECK_TARGETS", "db:5432\nhttp://a:canary%2D3@b/#name=x\nredis://:canary-4@c"),
+        ("URL", "postgresql://db/shop?password=canary-5&sslmode=require"),
+        ("URL", "jdbc:postgresql://db/shop?user=app&password=canary-6"),
+        ("URL", "app:canary-7@tcp(db:3306)/shop"),
+        ("URL", "jdbc:sqlserver://db;user=app;password=canary-8;encrypt=true"),
+        ("URL", "jdbc:oracle:thin:app/canary-9@//db:1521/shop"),
+        ("URL", "postgresql://app:canary/canary@db/shop"),
+        ("URL", "host=db sslmode=require password=canary-10 user=app"),
     ],
 )
 def test_secrets_in_the_environment_are_masked(
@@ -142,6 +149,26 @@ def test_secrets_in_the_environment_are_masked(
     seen = ask(shell(f'echo "is:" ${name}; exit 1')).seen
     assert "***" in seen
     assert "canary" not in seen
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "postgresql://db/shop?password=%63anary&sslmode=require",
+        "jdbc:sqlserver://db;user=app;password=canary;encrypt=true",
+        "jdbc:oracle:thin:app/canary@//db:1521/shop",
+        "host=db sslmode=require password='canary' user=app",
+    ],
+)
+def test_the_password_of_a_connection_string_is_masked_alone(
+    url: str, ask: Ask, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A command may print only the password. Variables that merely resemble a login stay readable."""
+    monkeypatch.setenv("URL", url)
+    monkeypatch.setenv("FOLDERS", "/bin:/opt/python@3/bin")
+    monkeypatch.setenv("WORD", "canary")
+    seen = ask(shell("echo $WORD is wrong for app in shop $FOLDERS")).seen
+    assert seen.endswith(": *** is wrong for app in shop /bin:/opt/python@3/bin")
 
 
 def test_the_environment_is_unchanged(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -46,12 +46,13 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the command exits with status 0 before the deadline."""
     path = target.path
     variables = child_environment()
-    keep_variables(variables)
     command = Command(path, target.texts("arg"), variables, attempt.deadline)
     try:
         ended = command.wait(attempt.deadline)
     finally:
         status = command.end()
+    if command.output:
+        keep_variables(variables)
     line = _last_line(command.output)
     if not ended:
         output = f"; its last output: {line}" if line else ""

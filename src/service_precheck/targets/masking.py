@@ -1,11 +1,13 @@
 """Mask everything that could be a secret in the text of an invalid target.
 
-It masks too much rather than too little. The gate loads this module only when a target is wrong.
+It masks too much rather than too little. The gate loads this module only when a target is wrong, or
+when the environment of a command contains a connection string with a secret.
 """
 
 from __future__ import annotations
 
 import re
+from itertools import islice
 
 from ..errors import Masked, Mistake, closest
 from ..model import Frozen
@@ -101,6 +103,8 @@ _NEXT_URL = re.compile(r"(, ?)(?=[a-z+]{2,20}://)")
 _FILTER = re.compile(r"(#json(?:path)?=[^#@]*\[\?\()@(?=\.)")
 # The rest of a query or a connection string.
 _PARAMETERS = re.compile(r"(?is)(&|[; ]\w*(?:passw|pwd)\w*=).*")
+# A value in a masked part, such as `x` in `x;encrypt=true`, in `sslmode=require password='x'` and in `app/x`.
+_VALUE = re.compile(r"""(?:^|(?<=[=/]))(?=['"{]?([^;&\s'"}]+))""")
 
 
 def mask(text: str, harmless: Collection[str] = ()) -> Masked:
@@ -262,6 +266,14 @@ def _masked_parts(text: str, shown: str) -> list[str]:
         masked.append(text[at : end if end >= at else len(text)])
         at = max(end, at) + len(piece)
     return masked
+
+
+def secrets_in(text: str) -> Iterator[str]:
+    """Yield everything that could be a secret in a URL or a connection string."""
+    harmless = [f"?{name}" for name in (*_IN_STRINGS, "ssl", "sslmode")]
+    for part in _masked_parts(text, mask(text, harmless)):
+        yield part
+        yield from (value[1] for value in islice(_VALUE.finditer(part), _MOST_CUTS))
 
 
 def _fragments(secret: str) -> set[str]:
