@@ -110,6 +110,10 @@ class _Output(_Descriptor):
             self.total += len(got)
             self.tail = (self.tail + got)[-KEPT:]
 
+    def lines(self) -> bytes:
+        """Return `tail` without a line whose start is lost. Nobody could recognise a secret in the rest of it."""
+        return self.tail.partition(b"\n")[2] if self.total > KEPT else self.tail
+
 
 class Command:
     """A running program. The caller must call `end` when it no longer needs the program.
@@ -173,12 +177,12 @@ class Command:
     @property
     def output(self) -> bytes:
         """The last part of the program's standard output so far."""
-        return self._outputs[0].tail
+        return self._outputs[0].lines()
 
     @property
     def errors(self) -> bytes:
         """The last part of the program's standard error so far."""
-        return self._outputs[-1].tail
+        return self._outputs[-1].lines()
 
     def wait(self, deadline: float) -> bool:
         """Read the output until the program ends. Return False if the deadline passes first."""

@@ -102,7 +102,11 @@ def _is_part(text: str, at: int, end: int, public: str) -> bool:
 
 def _spellings(value: str) -> Iterator[str]:
     """Yield other spellings of a value, which a server may use when it repeats the value."""
-    raw = value.encode("utf-8", "surrogatepass")
+    try:
+        # A variable may contain bytes that are not UTF-8.
+        raw = value.encode("utf-8", "surrogateescape")
+    except UnicodeEncodeError:
+        raw = value.encode("utf-8", "surrogatepass")
     for before in range(3):
         # In base64, a text looks different after one or two other bytes. Leave out the characters that also
         # depend on the text around the value.
@@ -115,6 +119,7 @@ def _spellings(value: str) -> Iterator[str]:
     yield raw.hex().upper()
     if value.isascii() and value.isalnum():
         return
+    yield raw.decode("utf-8", "replace")
     # The head of an HTTP response is decoded as Latin-1, although many servers write UTF-8 there.
     yield raw.decode("latin-1")
     for form in ("%{:02X}", "%{:02x}"):

@@ -171,6 +171,24 @@ def test_the_password_of_a_connection_string_is_masked_alone(
     assert seen.endswith(": *** is wrong for app in shop /bin:/opt/python@3/bin")
 
 
+@pytest.mark.parametrize(
+    "value",
+    [
+        os.fsdecode(b"canary\xe4\xffcanary"),
+        "".join(f"canary-x-{n}-rest-" for n in range(4000)),
+        "€" * 26_000 + "x",
+    ],
+    ids=["not UTF-8", "long", "cut in a character"],
+)
+def test_unusual_secrets_are_not_shown(
+    value: str, ask: Ask, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A secret may be invalid UTF-8, or longer than the part of the output that the gate keeps."""
+    monkeypatch.setenv("TOKEN", value)
+    seen = ask(shell("echo $TOKEN")).seen
+    assert seen.removesuffix(": ***") == "/bin/sh exited with status 0"
+
+
 def test_the_environment_is_unchanged(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
     """A command gets no further variables, such as the LC_CTYPE that Python sets for itself."""
     for name in tuple(os.environ):
