@@ -189,6 +189,24 @@ def test_unusual_secrets_are_not_shown(
     assert seen.removesuffix(": ***") == "/bin/sh exited with status 0"
 
 
+@pytest.mark.parametrize(
+    ("name", "value", "shown"),
+    [
+        ("DB_PASSWORD", "canary-1", "***"),
+        ("DATABASE_URL", "postgresql://app:canary-2@db/shop", "postgresql://app:***@db/shop"),
+        ("DB_HOST", "canary-3", "canary-3"),
+    ],
+)
+def test_a_secret_variable_in_an_argument_is_masked(
+    name: str, value: str, shown: str, ask: Ask, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Kubernetes or the gate may have replaced `$(NAME)`. Neither the target's text nor the output shows it."""
+    monkeypatch.setenv(name, value)
+    target = command("/bin/echo", value)
+    assert ask(target).seen.endswith(f": {shown}")
+    assert str(grammar.parse(target)) == command("/bin/echo", shown)
+
+
 def test_the_environment_is_unchanged(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
     """A command gets no further variables, such as the LC_CTYPE that Python sets for itself."""
     for name in tuple(os.environ):

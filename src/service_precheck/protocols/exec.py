@@ -11,7 +11,7 @@ import _signal
 
 from ..command import Command, keep_variables
 from ..errors import NotReady, blocked, suggestion
-from ..model import Verdict, printable, ready
+from ..model import Secrets, Verdict, printable, ready, redacted
 from ..net import child_environment
 from ..targets import TEXT, Option, Scheme, Target, quoted
 
@@ -27,7 +27,19 @@ LEAST_UNFINISHED = 124
 # Without a command, they exit with status 0.
 _SHELLS = ("sh", "ash", "bash", "dash", "zsh")
 
-_OPTIONS = (Option("arg", TEXT, "one argument for the program", many=True),)
+
+class _Argument(Option):
+    """An option whose text does not show the secrets that `$(NAME)` has put into it."""
+
+    def shown(self, value: object) -> str:
+        """Return an argument with its secrets masked. Look for values, because Kubernetes replaces names first."""
+        text = super().shown(value)
+        with Secrets():
+            keep_variables({name: one for name, one in child_environment().items() if one in text})
+            return redacted(text)
+
+
+_OPTIONS = (_Argument("arg", TEXT, "one argument for the program", many=True),)
 
 
 def check(target: Target) -> tuple[str, ...]:
