@@ -19,7 +19,7 @@ from ..net import os
 from ..report import words
 from ..targets import ON_LOST, PORT, VARIABLE
 from ..targets.grammar import TARGETS_VARIABLE, leaves, lines, parse_all
-from . import family
+from . import family, helpers
 from .app import App, has_verdict
 from .board import PROBES, Board
 from .health import Health, combined
@@ -421,6 +421,8 @@ class Monitor:
                     wrong = "the monitor cannot start before uWSGI forks its workers"
                     raise _mistake("", wrong, "start uWSGI with --lazy-apps")
                 forks.running.add(self)
+                if self._checks is not None or self._changed is not None:
+                    helpers.mark_spawns()
                 checks = "" if self._checks is None else str(self._checks.root())
                 key = f"{float(self._every)} {self._root}"
                 board = self._board = Board(key, checks, _secrets(self._root), self._application)
@@ -428,7 +430,9 @@ class Monitor:
                 roles = (*roles, (PROBES, lambda: self._probe(board)))
                 # A check may open a connection in the application's pool. All workers would inherit and share it.
                 self._must_check = self._checks is not None and not forks.is_preloading()
-            # A helper process may never have an event loop. It must not make the replica unready.
+            if helpers.is_helper():
+                return board
+            # A process in a pool may never have an event loop. It must not make the replica unready.
             if self._checks is not None and self._must_check and not self._lacks_loop():
                 self._must_check = False
                 self._checks.begin()

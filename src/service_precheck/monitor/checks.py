@@ -17,6 +17,7 @@ from ..errors import NotReady, blocked, origin
 from ..model import Verdict, ready, seconds
 from ..targets import Scheme, Target
 from ..targets.groups import Group
+from . import helpers
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -97,7 +98,7 @@ class Checks:
         if name not in self._calls:
             patience = PATIENCE
             function = self._functions[name]
-            call = self._call(lambda: self._verdict(name, function), name)
+            call = self._call(lambda: helpers.call(self._verdict, name, function), name)
             self._calls[name] = call, attempt.started
         call, begun = self._calls[name]
         try:

@@ -11,6 +11,7 @@ import sys
 
 from .. import net
 from ..net import os
+from . import helpers
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -109,5 +110,6 @@ def _close_all() -> None:
         monitor.close()
 
 
+os.register_at_fork(before=helpers.before_fork, after_in_child=helpers.after_fork)
 os.register_at_fork(before=_await_locks, after_in_child=_continue_in_child)
 atexit.register(_close_all)

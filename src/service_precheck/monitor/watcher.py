@@ -16,6 +16,7 @@ from ..engine.tree import Leaf, Tree
 from ..engine.workers import Workers
 from ..model import ready
 from ..net import os
+from . import helpers
 from .health import DOUBTFUL, DOWN, UNKNOWN, UP, Change, Dependency, Health
 
 TYPE_CHECKING = False
@@ -301,7 +302,7 @@ class Listener:
         while self._waiting and self._calling.acquire(blocking=False):
             try:
                 while self._waiting:
-                    self._function(self._waiting.popleft())
+                    helpers.call(self._function, self._waiting.popleft())
             except BaseException:
                 sys.excepthook(*sys.exc_info())
             finally:
