@@ -52,6 +52,8 @@ FIRST_PROBE = 0.5
 FIRST_READ = 1.0
 # After `wait`, give the watcher at most this many seconds to find the targets ready, too.
 CATCH_UP = 5.0
+# A fork that is not known to be a worker starts its monitor after this many seconds, or at its first read.
+FORK_DELAY = 1.0
 # The flag of an `async def` in its code object.
 CO_COROUTINE = 0x80
 
@@ -97,6 +99,19 @@ class Monitor:
         self._reset()
 
     def _reset(self) -> None:
+        self._serving: tuple[int, str, str] | None = None
+        self._pages: Role | None = None
+        self._app: App | None = None
+        # What `_suspend` has recorded for the next board: the former user, and whether the replica was in service.
+        self._suspended: tuple[int, bool] | None = None
+        # True if a process of another user may serve the pages.
+        self._is_guest = False
+        # The last result of `_without_app`, and the time at which it is too old.
+        self._known = Health()
+        self._expires = 0.0
+        self._forget_parts()
+
+    def _forget_parts(self) -> None:
         self._board: Board | None = None
         # What runs in this process. `_watcher` is one of them, if this process probes.
         self._parts: list[Watcher | Server] = []
@@ -105,11 +120,6 @@ class Monitor:
         # True if this process has yet to start its checks.
         self._must_check = False
         self._has_waited = False
-        self._serving: tuple[int, str, str] | None = None
-        self._app: App | None = None
-        # The last result of `_without_app`, and the time at which it is too old.
-        self._known = Health()
-        self._expires = 0.0
 
     # What the application asks.
 
@@ -153,7 +163,7 @@ class Monitor:
 
     def _read(self) -> Health:
         """Return everything that is known. Start to watch if nothing else has, as in a command of Django."""
-        if self._board is None and not self._closed:
+        if (self._board is None and not self._closed) or self._must_resume():
             self._start()
             # A short program may read only once.
             _await(self.health, _is_complete, FIRST_READ)
@@ -167,9 +177,10 @@ class Monitor:
 
     def _without_app(self) -> Health:
         """Return what is known about the targets and the checks."""
+        self._resume()
         board = self._board
         if board is not None and self._expires < net.monotonic():
-            self._refresh(board if board.user == os.geteuid() else self._start())
+            self._refresh(board)
         return self._known
 
     def _refresh(self, board: Board) -> None:
@@ -232,7 +243,7 @@ class Monitor:
         self, function: Callable[[], object], name: str, optional: bool, on_lost: str
     ) -> Callable[[], object]:
         name = name or function.__name__
-        if self._board is not None:
+        if self._board is not None or self._suspended:
             raise _mistake(
                 f"check {name}",
                 "the monitor is already running",
@@ -348,7 +359,7 @@ class Monitor:
             self._watch_app()
             self._run(server, "pages")
 
-        is_first = self._board is None
+        is_first = self._board is None and not self._suspended
         try:
             self._start((address, begin))
         except (OSError, OperatorError):
@@ -356,7 +367,7 @@ class Monitor:
             if is_first:
                 self._stop()
             raise
-        self._serving, self._app = (port, host, app), own
+        self._serving, self._pages, self._app = (port, host, app), (address, begin), own
 
     def _watch_app(self) -> None:
         """Probe the application's port, unless there is none, or this process already does."""
@@ -411,8 +422,9 @@ class Monitor:
             board = self._board
             if board is not None and board.user != os.geteuid():
                 # The process can no longer open the files, because they belong to its former user.
-                self._stop()
+                self._leave_user(board)
                 board = None
+            suspended = self._suspended
             if board is None:
                 from . import forks
 
@@ -427,9 +439,12 @@ class Monitor:
                 key = f"{float(self._every)} {self._root}"
                 board = self._board = Board(key, checks, _secrets(self._root), self._application)
                 self._application = board.application
+                self._suspended = None
                 roles = (*roles, (PROBES, lambda: self._probe(board)))
                 # A check may open a connection in the application's pool. All workers would inherit and share it.
                 self._must_check = self._checks is not None and not forks.is_preloading()
+                if suspended:
+                    roles = (*self._inherit(board, *suspended), *roles)
             if helpers.is_helper():
                 return board
             # A process in a pool may never have an event loop. It must not make the replica unready.
@@ -438,8 +453,28 @@ class Monitor:
                 self._checks.begin()
                 self._watch(board, self._checks.root(), "checks", board.post_checks, Health())
             if roles:
-                board.lead(*roles)
+                board.lead(*roles, patient=bool(suspended and self._pages))
             return board
+
+    def _inherit(self, board: Board, user: int, in_service: bool) -> tuple[Role, ...]:
+        """Continue on a new board after `_suspend`. Return the roles that are still to begin."""
+        if in_service:
+            board.mark_ready()
+        if self._pages is None:
+            return ()
+        if self._parts:
+            # This process still serves the pages, and only needs their lock.
+            self._watch_app()
+            board.lead((self._pages[0], lambda: None))
+            return ()
+        if user != board.user:
+            # The results about the application's port are in the folder of the former user.
+            self._is_guest, self._app = True, None
+        if self._is_guest and not helpers.is_helper():
+            # The port may never be free. So this role gets its own thread, where it cannot delay the probes.
+            board.lead(self._pages, patient=True)
+            return ()
+        return (self._pages,)
 
     def _probe(self, board: Board) -> None:
         """Watch the dependencies of the application."""
@@ -458,6 +493,8 @@ class Monitor:
             post(health)
             # This also records that everything has been ready.
             self._refresh(board)
+            # The application may change its user, and never read a result.
+            self._resume()
 
         before = Health(before.dependencies, board.was_ready)
         watcher = Watcher(root, self._every, posted, self._report, before)
@@ -481,24 +518,67 @@ class Monitor:
             # Somebody called `close` in the meantime.
             part.close()
 
-    def restart(self) -> None:
-        """Do in a new child process what its parent does."""
-        board, serving = self._board, self._serving
+    def _suspend(self, board: Board) -> None:
+        """Forget the board and the parts, but remember what `_start` must continue."""
+        self._suspended = board.user, self._known.status != "fail"
+        self._expires = 0.0
+        self._forget_parts()
+        if self._app is not None:
+            self._app.watcher = None
+
+    def _leave_user(self, board: Board) -> None:
+        """Stop everything but the pages. The new user may not be allowed to open their port again."""
+        parts = self._parts
+        self._suspend(board)
+        for part in parts:
+            if isinstance(part, Watcher):
+                part.close()
+            else:
+                self._parts.append(part)
+        board.leave()
+
+    def _must_resume(self) -> bool:
+        board = self._board
+        return bool(self._suspended) if board is None else board.user != os.geteuid()
+
+    def _resume(self) -> None:
+        """Start again if a fork or a change of the user has interrupted the monitor."""
+        was_closed = self._closed
+        if self._must_resume():
+            self._start()
+            if self._closed and not was_closed:
+                # Somebody called `close` in the meantime.
+                self._stop()
+
+    def restart(self, *, at_once: bool) -> None:
+        """Do in a new child process what its parent does.
+
+        Many children close all descriptors, to become a daemon or to run another program. The monitor would then
+        use numbers that belong to other files. So without `at_once`, it has no descriptor until it starts later.
+        """
+        board = self._board
         self._starting = net.Lock()
-        self._reset()
+        if board is not None:
+            self._suspend(board)
+        self._forget_parts()
         if self._checks is not None:
             # The parent's event loop does not run in this process.
             self._checks.loop = None
         try:
-            if serving is None:
+            if at_once:
                 self._start()
-            else:
-                self._serve(*serving)
+            elif not helpers.is_helper():
+                # `library` expects that a thread with a name from `net.spawn` ends at once.
+                net.start_thread(self._resume_later, ())
         finally:
             # Outside a pod, the next board would remove the files if no process had them open. And if this process
             # kept the locks of its parent, nobody could take over from the parent.
             if board is not None:
                 board.close()
+
+    def _resume_later(self) -> None:
+        net.sleep(FORK_DELAY)
+        net.run_thread(self._resume, "resume")
 
     def close(self) -> None:
         """Stop everything, for example at the end of a test. A read does not start the monitor again."""
@@ -507,7 +587,7 @@ class Monitor:
 
     def _stop(self) -> None:
         board, parts = self._board, self._parts
-        if board is None:
+        if board is None and not self._suspended:
             return
         from . import forks
 
@@ -515,7 +595,8 @@ class Monitor:
         self._reset()
         for part in parts:
             part.close()
-        board.leave()
+        if board is not None:
+            board.leave()
 
 
 def _mistake(given: str, wrong: str, right: str = "") -> OperatorError:

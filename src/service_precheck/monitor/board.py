@@ -139,12 +139,13 @@ class Board:
             if application and application not in running:
                 self._remove(name)
 
-    def lead(self, *roles: Role) -> None:
+    def lead(self, *roles: Role, patient: bool = False) -> None:
         """Begin each role as soon as no other process has it. A role is a name, and the function that begins it.
 
         This method does not wait. If another process has a role, a thread begins the role when that process ends.
+        With `patient`, this thread also tries again if a port is not available. Otherwise, that raises OSError.
         """
-        later = [(name, begin) for name, begin in roles if not self._begin(name, begin)]
+        later = [(name, begin) for name, begin in roles if not self._begin(name, begin, patient)]
         if later:
             # `library` expects that a thread with a name from `net.spawn` ends soon. This one may never end.
             net.start_thread(self._take_over, (later,))
@@ -152,13 +153,15 @@ class Board:
     def _lock_of(self, role: str) -> str:
         return self._probes if role == PROBES else role + self._login
 
-    def _begin(self, name: str, begin: Callable[[], None]) -> bool:
+    def _begin(self, name: str, begin: Callable[[], None], patient: bool) -> bool:
         lock = self._lock_of(name)
         if not self._lock(lock, fcntl.LOCK_NB):
             return False
         try:
             begin()
         except OSError as error:
+            if patient:
+                return False
             if error.errno != EADDRINUSE:
                 raise
             # After a reload with other targets, an older worker may still serve the port. And without a folder, a port

@@ -69,7 +69,9 @@ class Checks:
         """Prepare for calls in this process."""
         # After a fork, the threads of the parent's calls do not exist.
         self._calls.clear()
-        self._find_hub()
+        # Our own threads would find a hub that never runs.
+        if not helpers.in_our_thread():
+            self._find_hub()
 
     def find_loop(self) -> None:
         """Choose where the checks run.

@@ -24,6 +24,13 @@ if TYPE_CHECKING:
 LONGEST_DELAY = 1.0
 # Only these modules call OpenSSL.
 OPENSSL = ("service_precheck.net.tls", "service_precheck.net.digests")
+# These functions fork the workers of gunicorn, Celery and `multiprocessing`.
+SERVERS = (
+    ("gunicorn.arbiter", "spawn_worker"),
+    ("billiard.popen_fork", "_launch"),
+    ("multiprocessing.popen_fork", "_launch"),
+    ("multiprocessing.forkserver", "main"),
+)
 
 # The monitors of this process that have started.
 running: set[Monitor] = set()
@@ -100,8 +107,17 @@ def _continue_in_child() -> None:
     for sock in opened.values():
         sock.close()
     opened.clear()
+    is_worker = _forks_worker(sys._getframe().f_back)  # noqa: SLF001 documented, in spite of its name
     for monitor in tuple(running):
-        monitor.restart()
+        monitor.restart(at_once=is_worker)
+
+
+def _forks_worker(frame: FrameType | None) -> bool:
+    """Return True if this caller of `os.fork` starts a worker. Its own callers prove nothing: a worker may fork, too."""
+    # gevent wraps `os.fork`.
+    while frame is not None and frame.f_globals.get("__name__") == "gevent.os":
+        frame = frame.f_back
+    return frame is not None and (frame.f_globals.get("__name__"), frame.f_code.co_name) in SERVERS
 
 
 def _close_all() -> None:

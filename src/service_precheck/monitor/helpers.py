@@ -12,8 +12,8 @@ from .. import net
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Callable
-    from types import FrameType
+    from collections.abc import Callable, Iterator
+    from types import CodeType, FrameType
     from typing import Any, TypeVar
 
     Result = TypeVar("Result")
@@ -56,13 +56,20 @@ def _starts_helper() -> bool:
     threading = sys.modules.get("threading")
     if _calls and threading and threading.get_ident() != threading.main_thread().ident:
         return True
+    # The child of `subprocess` is about to run another program.
+    return in_our_thread() or any(code.co_name == "_execute_child" for code in _callers())
+
+
+def in_our_thread() -> bool:
+    """Return True in a thread of the monitor."""
+    return net.run_thread.__code__ in _callers()
+
+
+def _callers() -> Iterator[CodeType]:
     frame: FrameType | None = sys._getframe()  # noqa: SLF001 documented, in spite of its name
     while frame is not None:
-        # The child of `subprocess` is about to run another program.
-        if frame.f_code is net.run_thread.__code__ or frame.f_code.co_name == "_execute_child":
-            return True
+        yield frame.f_code
         frame = frame.f_back
-    return False
 
 
 def before_fork() -> None:
