@@ -94,12 +94,14 @@ def reported(folder: Path, caller: str, action: str) -> str:
     ("caller", "action"),
     [
         *(("check", action) for action in ACTIONS),
-        *((one, way) for one in ("changed", "async", "greenlet") for way in ("fork", "spawn")),
+        *((one, way) for one in ("async", "greenlet") for way in ("fork", "spawn")),
+        ("changed", "fork"),
         ("greenlet", "thread"),
         ("application", "preexec_fn"),
     ],
 )
 def test_a_helper_only_reads_results(tmp_path: Path, caller: str, action: str) -> None:
+    """The new process sees the results, but runs no checks, probes or pages."""
     assert "parts: 0, known: True" in reported(tmp_path, caller, action)
 
 
@@ -108,4 +110,5 @@ def test_a_helper_only_reads_results(tmp_path: Path, caller: str, action: str) -
 def test_a_worker_that_starts_during_a_check_runs_the_checks(
     tmp_path: Path, caller: str, action: str
 ) -> None:
+    """A process that the main thread starts is a worker, even while a check runs."""
     assert "parts: 1, known: True" in reported(tmp_path, caller, action)

@@ -433,7 +433,7 @@ class Monitor:
                     wrong = "the monitor cannot start before uWSGI forks its workers"
                     raise _mistake("", wrong, "start uWSGI with --lazy-apps")
                 forks.running.add(self)
-                if self._checks is not None or _is_foreign(self._changed):
+                if self._checks is not None:
                     helpers.mark_spawns()
                 checks = "" if self._checks is None else str(self._checks.root())
                 key = f"{float(self._every)} {self._root}"
@@ -618,12 +618,6 @@ def _is_async(function: object) -> bool:
     function = getattr(function, "func", function)
     codes = (getattr(one, "__code__", None) for one in (function, type(function).__call__))
     return any(code is not None and code.co_flags & CO_COROUTINE for code in codes)
-
-
-def _is_foreign(function: object) -> bool:
-    """Return True for a function of the application. That of `precheck monitor` starts no processes."""
-    module = getattr(function, "__module__", "")
-    return function is not None and module != "service_precheck.toolbox.monitor"
 
 
 def _parsed(targets: tuple[str, ...]) -> Group:
