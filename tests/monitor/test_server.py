@@ -149,7 +149,9 @@ def test_half_open_requests_hold_up_nobody() -> None:
             with contextlib.suppress(ConnectionError):
                 client.sendall(b"GET /livez HTTP/1.1\r\nHost: ")
         assert is_quick(port)
-        assert slow[0].recv(1) == b""
+        # If the server closes a connection before it has read the request, the client gets a reset.
+        with contextlib.suppress(ConnectionResetError):
+            assert slow[0].recv(1) == b""
         slow[-1].sendall(b"x\r\n\r\n")
         assert received(slow[-1]) == (200, b"pass\n")
 

@@ -24,8 +24,10 @@ VALUES = st.text(
     alphabet=st.characters(min_codepoint=0x21, max_codepoint=0x7E), min_size=1, max_size=20
 )
 FRAMING = frozenset(("content-length", "transfer-encoding", "connection", "upgrade"))
+# h11 moves the header `Host` to the start.
 HEADERS = st.lists(
-    st.tuples(TOKENS.filter(lambda name: name.lower() not in FRAMING), VALUES), max_size=6
+    st.tuples(TOKENS.filter(lambda name: name.lower() not in {*FRAMING, "host"}), VALUES),
+    max_size=6,
 )
 
 
