@@ -45,7 +45,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.12", "3.13", "3.14"]
+        python: ["3.11", "3.12", "3.13", "3.14", "3.15"]
     env:
       # These tests do not run as root, so some of them are skipped. The job `whole` runs them all.
       CI: "false"
@@ -54,6 +54,9 @@ jobs:
       - uses: actions/setup-python@v5
         with:
           python-version: ${{ matrix.python }}
+      # cassandra-driver has no wheel for Python 3.15, and needs this package to build.
+      - run: sudo apt-get update && sudo apt-get install --yes libev-dev
+        if: matrix.python == '3.15'
       - run: make check
       - run: make test
 
