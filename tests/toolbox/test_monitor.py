@@ -246,7 +246,7 @@ def test_loads_only_what_it_needs(enter: Enter) -> None:
             monitor.signal(signal.SIGTERM)
             modules = set(monitor.wait().stdout.split())
         ours, others = split(modules | {"service_precheck.start"})
-        assert others <= LEAN | {"_json", "_sha256", "_sha2", "atexit", "fcntl"}
+        assert others <= LEAN | {"_contextvars", "_json", "_sha256", "_sha2", "atexit", "fcntl"}
         assert ours == OWN | LOOKUP
 
 
