@@ -34,37 +34,23 @@ LOOK = 0.02
 # How many seconds to wait for a killed process to end. It ends at once, unless it is stuck in the kernel.
 GRACE = 1.0
 # The value of a variable is a secret if its name contains one of these words.
-_SECRET = ("PASS", "_PW", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "AUTH")
+SECRET_WORDS = ("PASS", "_PW", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "AUTH")
 
 
 def keep_variables(environment: Mapping[str, str]) -> None:
     """Mask the environment variables that contain secrets, because a program may print its environment.
 
-    Only their names show that they contain secrets. Paths of files are not masked. In the URLs and
-    connection strings that any variable contains, the passwords are masked.
+    Only their names show that they contain secrets. Paths of files are not masked. In the URLs that any
+    variable contains, the passwords are masked.
     """
     for name, value in environment.items():
-        if any(word in name.upper() for word in _SECRET):
+        if any(word in name.upper() for word in SECRET_WORDS):
             is_path = value.startswith("/") and net.file_version(value) is not None
             keep_secret("" if is_path else value)
-        for line in value.splitlines():
-            for password in _passwords(line):
-                keep_secret(password)
-                keep_secret(percent_decoded(password))
-
-
-def _passwords(text: str) -> list[str]:
-    """Return the passwords in the URLs or the connection string that a text may contain."""
-    logins = (url.partition("/")[0].rpartition("@")[0] for url in text.split("://")[1:])
-    found = [login.partition(":")[2] for login in logins if login]
-    # The module `masking` knows the other forms. But it is slow to load, and it masks much of any other text.
-    has_login = text.count("@") > len(found) and ":" in text.rpartition("@")[0]
-    has_parameter = any(f"{word}=" in text.upper() for word in ("PASSWORD", "PWD", *_SECRET))
-    if has_parameter or (has_login and text[0].isalnum()):
-        from .targets.masking import secrets_in
-
-        found += secrets_in(text)
-    return found
+        for url in value.split("://")[1:]:
+            password = url.partition("/")[0].rpartition("@")[0].partition(":")[2]
+            keep_secret(password)
+            keep_secret(percent_decoded(password))
 
 
 class _Descriptor:

@@ -9,9 +9,9 @@ from __future__ import annotations
 
 import _signal
 
-from ..command import Command, keep_variables
+from ..command import SECRET_WORDS, Command, keep_variables
 from ..errors import NotReady, blocked, suggestion
-from ..model import Secrets, Verdict, printable, ready, redacted
+from ..model import Secrets, Verdict, keep_secret, percent_decoded, printable, ready, redacted
 from ..net import child_environment
 from ..targets import TEXT, Option, Scheme, Target, quoted
 
@@ -28,6 +28,28 @@ LEAST_UNFINISHED = 124
 _SHELLS = ("sh", "ash", "bash", "dash", "zsh")
 
 
+def _keep_secrets(variables: dict[str, str]) -> None:
+    """Mask the secrets in environment variables, also those in connection strings."""
+    keep_variables(variables)
+    lines = (line for value in variables.values() for line in value.splitlines())
+    for line in filter(_is_like_connection_string, lines):
+        # This module is slow to load, and it masks much of any other text.
+        from ..targets.masking import secrets_in
+
+        for secret in secrets_in(line):
+            keep_secret(secret)
+            keep_secret(percent_decoded(secret))
+
+
+def _is_like_connection_string(text: str) -> bool:
+    """Return True if a text may contain a secret in another form than `SCHEME://USER:PASSWORD@HOST`."""
+    logins = sum("@" in url.partition("/")[0] for url in text.split("://")[1:])
+    has_login = text.count("@") > logins and ":" in text.rpartition("@")[0] and text[0].isalnum()
+    return has_login or any(
+        f"{word}=" in text.upper() for word in ("PASSWORD", "PWD", *SECRET_WORDS)
+    )
+
+
 class _Argument(Option):
     """An option whose text does not show the secrets that `$(NAME)` has put into it."""
 
@@ -35,7 +57,7 @@ class _Argument(Option):
         """Return an argument with its secrets masked. Look for values, because Kubernetes replaces names first."""
         text = super().shown(value)
         with Secrets():
-            keep_variables({name: one for name, one in child_environment().items() if one in text})
+            _keep_secrets({name: one for name, one in child_environment().items() if one in text})
             return redacted(text)
 
 
@@ -64,7 +86,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     finally:
         status = command.end()
     if command.output:
-        keep_variables(variables)
+        _keep_secrets(variables)
     line = _last_line(command.output)
     if not ended:
         output = f"; its last output: {line}" if line else ""
