@@ -39,7 +39,17 @@ OWN = {
     *("library", "monitor", "toolbox", "toolbox.monitor", "toolbox.targets", "net.digests"),
     *(
         f"monitor.{part}"
-        for part in ("app", "board", "family", "forks", "health", "pages", "server", "watcher")
+        for part in (
+            "app",
+            "board",
+            "family",
+            "forks",
+            "health",
+            "helpers",
+            "pages",
+            "server",
+            "watcher",
+        )
     ),
     *("protocols", "protocols.dns", "protocols.tcp", "report.jsonlines", "report.words"),
 }
