@@ -52,7 +52,7 @@ ul{display:grid;gap:.3rem 1rem;margin:0;padding:0;list-style:none}li li p{displa
 border:1px solid var(--line);border-left:.35rem solid var(--mark)}
 #others{grid-template-columns:repeat(auto-fill,minmax(min(100%,9.5rem),1fr))}#others>li:has([open]){grid-column:1/-1}
 b{color:var(--mark);white-space:nowrap}summary,footer,.hint{color:var(--soft)}summary{margin-top:.35rem;cursor:pointer}
-#others summary{margin:0;color:var(--text);list-style-type:"✓\\a0 "}#others summary::marker{color:var(--up)}
+#others summary{margin:0;color:var(--text);list-style-type:"\\2713\\a0 "}#others summary::marker{color:var(--up)}
 code{font:.9em ui-monospace,monospace}
 """
 STYLE += "".join(f"h1.{condition}{{background:#{colour}}}" for condition, colour in COLOURS.items())
