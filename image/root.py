@@ -29,12 +29,10 @@ INSTEAD = {
     "service_precheck.toolbox.demo": Path(__file__).with_name("demo.py"),
     "service_precheck.toolbox.demo_certificates": None,
 }
-# Only `wait_async` and a Python application's own checks need these modules. Both commands in the image work without them.
+# Only `wait_async` and a Python application's own checks need asyncio. Both commands in the image work without it.
 UNCALLED = {
     ("service_precheck.library", "asyncio"),
     ("service_precheck.monitor.checks", "asyncio"),
-    ("service_precheck.monitor.helpers", "multiprocessing"),
-    ("service_precheck.monitor.helpers", "multiprocessing.spawn"),
 }
 CERTIFICATES = "etc/ssl/certs"
 # libc loads this library only when a thread calls pthread_exit, so no ELF header mentions it. Without it,

@@ -232,7 +232,7 @@ def test_every_module_imports(start: Start) -> None:
     sources = [path for path in SOURCE.rglob("*.py") if path.name != "demo_certificates.py"]
     names = {name for path in sources if path.name != "demo.py" for name in imported(path)}
     # Only Python applications call the functions that need these modules.
-    names -= {"asyncio", "multiprocessing", "multiprocessing.spawn", "prometheus_client"}
+    names -= {"asyncio", "prometheus_client"}
     # The gate reads kubeconfig files only outside of pods.
     names.remove("yaml")
     with start("-IS", "-c", IMPORT_EACH, *sorted(names), entrypoint=["/usr/bin/python3"]) as python:

@@ -13,7 +13,7 @@ from tests.bed.process import SOURCE, Gate
 # Only the first process starts another one, so a defect cannot exhaust the machine.
 PROGRAM = """
 {first}
-import asyncio, multiprocessing, os, subprocess, sys, threading, time
+import asyncio, multiprocessing.spawn, os, subprocess, sys, threading, time
 from concurrent.futures import ThreadPoolExecutor
 sys.path.insert(0, {source!r})
 from service_precheck import Monitor
@@ -103,6 +103,40 @@ def reported(folder: Path, caller: str, action: str) -> str:
 def test_a_helper_only_reads_results(tmp_path: Path, caller: str, action: str) -> None:
     """The new process sees the results, but runs no checks, probes or pages."""
     assert "parts: 0, known: True" in reported(tmp_path, caller, action)
+
+
+# The program imports `multiprocessing` only during its check. Each process makes one call, down to the depth 4.
+LATE = """
+import os, sys, time
+sys.path.insert(0, {source!r})
+from service_precheck import Monitor
+
+DEPTH = int(os.environ.get("DEPTH", 0))
+begun = []
+
+def own():
+    if DEPTH < 4 and not begun:
+        begun.append(True)
+        import multiprocessing
+        os.environ["DEPTH"] = str(DEPTH + 1)
+        multiprocessing.get_context("spawn").Process(target=time.sleep, args=(60,)).start()
+
+health = Monitor("file:///etc/passwd")
+health.check(own)
+health.status()
+if not health._parts or DEPTH == 4:
+    print("the last process has the depth", DEPTH, flush=True)
+if __name__ == "__main__":
+    time.sleep(60)
+"""
+
+
+def test_an_unmarked_helper_ends_the_chain(tmp_path: Path) -> None:
+    """The monitor cannot mark a helper if the check itself imports `multiprocessing`. But it marks the next one."""
+    program = tmp_path / "program.py"
+    program.write_text(LATE.format(source=str(SOURCE)))
+    with Gate(command=[sys.executable, str(program)]) as process:
+        process.wait_output("the last process has the depth 2", 20)
 
 
 @pytest.mark.parametrize("action", ["fork", "spawn"])

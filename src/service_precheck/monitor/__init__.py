@@ -433,8 +433,6 @@ class Monitor:
                     wrong = "the monitor cannot start before uWSGI forks its workers"
                     raise _mistake("", wrong, "start uWSGI with --lazy-apps")
                 forks.running.add(self)
-                if self._checks is not None:
-                    helpers.mark_spawns()
                 checks = "" if self._checks is None else str(self._checks.root())
                 key = f"{float(self._every)} {self._root}"
                 board = self._board = Board(key, checks, _secrets(self._root), self._application)

@@ -38,6 +38,7 @@ def is_helper() -> bool:
 
 def call(function: Callable[..., Result], *arguments: object) -> Result:
     """Call a function of the application. The processes that it starts are helpers."""
+    _mark_spawns()
     this = object()
     _calls.add(this)
     token = _is_calling.set(True)
@@ -84,22 +85,24 @@ def after_fork() -> None:
     _calls.clear()
 
 
-def mark_spawns() -> None:
+def _mark_spawns() -> None:
     """Let `multiprocessing` mark the helpers that it starts with the methods `spawn` and `forkserver`.
 
     They import the application again, which may call `serve`. Python has no hook for this, and an environment variable
     would also reach the workers that other threads start.
+
+    This does nothing before the program has loaded that module, which needs much memory. So the first helper may
+    have no mark. But it has loaded the module, and marks its own helpers.
     """
     global _marks_spawns  # noqa: PLW0603 a property of the process
-    if _marks_spawns:
+    spawn: Any = sys.modules.get("multiprocessing.spawn")
+    if _marks_spawns or not hasattr(spawn, "get_preparation_data"):
         return
     _marks_spawns = True
-    from multiprocessing import spawn
-
     original = spawn.get_preparation_data
 
     def marked(name: str) -> dict[str, Any]:
-        data = original(name)
+        data: dict[str, Any] = original(name)
         if _starts_helper():
             data["sys_path"] = [*data["sys_path"], MARK]
         return data
