@@ -275,9 +275,9 @@ class Etc:
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        # overlayfs has created the folder `work/work` without any permissions, which `rmtree` may need.
-        with contextlib.suppress(FileNotFoundError):
-            (self._folder / "work" / "work").chmod(0o700)
+        # overlayfs has created these folders without any permissions, which `rmtree` may need.
+        for folder in self._folder.glob("work/*/work"):
+            folder.chmod(0o700)
         shutil.rmtree(self._folder)
 
     def write(self, name: str, text: str) -> None:
@@ -289,8 +289,9 @@ class Etc:
         """The first part of a command line that runs a program with these files. The program's own
         command line follows."""
         folder = shlex.quote(str(self._folder))
-        upper = f"lowerdir=/etc,upperdir={folder}/upper,workdir={folder}/work"
-        steps = [f"mount -t overlay -o {upper} overlay /etc"]
+        upper = f"lowerdir=/etc,upperdir={folder}/upper,workdir={folder}/work/$$"
+        # Each mount empties its work folder, so programs that start at the same time cannot share one.
+        steps = [f"mkdir -p {folder}/work/$$", f"mount -t overlay -o {upper} overlay /etc"]
         steps += [
             f"mount --bind {folder}/files/{name} /etc/{name}"
             for name, text in self._files.items()
