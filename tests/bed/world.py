@@ -258,7 +258,7 @@ class Etc:
         self._unshare = need("unshare", "util-linux")
         self._folder = Path(tempfile.mkdtemp(prefix="bed-etc-"))
         self._folder.chmod(0o755)
-        for name in ("upper", "work", "files"):
+        for name in ("upper", "scratch", "files"):
             (self._folder / name).mkdir()
         for name, text in self._files.items():
             if text is None:
@@ -276,7 +276,7 @@ class Etc:
         traceback: TracebackType | None,
     ) -> None:
         # overlayfs has created these folders without any permissions, which `rmtree` may need.
-        for folder in self._folder.glob("work/*/work"):
+        for folder in self._folder.glob("scratch/*/*"):
             folder.chmod(0o700)
         shutil.rmtree(self._folder)
 
@@ -289,9 +289,9 @@ class Etc:
         """The first part of a command line that runs a program with these files. The program's own
         command line follows."""
         folder = shlex.quote(str(self._folder))
-        upper = f"lowerdir=/etc,upperdir={folder}/upper,workdir={folder}/work/$$"
+        upper = f"lowerdir=/etc,upperdir={folder}/upper,workdir={folder}/scratch/$$"
         # Each mount empties its work folder, so programs that start at the same time cannot share one.
-        steps = [f"mkdir -p {folder}/work/$$", f"mount -t overlay -o {upper} overlay /etc"]
+        steps = [f"mkdir -p {folder}/scratch/$$", f"mount -t overlay -o {upper} overlay /etc"]
         steps += [
             f"mount --bind {folder}/files/{name} /etc/{name}"
             for name, text in self._files.items()
