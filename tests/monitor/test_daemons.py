@@ -89,7 +89,7 @@ def listeners():
 before = listeners()
 os.setuid(65534)
 say("changed")
-while health._board is None or health._board.user == 0:
+while (board := health._runner._board) is None or board.user == 0:
     time.sleep(0.01)
 say("same socket:", listeners() == before)
 signal.pause()

@@ -28,7 +28,7 @@ def report():
     if ({check}) is in_task:
         asyncio.run(serve())
     known = health["passwd"]
-    os.write(1, f"parts: {{len(health._parts)}}, known: {{known}}\\n".encode())
+    os.write(1, f"watchers: {{len(health._runner._watchers)}}, known: {{known}}\\n".encode())
 
 def start(method="fork", target=report):
     child = multiprocessing.get_context(method).Process(target=target)
@@ -86,7 +86,7 @@ def reported(folder: Path, caller: str, action: str) -> str:
         PROGRAM.format(source=str(SOURCE), port=port, action=ACTIONS[action], **given)
     )
     with Gate(command=[sys.executable, str(program)]) as process:
-        process.wait_output("parts: ", 20)
+        process.wait_output("watchers: ", 20)
         return process.stdout
 
 
@@ -102,7 +102,7 @@ def reported(folder: Path, caller: str, action: str) -> str:
 )
 def test_a_helper_only_reads_results(tmp_path: Path, caller: str, action: str) -> None:
     """The new process sees the results, but runs no checks, probes or pages."""
-    assert "parts: 0, known: True" in reported(tmp_path, caller, action)
+    assert "watchers: 0, known: True" in reported(tmp_path, caller, action)
 
 
 # The program imports `multiprocessing` only during its check. Each process makes one call, down to the depth 4.
@@ -124,7 +124,7 @@ def own():
 health = Monitor("file:///etc/passwd")
 health.check(own)
 health.status()
-if not health._parts or DEPTH == 4:
+if not health._runner._watchers or DEPTH == 4:
     print("the last process has the depth", DEPTH, flush=True)
 if __name__ == "__main__":
     time.sleep(60)
@@ -145,4 +145,4 @@ def test_a_worker_that_starts_during_a_check_runs_the_checks(
     tmp_path: Path, caller: str, action: str
 ) -> None:
     """A process that the main thread starts is a worker, even while a check runs."""
-    assert "parts: 1, known: True" in reported(tmp_path, caller, action)
+    assert "watchers: 1, known: True" in reported(tmp_path, caller, action)

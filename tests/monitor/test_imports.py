@@ -14,8 +14,8 @@ MORE = {"_contextvars", "_json", "_sha256", "_sha2", "atexit", "fcntl"}
 OWN = {
     *("library", "protocols", "protocols.tcp", "report.jsonlines", "report.words"),
     *("monitor", "monitor.board", "monitor.family", "monitor.forks", "monitor.health"),
-    *("monitor.app", "monitor.helpers", "monitor.pages", "monitor.server", "monitor.watcher"),
-    "net.digests",
+    *("monitor.app", "monitor.helpers", "monitor.pages", "monitor.runner", "monitor.server"),
+    *("monitor.watcher", "net.digests"),
 }
 
 PROGRAM = f"""

@@ -40,13 +40,13 @@ OWN = {
     *(
         f"monitor.{part}"
         for part in (
-            "app",
             "board",
             "family",
             "forks",
             "health",
             "helpers",
             "pages",
+            "runner",
             "server",
             "watcher",
         )

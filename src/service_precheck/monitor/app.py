@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from .. import net
 from .health import DOWN, Health
-from .watcher import Watcher
+from .watcher import Watcher, read_until
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 EVERY = 2.0
 # A closed port is normal at the start. Report it only this many seconds after the targets have become ready.
 GRACE = 15.0
+# Wait at most this many seconds for the first probe before answering any request.
+FIRST_PROBE = 0.5
 
 
 class App:
@@ -57,14 +59,20 @@ class App:
 
         def post(health: Health) -> None:
             # Until then, the results of the last watcher are better.
-            if has_verdict(health):
+            if _has_verdict(health):
                 board.post_app(self._key, health)
 
         # After a restart, the port must open again before the replica is ready.
         before = Health(self.health(board).dependencies)
         return Watcher(self.root, min(every, EVERY), post, changed, before, is_early)
 
+    def adopt(self, watcher: Watcher) -> None:
+        """Answer with the results of a watcher that has just started."""
+        # Without them, a replica would become unready when another process takes over.
+        read_until(watcher.health, _has_verdict, FIRST_PROBE)
+        self.watcher = watcher
 
-def has_verdict(health: Health) -> bool:
+
+def _has_verdict(health: Health) -> bool:
     """Return True if everything has been ready, or something is down."""
     return health.was_ready or any(one.condition == DOWN for one in health.dependencies)

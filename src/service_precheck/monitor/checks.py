@@ -45,6 +45,8 @@ class Checks:
         # The calls that have not returned yet, and when they began.
         self._calls: dict[str, tuple[net.Background, float]] = {}
         self.loop: asyncio.AbstractEventLoop | None = None
+        # The name of an asynchronous check, if there is one.
+        self.needs_loop = ""
         # With gevent, the hub that runs the application's greenlets.
         self._hub: Any = None
         self._scheme = Scheme(
@@ -64,6 +66,11 @@ class Checks:
         """Add a function. `given` contains the options of its target."""
         self._functions[name] = function
         self._targets.append(Target(self._scheme, path=name, given=(("name", name), *given)))
+
+    @property
+    def lacks_loop(self) -> bool:
+        """True if a check needs an event loop, and this process has found none."""
+        return bool(self.needs_loop) and self.loop is None
 
     def begin(self) -> None:
         """Prepare for calls in this process."""

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from types import FrameType
     from typing import Any
 
-    from . import Monitor
+    from .runner import Runner
 
 # Delay a fork by at most this many seconds. See `_await_locks`.
 LONGEST_DELAY = 1.0
@@ -33,7 +33,7 @@ SERVERS = (
 )
 
 # The monitors of this process that have started.
-running: set[Monitor] = set()
+running: set[Runner] = set()
 opened = net.opened = {}
 
 
@@ -108,8 +108,8 @@ def _continue_in_child() -> None:
         sock.close()
     opened.clear()
     is_worker = _forks_worker(sys._getframe().f_back)  # noqa: SLF001 documented, in spite of its name
-    for monitor in tuple(running):
-        monitor.restart(at_once=is_worker)
+    for runner in tuple(running):
+        runner.continue_in_child(at_once=is_worker)
 
 
 def _forks_worker(frame: FrameType | None) -> bool:
@@ -122,8 +122,8 @@ def _forks_worker(frame: FrameType | None) -> bool:
 
 def _close_all() -> None:
     """Stop all monitors before the interpreter exits. See `library`."""
-    for monitor in tuple(running):
-        monitor.close()
+    for runner in tuple(running):
+        runner.close()
 
 
 os.register_at_fork(before=helpers.before_fork, after_in_child=helpers.after_fork)

@@ -224,6 +224,15 @@ class Watcher:
         return DOUBTFUL if doubtful and was_down is False else DOWN
 
 
+def read_until(
+    read: Callable[[], Health], is_enough: Callable[[Health], bool], patience: float
+) -> None:
+    """Wait for results, but at most `patience` seconds."""
+    until = net.monotonic() + patience
+    while not is_enough(read()) and net.monotonic() < until:
+        net.sleep(0.001)
+
+
 def _is_undecided(node: Node) -> bool:
     """Return True if some leaves have no verdict yet, or need more successes."""
     return any(leaf.verdict is None or 0 < leaf.successes < leaf.needed for leaf in _leaves(node))
