@@ -62,7 +62,7 @@ def draw() -> str:
         mock.patch("time.time", return_value=NOW),
         mock.patch.object(net.os, "uname", return_value=mock.Mock(nodename="shop-5d8c9f7b6-x2x4q")),
     ):
-        page = html(outage())
+        page = "".join(html(outage()))
     page = page[page.index("<h1") : page.index("<script>")].replace(
         "<details", '<details open=""', 1
     )

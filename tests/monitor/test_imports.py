@@ -10,9 +10,9 @@ from tests.test_imports import CORE, LEAN
 
 # The standard library's modules that the monitor loads, besides those of the gate. All are written in C, except for
 # `atexit`, which is built in.
-MORE = {"_contextvars", "_json", "_sha256", "_sha2", "atexit", "fcntl"}
+MORE = {"_contextvars", "_sha256", "_sha2", "atexit", "fcntl"}
 OWN = {
-    *("library", "protocols", "protocols.tcp", "report.jsonlines", "report.words"),
+    *("library", "protocols", "protocols.tcp", "report.words"),
     *("monitor", "monitor.board", "monitor.family", "monitor.forks", "monitor.health"),
     *("monitor.app", "monitor.helpers", "monitor.pages", "monitor.runner", "monitor.server"),
     *("monitor.watcher", "net.digests"),

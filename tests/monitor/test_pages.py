@@ -73,7 +73,7 @@ HEALTH = Health(DEPENDENCIES, was_ready=True)
 def get(path: str, headers: str = KUBELET, health: Health = HEALTH) -> tuple[int, str, str]:
     """Return the status, the type and the content of a page."""
     reply = answer(f"GET {path} HTTP/1.1\r\n{headers}\r\n\r\n".encode(), lambda: health)
-    head, content = parsed(reply)
+    head, content = parsed(bytes(reply))
     return head.status_code, dict(head.headers)[b"content-type"].decode(), content.decode()
 
 
@@ -101,7 +101,9 @@ def test_readiness(health: Health, status: int, word: str) -> None:
 )
 def test_every_request_gets_a_valid_reply(request: bytes) -> None:
     """Whatever arrives, the reply is valid HTTP."""
-    head, _ = parsed(answer(request, lambda: HEALTH), "HEAD" if request[:5] == b"HEAD " else "GET")
+    head, _ = parsed(
+        bytes(answer(request, lambda: HEALTH)), "HEAD" if request[:5] == b"HEAD " else "GET"
+    )
     assert head.status_code in (200, 400, 404, 405)
 
 
@@ -157,7 +159,7 @@ def test_two_dependencies_with_one_name() -> None:
     """If two dependencies have the same name, both appear."""
     twin = State("db", "db:5432#name=db", ready=False, verdict=Verdict("refused", "no"))
     known = Health((DEPENDENCIES[0], Dependency(twin, DOWN)), True)
-    assert set(document(known)["checks"]) == {"db", "db:5432#name=db"}  # type: ignore[call-overload]
+    assert set(json.loads("".join(document(known)))["checks"]) == {"db", "db:5432#name=db"}
 
 
 @pytest.mark.parametrize("headers", [PROMETHEUS_3, PROMETHEUS_TEXT, KUBELET])

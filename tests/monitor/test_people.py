@@ -46,7 +46,7 @@ SENTENCES = {
 
 def first_sentence(health: Health) -> str:
     """Return the page's first sentence, with short times."""
-    (found,) = re.findall("<h1[^>]*>(.*?)</h1>", html(health))
+    (found,) = re.findall("<h1[^>]*>(.*?)</h1>", "".join(html(health)))
     return re.sub(r"<time.*? 0(\d:\d\d):00 UTC</time>", r"\1", found)
 
 
@@ -75,7 +75,7 @@ def test_members_of_groups() -> None:
     """A group that is up reports how many members are down, and each member has its reason."""
     kafka = group("kafka", leaf("a"), leaf("b", "refused", "refused <it>", hint="start b"))
     gone = group("gone", leaf("old", "refused", "old is gone"), leaf("x"), target="not(old)")
-    page = html(Health((Dependency(kafka, UP), Dependency(gone, UP)), was_ready=True))
+    page = "".join(html(Health((Dependency(kafka, UP), Dependency(gone, UP)), was_ready=True)))
     assert "<summary>kafka (1 of 2 down)</summary>" in page
     assert "b <b>down</b>: <p>refused &lt;it> <b>[refused]</b></p>" in page
     assert "Hint: start b" in page

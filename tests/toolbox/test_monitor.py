@@ -51,7 +51,7 @@ OWN = {
             "watcher",
         )
     ),
-    *("protocols", "protocols.dns", "protocols.tcp", "report.jsonlines", "report.words"),
+    *("protocols", "protocols.dns", "protocols.tcp", "report.words"),
 }
 
 
@@ -256,7 +256,7 @@ def test_loads_only_what_it_needs(enter: Enter) -> None:
             monitor.signal(signal.SIGTERM)
             modules = set(monitor.wait().stdout.split())
         ours, others = split(modules | {"service_precheck.start"})
-        assert others <= LEAN | {"_contextvars", "_json", "_sha256", "_sha2", "atexit", "fcntl"}
+        assert others <= LEAN | {"_contextvars", "_sha256", "_sha2", "atexit", "fcntl"}
         assert ours == OWN | LOOKUP
 
 

@@ -11,13 +11,12 @@
 
 from __future__ import annotations
 
-from ..report.jsonlines import encode
 from ..report.output import rfc3339, write_traceback
 from .health import CONDITIONS, DOUBTFUL, DOWN, FAIL, PASS, UNKNOWN, UP, WARN
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterable, Iterator
 
     from prometheus_client import Metric
 
@@ -44,27 +43,35 @@ OPENMETRICS = "application/openmetrics-text"
 SUFFIXES = {"gauge": ("",), "counter": ("_total",), "summary": ("_count", "_sum")}
 
 
-def answer(request: bytes, health: Callable[[], Health]) -> bytes:
+def answer(request: bytes, health: Callable[[], Health]) -> bytearray:
     """Return the whole reply to an HTTP request."""
     method, path = understood(request)
     if not path:
-        status, kind, body = 400, PLAIN, "this is not an HTTP request\n"
-    elif method not in ("GET", "HEAD"):
-        status, kind, body = 405, PLAIN, "only GET and HEAD are possible\n"
-    else:
-        try:
-            status, kind, body = page(path, health, wants_openmetrics(request))
-        except Exception as error:
-            # A defect in one page must not end the thread that serves all of them.
-            write_traceback(error, in_attempt=False)
-            status, kind, body = 500, PLAIN, "service-precheck has a defect; see its log\n"
-    content = body.encode("utf-8", "replace")
+        return _reply(method, 400, PLAIN, ["this is not an HTTP request\n"])
+    if method not in ("GET", "HEAD"):
+        return _reply(method, 405, PLAIN, ["only GET and HEAD are possible\n"])
+    try:
+        return _reply(method, *page(path, health, wants_openmetrics(request)))
+    except Exception as error:
+        # A defect in one page must not end the thread that serves all of them.
+        write_traceback(error, in_attempt=False)
+        return _reply(method, 500, PLAIN, ["service-precheck has a defect; see its log\n"])
+
+
+def _reply(method: str, status: int, kind: str, parts: Iterable[str]) -> bytearray:
+    # A page about a hundred dependencies has 100 KB. Each further copy would raise the peak memory of a sidecar.
+    content = bytearray()
+    for part in parts:
+        content += part.encode("utf-8", "replace")
     allow = "Allow: GET, HEAD\r\n" if status == 405 else ""
     head = (
         f"HTTP/1.1 {status} {REASONS[status]}\r\nContent-Type: {kind}\r\n{allow}"
         f"Content-Length: {len(content)}\r\nCache-Control: no-store\r\nConnection: close\r\n\r\n"
     )
-    return head.encode() + (b"" if method == "HEAD" else content)
+    if method == "HEAD":
+        content.clear()
+    content[:0] = head.encode()
+    return content
 
 
 def understood(request: bytes) -> tuple[str, str]:
@@ -86,23 +93,23 @@ def wants_openmetrics(request: bytes) -> bool:
 
 def page(
     path: str, health: Callable[[], Health], openmetrics: bool = False
-) -> tuple[int, str, str]:
-    """Return the status, the type and the content of a page."""
+) -> tuple[int, str, Iterable[str]]:
+    """Return the status and the type of a page, and the parts of its content."""
     if path == "/livez":
-        return 200, PLAIN, "pass\n"
+        return 200, PLAIN, ["pass\n"]
     if path == "/readyz":
         status = health().status
-        return 503 if status == FAIL else 200, PLAIN, f"{status}\n"
+        return 503 if status == FAIL else 200, PLAIN, [f"{status}\n"]
     if path == "/healthz":
-        return 200, "application/health+json", encode(document(health())) + "\n"
+        return 200, "application/health+json", document(health())
     if path == "/metrics":
         kind = f"{OPENMETRICS}; version=1.0.0" if openmetrics else "text/plain; version=0.0.4"
-        return 200, f"{kind}; charset=utf-8", "".join(exposition(health(), openmetrics))
+        return 200, f"{kind}; charset=utf-8", exposition(health(), openmetrics)
     if path == "/":
         from .people import html
 
         return 200, "text/html; charset=utf-8", html(health())
-    return 404, PLAIN, "the pages are /, /livez, /readyz, /healthz and /metrics\n"
+    return 404, PLAIN, ["the pages are /, /livez, /readyz, /healthz and /metrics\n"]
 
 
 def by_name(health: Health) -> dict[str, Dependency]:
@@ -113,10 +120,14 @@ def by_name(health: Health) -> dict[str, Dependency]:
     return found
 
 
-def document(health: Health) -> dict[str, object]:
-    """Return everything that is known, in the words of draft-inadarei-api-health-check-06."""
-    checks = {name: [_check(one)] for name, one in by_name(health).items()}
-    return {"status": health.status, "checks": checks}
+def document(health: Health) -> Iterator[str]:
+    """Yield everything that is known as JSON, in the words of draft-inadarei-api-health-check-06."""
+    from ..report.jsonlines import encode
+
+    yield f'{{"status":"{health.status}","checks":{{'
+    for place, (name, one) in enumerate(by_name(health).items()):
+        yield f"{',' if place else ''}{encode(name)}:{encode([_check(one)])}"
+    yield "}}\n"
 
 
 def _check(one: Dependency) -> dict[str, object]:

@@ -138,8 +138,8 @@ POLICY = (
 )
 
 
-def html(health: Health) -> str:
-    """Return the page."""
+def html(health: Health) -> Iterator[str]:
+    """Yield the parts of the page."""
     now = time.time()
     others = [one for one in health.dependencies if one.condition == UP]
     problems = [one for one in health.dependencies if one.condition != UP]
@@ -151,7 +151,7 @@ def html(health: Health) -> str:
     condition = worst[0].condition if worst else UNKNOWN
     colour = DOUBTFUL if condition == DOWN and worst[0].state.optional else condition
     what = _text(_what(worst, len(health.dependencies)))
-    parts = (
+    yield from (
         '<!doctype html><html lang="en"><head><meta charset="utf-8">',
         f'<meta http-equiv="Content-Security-Policy" content="{POLICY}">',
         '<meta name="viewport" content="width=device-width">',
@@ -162,16 +162,16 @@ def html(health: Health) -> str:
         f'<h1 class="{colour}" aria-live="polite" aria-atomic="true">',
         f"{what}{_beginning(worst)}, {_consequence(health, condition == UP)}.</h1>",
         '<main><ul id="problems">',
-        *(_row(one, now) for one in problems),
-        "</ul>",
-        *_remedies(problems),
-        f"<h2>{len(others)} up</h2>" if others else "",
-        '<ul id="others">',
-        *(_row(one, now) for one in others),
-        f"</ul></main><footer>{_text(net.os.uname().nodename)} at {_time(now)}</footer>",
-        f"<script>{SCRIPT}</script></body></html>\n",
     )
-    return "".join(parts)
+    yield from (_row(one, now) for one in problems)
+    yield "</ul>"
+    yield from _remedies(problems)
+    if others:
+        yield f"<h2>{len(others)} up</h2>"
+    yield '<ul id="others">'
+    yield from (_row(one, now) for one in others)
+    yield f"</ul></main><footer>{_text(net.os.uname().nodename)} at {_time(now)}</footer>"
+    yield f"<script>{SCRIPT}</script></body></html>\n"
 
 
 def _urgency(one: Dependency, health: Health) -> tuple[bool, bool, int]:

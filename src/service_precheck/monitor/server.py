@@ -56,7 +56,7 @@ class Server:
         self._clients: dict[int, Client] = {}
         self._spares: list[net.Socket] = []
         # The newest reply for each large page, and the time at which it is too old.
-        self._replies: dict[tuple[str, bool], tuple[bytes, float]] = {}
+        self._replies: dict[tuple[str, bool], tuple[bytearray, float]] = {}
         self._closed = False
 
     def open(self) -> None:
@@ -126,7 +126,7 @@ class Server:
         except OSError:
             return
 
-    def _answer(self, request: bytes) -> bytes:
+    def _answer(self, request: bytes) -> bytearray:
         """Return the reply to a request.
 
         Hundreds of clients can request a large page at the same time, and never read it. They share a reply, so that
@@ -137,7 +137,7 @@ class Server:
             return answer(request, self._health)
         begun = net.monotonic()
         key = path, wants_openmetrics(request)
-        reply, expires = self._replies.get(key, (b"", begun))
+        reply, expires = self._replies.get(key, (bytearray(), begun))
         if expires <= begun:
             reply = answer(request, self._health)
             now = net.monotonic()
@@ -176,14 +176,14 @@ class Client:
 
     __slots__ = ("deadline", "sock", "steps")
 
-    def __init__(self, descriptor: int, answer: Callable[[bytes], bytes]) -> None:
+    def __init__(self, descriptor: int, answer: Callable[[bytes], bytearray]) -> None:
         self.sock = net.tracked(_socket.socket(fileno=descriptor))
         self.sock.setblocking(False)
         self.steps = _serve(self.sock, answer)
         self.deadline = net.monotonic() + PATIENCE
 
 
-def _serve(sock: net.Socket, answer: Callable[[bytes], bytes]) -> Iterator[int]:
+def _serve(sock: net.Socket, answer: Callable[[bytes], bytearray]) -> Iterator[int]:
     """Read a request, and send the reply. Raises OSError if the client has gone."""
     request = b""
     while not _is_complete(request):

@@ -82,7 +82,7 @@ def wsgi(monitor: Monitor, app: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def _reply(monitor: Monitor, path: str) -> tuple[int, list[tuple[str, str]], bytes]:
-    status, _, text = page(path, monitor.health)
-    body = text.encode()
+    status, _, parts = page(path, monitor.health)
+    body = "".join(parts).encode()
     length = ("Content-Length", str(len(body)))
     return status, [("Content-Type", PLAIN), length, ("Cache-Control", "no-store")], body
