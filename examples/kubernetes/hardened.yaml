@@ -4,7 +4,7 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: shop-needs
+  name: shop-targets
 data:
   targets: |
     # One target per line. This is a comment.
@@ -53,6 +53,6 @@ spec:
             capabilities: {drop: [ALL]}
       volumes:
         - name: needs
-          configMap: {name: shop-needs}
+          configMap: {name: shop-targets}
         - name: api-token
           secret: {secretName: api-token}

@@ -126,7 +126,7 @@ CAUSES = {
     ),
     "tls-name": Advice(
         "The server's certificate is for another name, or the server does not know the requested name. A "
-        "certificate without a subject alternative name (SAN) has this cause, too.",
+        "certificate without a subject alternative name (SAN) usually has this cause, too.",
         "List the names in the certificate: `openssl s_client -connect HOST:PORT </dev/null | openssl x509 "
         "-noout -ext subjectAltName`. Use one of them in the target, or add the missing name to the "
         "certificate. If you connect to an address on purpose, add the expected name: "
