@@ -255,3 +255,46 @@ def test_a_job_in_the_background_writes_plain_lines(gate: START) -> None:
             "localhost", command=[*shell, *GATE], tty=(80, 24), env={"TERM": "xterm"}
         ).wait()
         assert ("\x1b[" in done.stdout) == has_table, done.stdout
+
+
+def in_shell(script: str, flags: str = "-c") -> list[str]:
+    """Return a command that runs a script in a shell that controls the terminal. `"$@"` is the gate."""
+    return ["sh", "-c", f'exec 3<>/dev/stdout bash {flags} "$0" - "$@"', script, *GATE]
+
+
+@pytest.mark.parametrize(
+    ("flags", "script", "has_table"),
+    [
+        ("-c", 'sleep 60 & "$@"; kill $!', False),
+        ("-mc", 'sleep 60 & "$@"; kill $!', False),
+        ("-c", '"$@" & wait', False),
+        ("-c", 'sleep 60 &>/dev/null & "$@"; kill $!', True),
+        ("-mc", 'sleep 60 & kill -STOP $!; "$@"; kill -KILL $!', True),
+        ("-c", '("$@"; true); true', True),
+        ("-mc", '"$@" | cat | cat', True),
+        ("-mc", 'echo localhost | "$@" --from -', True),
+    ],
+)
+def test_table_needs_the_terminal_to_itself(
+    gate: START, flags: str, script: str, has_table: bool
+) -> None:
+    """If another program may write to the terminal while the gate waits, the gate writes plain lines."""
+    done = gate("localhost", command=in_shell(script, flags), tty=(80, 24)).wait()
+    assert "resolves to" in done.stdout
+    assert ("\x1b[" in done.stdout) == has_table, done.stdout
+
+
+@pytest.mark.parametrize(
+    ("then", "last"), [("bg", "gave up after"), ("kill %1; bg", "ended by SIGTERM")]
+)
+def test_table_ends_in_the_background(gate: START, then: str, last: str) -> None:
+    """After Ctrl-Z, a gate that continues in the background writes plain lines, which erase nothing."""
+    with Server(hang, opened=False) as late:
+        shell = in_shell(f'"$@"; echo MINE; {then}; read -t 5 <> <(:)', "-mc")
+        waiting = gate(late.address, "--timeout=3s", command=shell, tty=(80, 24))
+        waiting.wait_output("waiting")
+        os.killpg(os.tcgetpgrp(waiting._ours["stdout"]), signal.SIGTSTP)
+        waiting.wait_output(last)
+    after = waiting.stdout.partition("MINE")[2]
+    assert "\x1b" not in after
+    assert f"waiting: {late.address} refused the connection" in after

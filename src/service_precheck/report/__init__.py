@@ -89,11 +89,9 @@ def choose(wanted: str, verbose: bool, quiet: bool, termination_log: str) -> Rep
 
 
 def _is_terminal() -> bool:
-    """Return True if the gate has a terminal for itself. A job in the background would erase the lines of others."""
+    """Return True if the gate has a terminal to itself."""
     if not os.isatty(output.STDERR) or net.environment().get("TERM", "dumb") == "dumb":
         return False
-    try:
-        return os.tcgetpgrp(output.STDERR) == os.getpgrp()
-    except OSError:
-        # No shell controls jobs on this terminal.
-        return True
+    from .terminal import is_shared
+
+    return not is_shared()

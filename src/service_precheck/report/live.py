@@ -3,6 +3,8 @@
 It never waits for the terminal, and restores it at the end, at a signal and at Ctrl-Z. It uses only
 escape sequences that every terminal emulator knows (ECMA-48, DEC): move the cursor up, erase, hide the
 cursor, and no automatic wrapping while it draws a frame.
+
+Once the gate is in the background, it continues with plain lines.
 """
 
 from __future__ import annotations
@@ -16,12 +18,14 @@ from ..model import seconds
 from ..net import environment, os
 from .output import reopened, restores
 from .table import Style, Table
+from .terminal import is_in_background
 from .words import advice, ended_by, needs_advice, sentence
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from ..engine import Outcome, State
     from ..engine.gate import Gate
+    from .plain import Plain
 
 # If the gate opens within this many seconds, it shows only the summary.
 FIRST = 0.15
@@ -42,12 +46,14 @@ class Live:
     """Draws on the terminal that a descriptor refers to. With `verbose`, it shows the number of attempts."""
 
     __slots__ = (
+        "_descriptor",
         "_drawn",
         "_due",
         "_gate",
         "_hidden",
         "_own",
         "_pending",
+        "_plain",
         "_ready_after",
         "_style",
         "_widths",
@@ -56,11 +62,14 @@ class Live:
     )
 
     def __init__(self, descriptor: int, verbose: bool) -> None:
+        self._descriptor = descriptor
         own = reopened(descriptor)
         # A negative descriptor means that there is no terminal.
         self._own = own if own >= 0 else descriptor
         self._style = Style(environment(), verbose)
         self._gate: Gate | None = None
+        # The report that has replaced the table.
+        self._plain: Plain | None = None
         # Bytes that the terminal has not taken yet.
         self._pending = b""
         # The lines of the frame on the screen, and their widths.
@@ -81,18 +90,31 @@ class Live:
             _signal.signal(_signal.SIGTSTP, self._stopped)
 
     def changed(self, state: State) -> None:
+        if self._plain is not None:
+            self._plain.changed(state)
+            return
         assert self._gate is not None
         if state.ready:
             self._ready_after[state.name, state.target] = self._gate.waited()
         self.wake = min(self.wake, self._due)
 
     def attempted(self, state: State) -> None:
+        if self._plain is not None:
+            self._plain.attempted(state)
+            return
         self.wake = min(self.wake, self._due)
 
     def noted(self, name: str, text: str) -> None:
-        """Do nothing, because the table shows the server in the next verdict."""
+        """Do nothing while there is a table, because it shows the server in the next verdict."""
+        if self._plain is not None:
+            self._plain.noted(name, text)
 
     def tick(self, now: float) -> None:
+        if plain := self._replacement():
+            if plain.wake <= now:
+                plain.tick(now)
+            self.wake = plain.wake
+            return
         assert self._gate is not None
         before = time.thread_time()
         self._draw()
@@ -107,11 +129,28 @@ class Live:
             closing = []
         elif not outcome.ready and needs_advice(outcome):
             closing.append(advice(outcome))
-        self._finish(outcome.states, outcome.waited, closing)
+        if plain := self._replacement():
+            plain.end(outcome)
+        else:
+            self._finish(outcome.states, outcome.waited, closing)
         # Remove these functions only now, because they must restore the terminal if a signal arrives
         # earlier.
         signals.before_exit.remove(self._ended_by)
         restores.remove(self._leave)
+
+    def _replacement(self) -> Plain | None:
+        """Return the plain report if the gate is or was in the background. There, a frame would erase other text."""
+        if self._plain is None and self._descriptor >= 0 and is_in_background(self._descriptor):
+            from .plain import Plain
+
+            assert self._gate is not None
+            self._leave()
+            self._plain = Plain(self._descriptor, self.verbose, False)
+            self._plain.begin(self._gate)
+            for state in self._gate.states():
+                if state.verdict is not None:
+                    self._plain.changed(state)
+        return self._plain
 
     def _draw(self) -> None:
         """Draw the current state over the last frame."""
@@ -161,6 +200,9 @@ class Live:
             self._drawn, self._widths = [], []
 
     def _ended_by(self, number: int) -> None:
+        if self._replacement():
+            # The plain report has added its own function to `signals.before_exit`, which runs next.
+            return
         assert self._gate is not None
         after = seconds(self._gate.waited())
         closing = [f"{ended_by(number)} after {after}"]
