@@ -7,8 +7,10 @@ from collections.abc import Iterator
 import pytest
 
 from service_precheck.engine import FAILED, OPEN, TIMED_OUT, blocking, unready_optional
-from service_precheck.engine.gate import GRACE
+from service_precheck.engine.gate import OPTIONAL_GRACE
 from service_precheck.model import Verdict
+from service_precheck.net.stream import SETTLE
+from service_precheck.report.words import sentence
 from tests.engine.simulated import DOWN, UP, Simulation
 
 FINAL = Verdict("failed", "can never become ready", final=True)
@@ -40,18 +42,18 @@ def test_gate_opens_without_an_optional_target(sim: Simulation, optional: str) -
 def test_first_result_of_an_optional_target_is_reported(sim: Simulation) -> None:
     """All targets are up, but the first attempt on an optional one takes a little longer. The gate waits for it, to
     report that it is ready."""
-    sim.takes = GRACE / 2
+    sim.takes = OPTIONAL_GRACE / 2
     sim.returns("cache", UP)
     outcome = sim.run("x://cache#optional")
-    assert outcome.waited == pytest.approx(GRACE / 2)
+    assert outcome.waited == pytest.approx(OPTIONAL_GRACE / 2)
     assert outcome.states[0].ready
 
 
-@pytest.mark.parametrize(("comes", "opens"), [(0.0, GRACE), (10.0, 10.0)])
+@pytest.mark.parametrize(("comes", "opens"), [(0.0, OPTIONAL_GRACE), (10.0, 10.0)])
 def test_silent_optional_target_costs_almost_nothing(
     sim: Simulation, comes: float, opens: float
 ) -> None:
-    """If an optional target does not reply, the gate opens after 0.1 s, or when the last required target is ready."""
+    """If an optional target does not reply, the gate opens after 0.2 s, or when the last required target is ready."""
     sim.reports("db", (0.0, UP if not comes else DOWN), (comes, UP))
     sim.returns("cache", UP)
     sim.takes = 20.0
@@ -97,3 +99,22 @@ def test_single_check_has_a_result_for_every_target(sim: Simulation) -> None:
     sim.returns("cache", DOWN)
     outcome = sim.run("x://cache#optional", once=True)
     assert (outcome.status, outcome.waited, outcome.states[0].cause) == (OPEN, 2.0, "refused")
+
+
+def test_healthy_optional_port_has_time_to_settle(sim: Simulation) -> None:
+    """A port that sends nothing is ready only after the connection has stayed open for a moment."""
+    sim.takes = SETTLE + 0.05
+    sim.returns("cache", UP)
+    assert sim.run("x://cache#optional").states[0].ready
+
+
+@pytest.mark.parametrize("target", ["x://a", "any(x://a, x://b)"])
+def test_optional_target_without_a_result_is_not_called_unready(
+    sim: Simulation, target: str
+) -> None:
+    """The target may be healthy, so the last line says only that its first attempt has not ended."""
+    sim.takes = 2.0
+    sim.returns("a", UP)
+    sim.returns("b", UP)
+    outcome = sim.run(f"{target}#name=cache#optional")
+    assert sentence(outcome).endswith(": cache is optional and still being checked")

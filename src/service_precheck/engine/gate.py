@@ -27,9 +27,11 @@ if TYPE_CHECKING:
 # If the loop wakes up this many seconds late, the process was suspended. Each target then gets one more
 # attempt before its deadline counts.
 SUSPENDED = 1.0
-# If the first attempt on a target is about to end at a deadline, wait up to this many seconds longer. The gate also
-# gives this much time to the first attempts on optional targets.
+# If the first attempt on a target is about to end at a deadline, wait up to this many seconds longer.
 GRACE = 0.1
+# The gate gives this many seconds to the first attempts on optional targets. A healthy port that sends nothing needs
+# `stream.SETTLE`, besides the time to connect.
+OPTIONAL_GRACE = 0.2
 # If a long pause would reach a deadline, make a last attempt this many seconds before the deadline. No pause becomes
 # shorter than this.
 LAST_ATTEMPT = 1.0
@@ -101,7 +103,7 @@ class Gate:
         self._cancelled = False
         # Until this time, the gate stays closed while an optional target has no verdict, so that it can report one.
         has_optional = any(node.optional for node in self._tree.members)
-        self._patience = self.begun + (GRACE if has_optional else 0.0)
+        self._patience = self.begun + (OPTIONAL_GRACE if has_optional else 0.0)
         # The number of failures when the gate last checked whether it can still open.
         self._judged = 0
 

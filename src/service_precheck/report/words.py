@@ -122,7 +122,13 @@ def sentence(outcome: Outcome) -> str:
 def _result(states: tuple[State, ...]) -> str:
     """Return what the gate found when it opened: everything is ready, except perhaps optional dependencies."""
     left = unready_optional(states)
-    optional = f"{listed(left, MOST_NAMED)} {_are(left)} optional and not ready" if left else ""
+    unknown = [state for state in left if _is_unknown(state)]
+    unready = [state for state in left if not _is_unknown(state)]
+    optional = "; ".join(
+        f"{listed(some, MOST_NAMED)} {_are(some)} optional and {what}"
+        for some, what in ((unready, "not ready"), (unknown, "still being checked"))
+        if some
+    )
     required = [state for state in states if not (left and state.optional)]
     if not required:
         return optional
@@ -131,6 +137,11 @@ def _result(states: tuple[State, ...]) -> str:
         count = "both" if len(required) == 2 else f"all {len(required)}"
         everything = f"{count} {'required ' if left else ''}dependencies"
     return "; ".join(filter(None, (f"{everything} {_are(required)} ready", optional)))
+
+
+def _is_unknown(state: State) -> bool:
+    """Return True if a dependency is not ready only because first attempts have not ended."""
+    return not state.failed and all(leaf.verdict is None for leaf in leaves([state]))
 
 
 def _are(states: list[State]) -> str:
