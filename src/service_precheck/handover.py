@@ -14,7 +14,7 @@ DEFAULT_PATH = "/bin:/usr/bin"
 
 
 def become(command: tuple[str, ...]) -> int:
-    """Replace this process with `command`. If `command` cannot run, return 126 or 127, as shells do."""
+    """Replace this process with `command`. If `command` cannot run, return 126, or 127 if it does not exist."""
     signals.end_children()
     signals.restore_handlers()
     environment = child_environment()
@@ -29,7 +29,9 @@ def become(command: tuple[str, ...]) -> int:
         try:
             os.execve(candidate, command, environment)
         except OSError as error:
-            if error.errno not in (errno.ENOENT, errno.ENOTDIR) and status == NOT_FOUND:
+            # The kernel also reports a missing file if only the program's interpreter is missing.
+            missing = error.errno in (errno.ENOENT, errno.ENOTDIR)
+            if status == NOT_FOUND and (not missing or os.access(candidate, os.F_OK)):
                 status, reason = NOT_EXECUTABLE, error.errno or 0
         except ValueError:
             status, reason = NOT_FOUND, errno.EINVAL
@@ -38,8 +40,12 @@ def become(command: tuple[str, ...]) -> int:
     # This may be a whole command in quotes, with a password in it.
     shown: str = mask(program)
     hint = "; a script must begin with a line like #!/bin/sh" if reason == errno.ENOEXEC else ""
+    wrong = os.strerror(reason)
+    if status == NOT_EXECUTABLE and reason in (errno.ENOENT, errno.ENOTDIR):
+        wrong = "the file exists, but its interpreter does not"
+        hint = "; in a script, check the line with #!, which must end with LF, not CRLF"
     name, equals, _ = program.partition("=")
     if equals and name.isidentifier() and name.isupper():
         shown, hint = f"{name}=***", f"; to set a variable, write -- env {name}=VALUE COMMAND"
-    output.write(output.STDERR, f"service-precheck: {shown}: {os.strerror(reason)}{hint}\n")
+    output.write(output.STDERR, f"service-precheck: {shown}: {wrong}{hint}\n")
     return status

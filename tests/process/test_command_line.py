@@ -517,6 +517,19 @@ def test_a_script_without_its_first_line(tmp_path: Path) -> None:
     assert done.stderr.endswith("a script must begin with a line like #!/bin/sh\n")
 
 
+@pytest.mark.parametrize("command", ["./start", "start"])
+@pytest.mark.parametrize("first", [b"#!/bin/sh\r\n", b"#!/nonexistent\n"])
+def test_a_script_without_its_interpreter(tmp_path: Path, command: str, first: bytes) -> None:
+    """The kernel reports a missing file, but the script exists. So the status is 126, not 127."""
+    script = tmp_path / "start"
+    script.write_bytes(first)
+    script.chmod(0o755)
+    done = run(READY, "--", command, cwd=tmp_path, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
+    assert done.status == 126
+    assert f"{command}: the file exists, but its interpreter does not; " in done.stderr
+    assert "CRLF" in done.stderr
+
+
 def test_a_carriage_return_ends_a_comment() -> None:
     """Otherwise, the comment would hide the next target, and the gate would open without it."""
     done = run("--timeout=300ms", env={"PRECHECK_TARGETS": f"{READY} # first\r127.0.0.1:1\r"})
