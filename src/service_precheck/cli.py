@@ -180,6 +180,9 @@ def understand(
             options[option.name] = (value,) if option.many and value is not None else value
         else:
             options[option.name] = option.default
+    if given.get("verbose") is True and "quiet" in rows and "quiet" not in given:
+        # The command line takes precedence over the variable for the opposite option, too.
+        options["quiet"] = False
     sources = ["the command line"]
     files = options["from"]
     for path in files if isinstance(files, tuple) else ():

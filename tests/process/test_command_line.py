@@ -502,6 +502,12 @@ def test_verbose(closed: str) -> None:
     assert "(attempt 1)" in attempts[0]
 
 
+def test_command_line_decides_between_verbose_and_quiet() -> None:
+    """`-v` and `-q` each override the variable for the other option."""
+    assert "(attempt 1)" in run("-v", READY, env={"PRECHECK_QUIET": "true"}).stderr
+    assert run("-q", READY, env={"PRECHECK_VERBOSE": "true"}).stderr == ""
+
+
 def test_unknown_variables_are_ignored() -> None:
     """The gate ignores environment variables that it does not know, even if they are not valid UTF-8."""
     assert run(READY, env={"PRECHECK_NONSENSE": "1", "ODD": os.fsdecode(b"\xff")}).status == 0
