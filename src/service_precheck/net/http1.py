@@ -316,11 +316,13 @@ def _length(
     codings = ",".join(value for name, value in headers if name == "transfer-encoding").lower()
     if codings:
         return None if codings.rpartition(",")[2].strip() == "chunked" else -1
-    lengths = ",".join(value for name, value in headers if name == "content-length")
-    if not lengths:
+    fields = [value for name, value in headers if name == "content-length"]
+    if not fields:
         return -1
+    lengths = ",".join(fields)
     values = {value.strip() for value in lengths.split(",")}
     value = values.pop()
     if values or not (value.isascii() and value.isdecimal()) or len(value) > 18:
-        raise blocked("protocol", f"{peer} sent {_quoted(lengths.encode())} as its Content-Length")
+        shown = _quoted(lengths.encode()) if lengths else "an empty value"
+        raise blocked("protocol", f"{peer} sent {shown} as its Content-Length")
     return int(value)
