@@ -16,6 +16,7 @@ NOTE = "the gate does not know ?magic=, and ignores it"
         ("mongodb+srv://db.example.net/?retryWrites=true&magic=1&magic=2", (NOTE,)),
         ("mongodb://db/?replicaset=rs0&w=majority&appName=shop&tlsInsecure=false", ()),
         ("amqp://broker?magic=1", (NOTE,)),
+        ("amqp://broker?a=1&b=2", ("the gate does not know ?a=, ?b=, and ignores them",)),
         ("amqps://broker?heartbeat=10&magic=1", (NOTE,)),
         ("pyamqp://broker//?magic=1", (NOTE,)),
         ("amqp://broker?heartbeat=10&auth_mechanism=plain", ()),

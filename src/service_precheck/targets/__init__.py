@@ -599,8 +599,9 @@ _PLAIN = frozenset(
 def unknown_note(names: Collection[str]) -> str:
     """Return the note about parameters of a URL that the gate does not know."""
     # If a password contains an &, its end looks like another parameter.
-    unknown = ", ".join(f"?{one}=" for one in dict.fromkeys(names) if one.isidentifier())
-    return f"the gate does not know {unknown or 'a parameter'}, and ignores it"
+    shown = [f"?{one}=" for one in dict.fromkeys(names) if one.isidentifier()]
+    pronoun = "them" if len(shown) > 1 else "it"
+    return f"the gate does not know {', '.join(shown) or 'a parameter'}, and ignores {pronoun}"
 
 
 def quoted(text: str, also: bytes = b"") -> str:
