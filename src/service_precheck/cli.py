@@ -53,6 +53,7 @@ OPTIONS = (
     ),
 )
 SHORT = {"-v": "verbose", "-q": "quiet", "-h": "help"}
+_INFORMATION = ("-h", "--help", "--version")
 # Words that are commands of other tools if they come first, although they could be names of hosts. Other commands
 # contain a mistake anyway, such as an unknown option.
 COMMANDS = frozenset(
@@ -93,12 +94,8 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     If a COMMAND follows `--`, this function returns only if the gate does not open or COMMAND cannot run.
     """
     before = arguments[: arguments.index("--")] if "--" in arguments else arguments
-    # Many tools have an option `-h HOST`. It must not open the gate.
-    if "--help" in before or before[-1:] == ["-h"]:
-        output.write(output.STDOUT, help_text())
-        return OPEN
-    if "--version" in before:
-        output.write(output.STDOUT, f"service-precheck {VERSION}\n")
+    if text := information(before):
+        output.write(output.STDOUT, text)
         return OPEN
     try:
         command = understand(arguments, environment, variables=environment, probed=True)
@@ -131,6 +128,22 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
 
         return become(command.command)
     return outcome.status
+
+
+def information(words: list[str]) -> str:
+    """Return the help or the version if `words` ask for it and contain no targets. Otherwise, return "".
+
+    With targets, exit status 0 would mean that they are ready. `db:5432 node --version` only lacks its `--`.
+    """
+    # Many tools have an option `-h HOST`.
+    is_help = "--help" in words or words[-1:] == ["-h"]
+    if not is_help and "--version" not in words:
+        return ""
+    others = [word for word in words if word not in _INFORMATION]
+    given, texts = read_words(others, {option.name: option for option in OPTIONS}, "", [])
+    if texts or "from" in given:
+        return ""
+    return help_text() if is_help else f"service-precheck {VERSION}\n"
 
 
 def _termination_log(words: list[str], environment: Mapping[str, str]) -> str:
@@ -263,6 +276,13 @@ def read_words(
         if word in SHORT:
             name = SHORT[word]
         option = rows.get(name) if word in SHORT or word.startswith("--") else None
+        # Before another word, `-h` probably names a host.
+        is_information = word in _INFORMATION and (word != "-h" or place == len(words))
+        if is_information and program == "service-precheck":
+            wrong = "this option does not work with targets"
+            right = "use it alone, or put -- before the command that it belongs to"
+            mistakes.append(Mistake(Masked(word), wrong, right, where))
+            continue
         if option is None:
             from .targets.masking import mask
 

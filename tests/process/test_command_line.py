@@ -303,6 +303,24 @@ def test_help_and_version() -> None:
     assert run("--version").stdout == f"service-precheck {VERSION}\n"
 
 
+@pytest.mark.parametrize(
+    "line",
+    [
+        "db:1 node --version",
+        "db:1 node --help",
+        "db:1 df -h",
+        "--version db:1",
+        "--from /dev/null --allow-empty --version",
+    ],
+)
+def test_help_and_version_with_targets(line: str) -> None:
+    """Exit status 0 would look as if the targets were ready."""
+    done = run(*line.split())
+    assert (done.status, done.stdout) == (2, "")
+    assert "1 mistake" in done.stderr
+    assert "use it alone, or put -- before the command" in done.stderr
+
+
 def test_help_for_the_command() -> None:
     """After `--`, the option `--help` belongs to the command."""
     assert run(READY, "--", "printf", "%s\n", "--help").stdout == "--help\n"

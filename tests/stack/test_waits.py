@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.stack.lint.rules import findings
+from service_precheck.stack.waits import is_gate
 from tests.stack.things import Json, graph_of, headless, service, shell, three, with_pod, workload
 
 OTHERS = (workload("db"), service("db"), service("my-db", "db"), workload("seed", kind="Job"))
@@ -195,3 +196,10 @@ def test_the_first_pod_may_skip_its_wait() -> None:
     script = "if [ $HOSTNAME != zk-0 ]; then until nc -z zk-0.zk 80; do :; done; fi"
     peers = with_pod(three(), initContainers=[shell(script)])
     assert list(findings(graph_of(peers, headless("zk")))) == []
+
+
+def test_a_container_that_prints_the_version_is_not_a_gate() -> None:
+    """With targets, `--version` is a mistake of a gate, or it belongs to the command."""
+    assert not is_gate({"command": ["service-precheck", "--version"]})
+    assert is_gate({"command": ["service-precheck", "db:80", "node", "--version"]})
+    assert is_gate({"command": ["service-precheck", "db:80", "--", "node", "--version"]})

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from contextlib import suppress
 
-from ..cli import OPTIONS, explained, read_words
+from ..cli import OPTIONS, explained, information, read_words
 from ..errors import Masked, Mistake, OperatorError
 from ..kubernetes.objects import number, part, parts, text
 from ..model import Frozen
@@ -193,12 +193,12 @@ def _of_probe(
 
 def is_gate(container: Json) -> bool:
     """Return True if a container runs the gate."""
-    if command(container)[-1:] in (["--help"], ["--version"]):
-        return False
     if container.get("command") and (words := command(container)):
         program = words[0].rpartition("/")[2]
-        return program in GATES and (program != "precheck" or _NO_GATE.isdisjoint(words[1:2]))
-    return has_gate_image(container)
+        runs = program in GATES and (program != "precheck" or _NO_GATE.isdisjoint(words[1:2]))
+    else:
+        runs = has_gate_image(container)
+    return runs and not information(_words(container))
 
 
 def has_gate_image(container: Json) -> bool:
