@@ -241,6 +241,10 @@ def explained(
 
         if foreign := explain_arguments(words, rows):
             return [foreign, *(one for one in mistakes if not one.place.startswith("argument"))]
+    if mistakes and program == "service-precheck" and "--" not in words:
+        from .targets.command_mistakes import with_missing_dashes
+
+        return [with_missing_dashes(one, texts) for one in mistakes]
     return mistakes
 
 

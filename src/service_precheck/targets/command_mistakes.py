@@ -9,7 +9,7 @@ import json
 import re
 import shlex
 
-from ..errors import Mistake, suggestion
+from ..errors import Masked, Mistake, suggestion
 from . import FLAG
 from .commands import MIGRATION, checked, recognized, without_application
 from .tools import COMMAND
@@ -62,6 +62,24 @@ def explain_arguments(arguments: Sequence[str], options: Mapping[str, Option]) -
         return None
     translation.sort(key=lambda word: (word == COMMAND, not word.startswith("--")))
     return _mistake(tool, translation, f"argument {start + 1}", _unused_login(" ".join(arguments)))
+
+
+def with_missing_dashes(mistake: Mistake, texts: Sequence[tuple[str, str]]) -> Mistake:
+    """Return a mistake of the gate, with advice about `--` if its argument may be a part of a command.
+
+    `texts` contains the targets with their places.
+    """
+    kind, _, number = mistake.place.partition(" ")
+    if kind != "argument" or not number.isdecimal():
+        return mistake
+    before = next((text for text, place in texts if place == f"argument {int(number) - 1}"), "")
+    if mistake.wrong == "a path needs a scheme" and "file://" in mistake.right:
+        right = f"to run it as a command, put -- before it; to wait for the file, {mistake.right}"
+    elif mistake.right.endswith("lists all options") and re.fullmatch(r"[\w./-]+", before):
+        right = f"if it belongs to a command, put -- before the command; otherwise, {mistake.right}"
+    else:
+        return mistake
+    return Mistake(Masked(mistake.given), mistake.wrong, right, mistake.place)
 
 
 def explain_command(text: str) -> Mistake | None:
