@@ -104,6 +104,8 @@ def test_mistakes_on_the_command_line(arguments: tuple[str, ...]) -> None:
         (("-h", "db", "-p", "3306"), "write db:3306"),
         (("nc", "-z", "db", "5432"), "written for nc (argument 1); write db:5432"),
         (("getent", "hosts", "db"), "write db"),
+        (("-wait", "tcp://db:1"), "written for dockerize (argument 1); write tcp://db:1"),
+        (("-timeout", "9s", "-wait=tcp://db:1", "./a"), "write --timeout 9s tcp://db:1 -- COMMAND"),
         # dockerize needs no -- before the command.
         (("db:1", "/app/start.sh"), "put -- before it; to wait for the file, write file:///app/"),
         (("db:1", "sh", "-c", "./start"), "put -- before the command"),

@@ -400,6 +400,9 @@ def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str]]:
             return "", []
         label, translation = recognized(words[1:], text.partition(" ")[2])
         return label or "a health check of Docker", translation
+    if words and words[0][:1] == "-" and any(word.partition("=")[0] == "-wait" for word in words):
+        # Somebody has replaced only the name of the program, or its image.
+        return recognized(["dockerize", *words], text and f"dockerize {text}")
     # `exec` runs the command after it, unless it only opens a file: `exec 3<>/dev/tcp/db/5432`.
     if len(words) > 1 and words[0] == "exec" and not re.match(r"\d*[<>]", words[1]):
         words = words[1:]
