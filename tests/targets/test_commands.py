@@ -100,6 +100,9 @@ mongosh --host mongo --eval "db.adminCommand('ping')" | mongodb://mongo
 curl -fsS -o /dev/null localhost:8080/health | http://localhost:8080/health#status=200-399
 curl -k -I -u me:secret99 https://x | https://x#insecure#method=HEAD#user=me#password-file=PATH#status=200-599
 curl -H "Authorization: Bearer secret99" http://x | http://x#token-file=PATH#status=200-599
+curl -f -H "Host: shop:80" http://x | 'http://x#header=Host: shop:80#status=200-399'
+curl -f -H "Host: $NAME.example" http://x | 'http://x#header=Host: $(NAME).example#status=200-399'
+curl -f -H "Accept: a/b, c/d;q=0.5" -H "X-Key: secret99" http://x | 'http://x#header=Accept: a/b, c/d;q=0.5#header-file=X-Key=PATH#status=200-399'
 curl -H "X-Key: secret99" http://x?key=secret99 | http://x?key=***#header-file=X-Key=PATH#status=200-599
 wget -qO- --no-check-certificate https://x/health | https://x/health#insecure#redirects=any
 python manage.py migrate --check | exec:///usr/local/bin/python#arg=manage.py#arg=migrate#arg=--check#attempt-timeout=60s

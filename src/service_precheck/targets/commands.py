@@ -15,6 +15,7 @@ from contextlib import suppress
 
 from ..errors import OperatorError
 from . import schemes
+from .security import HARMLESS_HEADERS
 from .services import program
 from .tools import COMMAND, TOOLS, VARIABLE, Line, Unknown, login, time_limit
 
@@ -465,7 +466,10 @@ def checked(translation: Sequence[str]) -> list[str]:
         names = [target.partition("://")[0]] if "://" in target else ["dns", "https", "postgresql"]
         known = [scheme for scheme in map(schemes.load, names) if scheme is not None]
         if known and names != ["kube"]:
-            target = mask(target, harmless_names(known))
+            # `mask` compares an option up to its first comma or parenthesis.
+            headers = re.findall(r"#(header=([\w-]+):[^#,)]*)", target)
+            plain = {option for option, name in headers if name.lower() in HARMLESS_HEADERS}
+            target = mask(target, harmless_names(known) | plain)
         shown.append(target)
     return shown
 

@@ -15,6 +15,12 @@ if TYPE_CHECKING:
     from ..net.stream import Attempt, Stream
     from ..net.tls import Settings
 
+# The values of these HTTP headers are not secret. If they were masked, the same words would disappear from all
+# messages.
+HARMLESS_HEADERS = frozenset(
+    ("accept", "accept-language", "cache-control", "content-type", "host", "range", "user-agent")
+)
+
 TLS_OPTIONS = (
     Option("ca", PATH, "a file of CA certificates to trust instead of the system's"),
     Option(

@@ -14,6 +14,7 @@ from getopt import GetoptError, gnu_getopt
 
 from ..net import is_address
 from . import DURATION, Wrong, quoted, schemes
+from .security import HARMLESS_HEADERS
 from .services import usual_scheme
 
 TYPE_CHECKING = False
@@ -499,6 +500,10 @@ def _pages(line: Line, statuses: str, limit: str, *, follows: bool) -> list[str]
             raise Unknown
         if name.lower() == "authorization" and value.strip().lower().startswith("bearer "):
             options += "#token-file=PATH"
+        elif name.lower() in HARMLESS_HEADERS:
+            # `quoted` would encode `$(NAME)`.
+            value = VARIABLE.sub(r"${\1\2\3}", value.strip())
+            options += f"#header={name}: {quoted(value)}"
         else:
             options += f"#header-file={name}=PATH"
     options += _expectation(line, statuses, follows=follows)

@@ -9,24 +9,20 @@ from ...net.http1 import Location
 from ...targets import JSON, PATH, TEXT, Kind, Option, Target, Wrong, choice
 from ...targets.security import (
     COLON_IN_USER,
+    HARMLESS_HEADERS,
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
     check_login,
     check_tls,
 )
 
-# The values of these headers are not secret. If they were masked, the same words would disappear from all
-# messages.
-_HARMLESS = frozenset(
-    ("accept", "accept-language", "cache-control", "content-type", "host", "range", "user-agent")
-)
 # The names of other methods are case-sensitive.
 _METHODS = frozenset(("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"))
 
 
 def is_secret(name: str) -> bool:
     """Return True if the value of a header may be a secret."""
-    return name.lower() not in _HARMLESS
+    return name.lower() not in HARMLESS_HEADERS
 
 
 def _read_status(text: str) -> tuple[int, int]:
