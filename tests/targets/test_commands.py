@@ -19,6 +19,12 @@ from tests.bed.asking import Ask
 TRANSLATIONS = """
 nc -z db 5432 | db:5432
 nc -zvw2 $DB_HOST ${DB_PORT} | $(DB_HOST):$(DB_PORT)
+nc -z -w 30 db 5432 | db:5432#attempt-timeout=30s
+ncat -z -w 500ms db 5432 | db:5432
+nc -zU -w 30 /run/x.sock | unix:///run/x.sock#attempt-timeout=30s
+pg_isready -h db -t 30 | postgresql://db#attempt-timeout=30s
+pg_isready -h db -t 3 | postgresql://db
+curl --max-time 30 http://db:5432 | postgresql://db:5432#attempt-timeout=30s
 nc -zU /run/x.sock | unix:///run/x.sock
 nc -nz 10.0.0.1 5432 | 10.0.0.1:5432
 nc -zU $SOCKET | unix://$(SOCKET)

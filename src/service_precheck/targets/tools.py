@@ -157,6 +157,17 @@ def time_limit(text: str) -> list[str]:
     return [f"--timeout {text}{'s' * text.isdecimal()}"]
 
 
+def _attempt_limit(name: str, text: str) -> str:
+    """Return the option for a tool's limit on one attempt, or "" if the scheme `name` waits at least as long."""
+    scheme = schemes.load(name)
+    assert scheme is not None
+    if not text or not (limit := time_limit(text)):
+        return ""
+    duration = DURATION.read(text)
+    assert isinstance(duration, float)
+    return f"#attempt-timeout={limit[0].split()[1]}" if duration > scheme.attempt_timeout else ""
+
+
 def _text(value: str) -> str:
     """Return a value as a target writes it. A variable stays a variable."""
     return value if VARIABLE.fullmatch(value) else quoted(value)
@@ -204,12 +215,12 @@ def _used(query: str) -> str:
 
 def _nc(line: Line) -> list[str]:
     if "unix" in line:
-        return [f"unix://{line.word()}"]
+        return [f"unix://{line.word()}" + _attempt_limit("unix", line.get("attempt"))]
     host = line.word()
     if "numeric" in line and not is_address(host):
         # With -n, nc does not look up names.
         raise Unknown
-    return [f"{host}:{line.word()}"]
+    return [f"{host}:{line.word()}" + _attempt_limit("tcp", line.get("attempt"))]
 
 
 def _dig(line: Line) -> list[str]:
@@ -277,11 +288,11 @@ def _postgresql(line: Line, path: str = "") -> str:
 def _pg_isready(line: Line) -> list[str]:
     """Translate `pg_isready`, which does not log in. Its `-d` may also contain the server."""
     line.ignore("user")
-    database = line.get("database")
+    database, limit = line.get("database"), _attempt_limit("postgresql", line.get("attempt"))
     if url := re.fullmatch(r"\w+://(?:.*@)?([^/?]+)[^?]*", database):
-        return [f"postgresql://{url[1]}"]
+        return [f"postgresql://{url[1]}{limit}"]
     # With a whole URL, the gate would log in.
-    return [] if _is_url(database) or "=" in database else [_postgresql(line)]
+    return [] if _is_url(database) or "=" in database else [_postgresql(line) + limit]
 
 
 def _psql(line: Line) -> list[str]:
@@ -482,7 +493,7 @@ def _pages(line: Line, statuses: str, limit: str, *, follows: bool) -> list[str]
         # curl waits for a body that never comes.
         raise Unknown
     urls = [*line.all("url"), *line.words()]
-    if len(urls) != 1 or not re.fullmatch(r"\d*|[0-4]\.\d+", limit):
+    if len(urls) != 1:
         raise Unknown
     tls = f"#ca={line.get('cacert')}" if "cacert" in line else ""
     tls = "#insecure" if "insecure" in line else tls
@@ -508,16 +519,13 @@ def _pages(line: Line, statuses: str, limit: str, *, follows: bool) -> list[str]
             options += f"#header-file={name}=PATH"
     options += _expectation(line, statuses, follows=follows)
     options += "#redirects=any" * follows
-    http = schemes.load("http")
-    assert http is not None
-    if limit.isdecimal() and int(limit[:9]) > http.attempt_timeout:
-        options += f"#attempt-timeout={limit}s"
+    options += _attempt_limit("http", limit)
     url = _page(urls[0])
     server = re.fullmatch(r"http://([^/@]+:(\d+))/?", url)
     if server and (scheme := usual_scheme(server[2])):
         # People use curl to test the port of a database.
         expects = any(name in line for name in ("grep", "header", "unix-socket", "user"))
-        return [] if expects else [f"{scheme}://{server[1]}"]
+        return [] if expects else [f"{scheme}://{server[1]}{_attempt_limit(scheme, limit)}"]
     return [url + tls * (not url.startswith("http://")) + options]
 
 
