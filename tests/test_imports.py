@@ -142,6 +142,13 @@ def test_a_bare_name_loads_the_resolver(python: str) -> None:
     assert ours == WAITING | LOOKUP | {"protocols.dns"}
 
 
+def test_the_variables_of_a_service_load_nothing(python: str) -> None:
+    """Kubernetes sets these variables for a Service named precheck. The gate does not compare them with its own."""
+    names = (b"PORT", b"PORT_80_TCP_ADDR", b"SERVICE_HOST", b"TARGET_PORT", b"TIMEOUT")
+    first = f"import posix; posix.environ.update((b'PRECHECK_' + name, b'30') for name in {names})"
+    assert loaded(python, "localhost", first=first) == loaded(python, "localhost")
+
+
 def test_a_port_loads_one_probe(python: str) -> None:
     """A target with an IP address and a port loads the probe `tcp`, but no resolver."""
     with Server(hang) as server:

@@ -10,7 +10,7 @@ from . import net, report, signals
 from .engine import MISTAKE, OPEN, TIMED_OUT
 from .engine.gate import Gate, Settings
 from .errors import Masked, Mistake, OperatorError, closest
-from .model import Frozen
+from .model import Frozen, escaped
 from .report import output
 from .targets import DURATION, FLAG, PATH, Option, Wrong, choice, schemes
 from .targets.grammar import TARGETS_VARIABLE, Group, lines, parse_all
@@ -53,6 +53,7 @@ OPTIONS = (
     ),
 )
 SHORT = {"-v": "verbose", "-q": "quiet", "-h": "help"}
+_PREFIX = "PRECHECK_"
 _INFORMATION = ("-h", "--help", "--version")
 # Words that are commands of other tools if they come first, although they could be names of hosts. Other commands
 # contain a mistake anyway, such as an unknown option.
@@ -73,7 +74,7 @@ VERBS = ("causes", "check", "completion", "demo", "explain", "lint", "monitor", 
 
 def variable(option: Option) -> str:
     """Return the name of an option's environment variable."""
-    return "PRECHECK_" + option.name.upper().replace("-", "_")
+    return _PREFIX + option.name.upper().replace("-", "_")
 
 
 class Command(Frozen):
@@ -97,6 +98,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     if text := information(before):
         output.write(output.STDOUT, text)
         return OPEN
+    _note_misspelled_variables(environment)
     try:
         command = understand(arguments, environment, variables=environment, probed=True)
     except OperatorError as error:
@@ -144,6 +146,19 @@ def information(words: list[str]) -> str:
     if texts or "from" in given:
         return ""
     return help_text() if is_help else f"service-precheck {VERSION}\n"
+
+
+def _note_misspelled_variables(environment: Mapping[str, str]) -> None:
+    """Print a note for each variable whose name is almost one of ours."""
+    ours = [name.removeprefix(_PREFIX) for name in (TARGETS_VARIABLE, *map(variable, OPTIONS))]
+    for name in environment:
+        rest = name.removeprefix(_PREFIX)
+        # Kubernetes sets such variables for a Service named precheck. `closest` would slow down each start.
+        if rest == name or rest in ours or "_PORT" in name or "_SERVICE_" in name:
+            continue
+        if environment[name] and (near := closest(rest, ours, 0.75)):
+            note = f"the gate ignores the variable {escaped(name)}; did you mean {_PREFIX}{near}?"
+            output.write(output.STDERR, f"service-precheck: note: {note}\n")
 
 
 def _termination_log(words: list[str], environment: Mapping[str, str]) -> str:

@@ -536,6 +536,17 @@ def test_unknown_variables_are_ignored() -> None:
     assert run(READY, env={"PRECHECK_NONSENSE": "1", "ODD": os.fsdecode(b"\xff")}).status == 0
 
 
+@pytest.mark.parametrize(
+    ("name", "meant"),
+    [("TARGET", "TARGETS"), ("TIMOUT", "TIMEOUT"), ("FORM", "FROM"), ("NONSENSE", ""), ("URL", "")],
+)
+def test_a_misspelled_variable_gets_a_note(name: str, meant: str) -> None:
+    """The variable may be somebody else's, so the gate still opens."""
+    done = run("--quiet", READY, env={f"PRECHECK_{name}": "1"})
+    note = f"the gate ignores the variable PRECHECK_{name}; did you mean PRECHECK_{meant}?"
+    assert (done.status, done.stderr) == (0, meant and f"service-precheck: note: {note}\n")
+
+
 def test_a_script_without_its_first_line(tmp_path: Path) -> None:
     """A shell would run such a script, so the message shows what is missing."""
     script = tmp_path / "start"
