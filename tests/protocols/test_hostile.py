@@ -276,7 +276,8 @@ def test_the_server_does_not_speak_tls(
     """
     text = TEXTS[name]
     if name not in RECORDINGS and scheme_of(name.partition("+")[0]).option("password-file"):
-        text = text.replace("{place}", "user:hidden-password@{place}")
+        user = "user" if scheme_of(name.partition("+")[0]).option("user") else ""
+        text = text.replace("{place}", f"{user}:hidden-password@{{place}}")
     with Server(then(OTHERS[other], hang)) as server:
         text = at(text, server.address, authority)
         not_ready(ask(text, LIMIT))

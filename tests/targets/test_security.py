@@ -23,13 +23,18 @@ def check(target: Target) -> tuple[str, ...]:
     return (*security.check_login(target), *security.check_tls_choice(target))
 
 
-def scheme(name: str, tls: Option, rows: tuple[Option, ...] = security.TLS_OPTIONS) -> Scheme:
+def scheme(
+    name: str,
+    tls: Option,
+    rows: tuple[Option, ...] = security.TLS_OPTIONS,
+    login: tuple[Option, ...] = security.LOGIN_OPTIONS,
+) -> Scheme:
     return Scheme(
         *(name, "url", probe),
         proves="it is there",
         not_proves="more",
         example=f"{name}://a",
-        options=(*security.LOGIN_OPTIONS, security.ON_AUTH_REFUSED, tls, *rows),
+        options=(*login, security.ON_AUTH_REFUSED, tls, *rows),
         port=1,
         check=check,
     )
@@ -37,13 +42,14 @@ def scheme(name: str, tls: Option, rows: tuple[Option, ...] = security.TLS_OPTIO
 
 @pytest.fixture(autouse=True)
 def _two_schemes(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Add three schemes: `flag://` with the option for TLS, `start://` with the one for STARTTLS, and
-    `store://` with another meaning of `key`."""
+    """Add four schemes: `flag://` with the option for TLS, `start://` with the one for STARTTLS, `store://`
+    with another meaning of `key`, and `search://` without users."""
     rows = (Option("key", TEXT, "what is stored"), *security.TLS_OPTIONS_BESIDE_KEY)
     known = {
         "flag": scheme("flag", security.TLS),
         "start": scheme("start", security.STARTTLS),
         "store": scheme("store", security.TLS, rows),
+        "search": scheme("search", security.TLS, login=security.PASSWORD_OPTIONS),
     }
     load = schemes.load
     monkeypatch.setattr(schemes, "load", lambda name: known.get(name) or load(name))
@@ -92,6 +98,10 @@ def test_a_tls_option_implies_tls(text: str, wants: bool) -> None:
         ("mysql://:secret@a", "the password needs a user"),
         ("kafka://:secret@a", "the password needs a user"),
         ("mongodb://:secret@a", "the password needs a user"),
+        ("search://u:p@a", "has no users; write only :PASSWORD@ before the host"),
+        ("search://u@a", "has no users; write only :PASSWORD@ before the host"),
+        ("search://:p@a#password-env=P", "more than one password"),
+        ("search://:a%0Ab@a", "the password contains a line break"),
         ("flag://u%07@a", "the user contains a character that is not printable; remove it"),
         ("flag://u:a%C2%A0b@a", "not printable; pass it with #password-env=NAME"),
     ],
@@ -101,6 +111,12 @@ def test_mistakes(text: str, wrong: str) -> None:
     with pytest.raises(OperatorError) as caught:
         parse(text)
     assert reports(caught.value, wrong)
+
+
+@pytest.mark.parametrize("text", ["a", ":p@a", "a#password-file=/p"])
+def test_a_service_without_users(text: str) -> None:
+    """If a scheme has no option `user`, a password needs no user."""
+    parse(f"search://{text}")
 
 
 NEEDS_LOGIN = [(name, asked) for name in schemes.BUILT_IN for asked in facts_of(name).needs_login]
@@ -132,7 +148,7 @@ def test_a_user_without_a_password(name: str, text: str) -> None:
     same in all schemes."""
     scheme = schemes.load(name)
     assert scheme is not None
-    if scheme.option("password-file") is None:
+    if scheme.option("user") is None:
         return
     text = text.format("a" if scheme.port else "a:1")
     if facts_of(name).user_alone:

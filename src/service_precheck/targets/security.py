@@ -68,10 +68,14 @@ def _read_user(text: str) -> str:
     return text
 
 
-LOGIN_OPTIONS = (
-    Option("user", Kind("TEXT", _read_user), "the user to log in as"),
+# The login options of services that have a password, but no users.
+PASSWORD_OPTIONS = (
     Option("password-file", PATH, "a file that contains the password"),
     Option("password-env", VARIABLE, "an environment variable that contains the password"),
+)
+LOGIN_OPTIONS = (
+    Option("user", Kind("TEXT", _read_user), "the user to log in as"),
+    *PASSWORD_OPTIONS,
 )
 ON_AUTH_REFUSED = Option(
     "on-auth-refused",
@@ -98,13 +102,19 @@ def check_login(
 ) -> tuple[str, ...]:
     """Return what is wrong with the login of a target.
 
-    `user_alone` allows a user without a password, `password_alone` a password without a user.
+    `user_alone` allows a user without a password, `password_alone` a password without a user. If the
+    scheme has no option `user`, the password needs no user, and a user before the host is a mistake.
     """
     wrong = []
-    user = target.text("user") or target.user
+    if target.scheme.option("user") is None:
+        user, password_alone = "", True
+        if target.user:
+            wrong.append("this service has no users; write only :PASSWORD@ before the host")
+    else:
+        user = target.text("user") or target.user
+        if target.user and target.text("user"):
+            wrong.append("the user is given twice, before the host and as #user=; keep one of them")
     passwords = [name for name in ("password-file", "password-env") if target.text(name)]
-    if target.user and target.text("user"):
-        wrong.append("the user is given twice, before the host and as #user=; keep one of them")
     if len(passwords) + bool(target.password) > 1:
         wrong.append("the target has more than one password; keep one of them")
     if passwords and not user and not password_alone:
