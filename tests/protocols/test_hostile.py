@@ -251,7 +251,9 @@ def test_another_protocol_is_named(
         return
     with Server(then(reply, close)) as server:
         verdict = ask(at(TEXTS[name], server.address, authority), 2)
-    assert verdict.cause == "protocol"
+    assert verdict.cause == "protocol", (
+        f"{verdict.seen}; the probe must call `unexpected.explain` after at most {len(reply)} bytes"
+    )
     assert verdict.seen.partition(server.address)[2].startswith((" does not speak ", words))
     assert words in verdict.seen
 
