@@ -178,6 +178,8 @@ pg_isready -d postgresql://app:secret99@db:5433/shop | postgresql://db:5433
 cqlsh db --ssl -e "DESCRIBE KEYSPACE jaeger" | cassandra://db/jaeger#tls
 redis-cli -h r --tls --cacert /ca -n 2 ping | rediss://r/2#ca=/ca
 zkCli.sh -server zk:2181 ls /brokers | zookeeper://zk:2181/brokers
+zookeeper-shell zk:2181 get /path | zookeeper://zk:2181/path
+zookeeper-shell.sh zk:2181 ls / | zookeeper://zk:2181
 dig @10.0.0.10 db.shop SRV | db.shop#server=10.0.0.10#type=SRV
 nslookup db.shop 10.0.0.10 | db.shop#server=10.0.0.10
 curl -fL -u me:$PW http://x | http://x#user=me#password-env=PW#redirects=any
@@ -347,6 +349,8 @@ def test_a_migration_is_not_a_target(command: str) -> None:
         "redis-cli -u redis://cache -n 2 ping",
         "rabbitmq-diagnostics -n rabbit@other ping",
         "kafka-topics --bootstrap-server k:9092 --command-config /x --list",
+        "zookeeper-shell zk:2181 delete /path",
+        "zookeeper-shell zk:2181/kafka get /path",
         "aws s3 ls s3://uploads/start",
         "getent passwd app",
         "test -r /x",

@@ -448,6 +448,15 @@ def _zookeeper(line: Line) -> list[str]:
     return [f"zookeeper://{line.get('server', 'localhost')}{znode}"]
 
 
+def _zookeeper_shell(line: Line) -> list[str]:
+    """Translate Kafka's `zookeeper-shell` if it reads a znode."""
+    server = line.word()
+    if "/" in server or not (line.take("get") or line.take("ls")):
+        raise Unknown
+    znode = line.word()
+    return [f"zookeeper://{server}{znode.removesuffix('/')}"] if znode.startswith("/") else []
+
+
 def _etcd(line: Line) -> list[str]:
     hosts = _schemeless(line.get("endpoints", "localhost:2379"))
     if "https://" in hosts or not line.take("endpoint", "health"):
@@ -694,4 +703,5 @@ TOOLS: dict[str, tuple[str, str, Callable[[Line], list[str]]]] = {
     "wait4x": (_WAIT4X, _WAIT4X_FLAGS, _wait4x),
     "wget": (_WGET, _WGET_FLAGS, _wget),
     "zkServer": ("server", "", _zookeeper),
+    "zookeeper-shell": ("", "", _zookeeper_shell),
 }
