@@ -172,11 +172,17 @@ def test_json_does_not_show_the_value_that_it_waits_for(tmp_path: Path, ask: Ask
     """People wait for a password in a file. It must not appear in the log."""
     file = tmp_path / "login.json"
     file.write_text('{"password": "secret99"}')
-    assert ask(f"file://{file}#json=password:!").seen == (
-        f"{file} exists, password is not an empty text"
-    )
+    assert ask(f"file://{file}#json=password:!").seen == f"{file} exists, password is not empty"
     for rule in ("password", "user"):
         assert "secret99" not in ask(f"file://{file}#json={rule}").seen
+
+
+def test_json_with_an_empty_text(tmp_path: Path, ask: Ask) -> None:
+    """The message calls an empty text "empty", instead of leaving a gap in the sentence."""
+    file = tmp_path / "state.json"
+    file.write_text('{"v": ""}')
+    assert ask(f"file://{file}#json=v:!").seen == f"in {file}, v is empty, expected not empty"
+    assert ask(f"file://{file}#json=v:2").seen == f"in {file}, v is empty, expected 2"
 
 
 def test_an_unreadable_path_is_local(tmp_path: Path, ask: Ask) -> None:

@@ -89,7 +89,7 @@ class Rule(Frozen):
         if not self.sign:
             return "a value other than null and false"
         sign = {"=": "", "!=": "not "}.get(self.sign, f"{self.sign} ")
-        return sign + " or ".join(text or "an empty text" for text in self.texts)
+        return sign + " or ".join(text or "empty" for text in self.texts)
 
 
 def values(document: bytes, texts: tuple[str, ...]) -> list[tuple[Rule, str | None, bool]]:

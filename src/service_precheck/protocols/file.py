@@ -128,7 +128,7 @@ def _compare(path: str, rules: tuple[str, ...]) -> list[str]:
         if value is None:
             raise blocked("unexpected-body", f"the JSON in {path} has no {rule.path}")
         if not accepted:
-            state = f"{rule.path} is {printable(value, 80)}"
+            state = f"{rule.path} is {printable(value, 80) or 'empty'}"
             raise blocked("unexpected-body", f"in {path}, {state}, expected {rule.expected()}")
     return [f"{rule.path} is {rule.expected()}" for rule, _, _ in values]
 

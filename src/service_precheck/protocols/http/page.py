@@ -67,7 +67,7 @@ def _compare(
     for rule, value, accepted in values:
         if value is None:
             raise _unexpected(response, page, f"{seen}, but its JSON has no {rule.path}")
-        state = f"{rule.path} is {printable(value, 80)}"
+        state = f"{rule.path} is {printable(value, 80) or 'empty'}"
         if not accepted:
             raise blocked("unexpected-body", f"{seen}, but {state}, expected {rule.expected()}")
         found.append(state)

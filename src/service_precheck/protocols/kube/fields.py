@@ -66,7 +66,7 @@ def compare_fields(
             field = None
         if field is None:
             return Verdict("not-ready", f"exists, but has no field {rule.path}")
-        seen = "***" if hidden else printable(shown(field), 80)
+        seen = "***" if hidden else printable(shown(field), 80) or "empty"
         # Like kubectl, accept any value if the target names none. Even false may be what the user expects.
         if rule.sign and not rule.accepts(field):
             difference = "has another value" if hidden else f"is {seen}, expected {rule.expected()}"
