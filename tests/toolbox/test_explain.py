@@ -86,8 +86,8 @@ def test_a_host_and_a_port(pod: Path) -> None:
 @pytest.mark.parametrize(
     ("name", "service", "condition"),
     [
-        ("mysql.dev", "mysql.dev.svc", "counts only if DNS denies that the namespace dev exists"),
-        ("mysql-0.mysql", "mysql-0.mysql.shop.svc", "does not count, because it could be"),
+        ("mysql.dev", "mysql.dev.svc", "only if DNS denies that the namespace dev exists"),
+        ("mysql-0.mysql", "mysql-0.mysql.shop.svc", "the gate does not accept an address"),
     ],
 )
 def test_a_name_that_a_service_could_have(
@@ -95,12 +95,12 @@ def test_a_name_that_a_service_could_have(
 ) -> None:
     """The output shows when the name outside the cluster counts, and both full spellings."""
     found = fields(told("--resolv-conf", str(pod), f"{name}:3306").stdout)
-    assert found["name as written"][0].startswith(condition)
-    assert f"write {service} for the one in the cluster," in found["name as written"]
-    assert f"or {name}. for the one outside" in found["name as written"]
+    assert any(line.startswith(condition) for line in found["ambiguous"])
+    assert f"write {service} for the server in the cluster," in found["ambiguous"]
+    assert f"or {name}. for the one outside" in found["ambiguous"]
     for full in (service, f"{name}."):
         done = told("--resolv-conf", str(pod), f"{full}:3306")
-        assert "name as written" not in fields(done.stdout)
+        assert "ambiguous" not in fields(done.stdout)
 
 
 def test_the_gate_looks_up_the_names_in_the_output(enter: Enter) -> None:

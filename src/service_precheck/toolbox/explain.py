@@ -235,12 +235,13 @@ def _names(target: Target, host: str, files: Files) -> Iterator[str]:
 def _doubt(candidate: Candidate, config: Config) -> Iterator[str]:
     """Yield the lines about a name outside the cluster that a Service or a pod could have, too."""
     namespace = candidate.service.split(".")[-2]
-    yield _line(
-        "name as written",
-        "does not count, because it could be a name in the pod's own namespace"
-        if namespace == config.namespace
-        else f"counts only if DNS denies that the namespace {namespace} exists",
-    )
-    yield _line("", "gets no login at a public address")
-    yield _line("", f"write {candidate.service} for the one in the cluster,")
+    outside = f"an address for {candidate.name} outside the cluster"
+    if namespace == config.namespace:
+        yield _line("ambiguous", f"the gate does not accept {outside},")
+        yield _line("", "because the pod's own namespace could contain this name")
+    else:
+        yield _line("ambiguous", f"the gate accepts {outside}")
+        yield _line("", f"only if DNS denies that the namespace {namespace} exists;")
+        yield _line("", "even then, it sends no login to a public address")
+    yield _line("", f"write {candidate.service} for the server in the cluster,")
     yield _line("", f"or {candidate.name}. for the one outside")
