@@ -8,9 +8,11 @@ recording, so they run only the other tests. New schemes are included automatica
 from __future__ import annotations
 
 import os
+import re
 import time
 import tracemalloc
 from collections.abc import Iterator
+from pathlib import Path
 from random import Random
 
 import pytest
@@ -21,7 +23,7 @@ from service_precheck.targets.grammar import parse
 from tests.bed.asking import Ask
 from tests.bed.facts import Lie, folder_of, protocol_of
 from tests.bed.mutation import mutate
-from tests.bed.recording import all_recordings, at, play, steady_random
+from tests.bed.recording import all_recordings, at, play, replay, steady_random
 from tests.bed.sockets import Behaviour, Server, close, flood, hang, reset, say
 from tests.bed.tls import TLS, Authority
 
@@ -326,6 +328,36 @@ def test_the_unchanged_recording_is_ready(name: str, ask: Ask, authority: Author
     with play(RECORDINGS[name], authority) as target, steady_random():
         verdict = ask(target, 5)
     assert verdict.ready, verdict.seen
+
+
+def sends_password_in_a_line(name: str) -> bool:
+    """Return True if the client in a recording without TLS sent its password in a line of text."""
+    recording = RECORDINGS[name]
+    login = re.search(r"://[^:@/]*:([^@/]+)@", recording.target)
+    if login is None or recording.speaks_tls:
+        return False
+    line = re.compile(re.escape(login[1].encode()) + rb"[ -~]*\r?\n")
+    steps = (step for steps in recording.connections for step in steps)
+    return any(sender == "client" and line.search(data) for sender, data in steps)
+
+
+@pytest.mark.parametrize("name", [name for name in RECORDINGS if sends_password_in_a_line(name)])
+@pytest.mark.parametrize("end", ["\n", "\r\n"])
+def test_a_line_break_in_a_password_starts_no_command(
+    name: str, end: str, ask: Ask, authority: Authority, tmp_path: Path
+) -> None:
+    """A password from a file can contain a line break. The server must not take the rest for a command.
+
+    The probe may send such a password only after its length, as in Redis's protocol.
+    """
+    password = f"first{end}INJECTED".encode()
+    (tmp_path / "password").write_bytes(password)
+    text = re.sub(r":[^:@/]+@", "@", RECORDINGS[name].target, count=1).replace("://@", "://")
+    with Server(replay(RECORDINGS[name], patience=0.2)) as server, steady_random():
+        ask(f"{at(text, server.address, authority)}#password-file={tmp_path}/password", 2)
+        received = b"".join(bytes(connection.received) for connection in server.connections)
+    unframed = received.replace(b"%d\r\n%s" % (len(password), password), b"")
+    assert b"\nINJECTED" not in unframed, "the probe must reject a password with a line break"
 
 
 @recorded
