@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+
 import pytest
 
 from service_precheck import net
@@ -134,6 +136,38 @@ def test_what_needs_a_login(name: str, asked: str) -> None:
     parse(f"{name}://me:pw@a{asked}")
     # Without these parts, the gate can probe the service without a login.
     parse(f"{name}://a")
+
+
+URLS = [
+    name for name in schemes.BUILT_IN if getattr(schemes.load(name), "form", "") in ("url", "hosts")
+]
+
+
+def accepted(name: str, tail: str) -> list[Target]:
+    """Return the targets that end with `tail` and have no mistake. Try them with and without a login."""
+    targets = []
+    for login in ("", ":pw@", "me:pw@"):
+        with contextlib.suppress(OperatorError):
+            target = parse(f"{name}://{login}a:1{tail}")
+            assert isinstance(target, Target)
+            targets.append(target)
+    return targets
+
+
+@pytest.mark.parametrize("name", URLS)
+def test_an_unused_path_is_a_mistake(name: str) -> None:
+    """A scheme accepts a path only if its probe uses it. Otherwise, the gate would prove less than it seems."""
+    has_path = any(accepted(name, path) for path in ("/shop", "/1"))
+    assert has_path == facts_of(name).uses_path, (
+        "reject the path in the scheme's `check`, or set `uses_path` in facts.py if the probe uses it"
+    )
+
+
+@pytest.mark.parametrize("name", [name for name in URLS if name not in ("http", "https")])
+def test_an_unknown_parameter_is_reported(name: str) -> None:
+    """An unknown parameter in the query is a mistake, or the log has a note. Only a web page may have any."""
+    for target in accepted(name, "?unknown=1"):
+        assert "?unknown=" in "".join(target.notes), "reject the query in the scheme's `check`"
 
 
 def test_a_certificate_is_a_login() -> None:

@@ -15,4 +15,5 @@ FACTS = Facts(
     lies={"amqp": (Lie(b"\x00\x32\x00\x0b", b"\x00\x32\x00\x0c", "protocol"),)},
     needs_login=("#queue=new", "#exchange=events", "#alarms", "/shop"),
     path="a vhost",
+    uses_path=True,
 )

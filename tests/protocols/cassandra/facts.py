@@ -16,4 +16,5 @@ FACTS = Facts(
         )
     },
     lies={"cassandra": (Lie(b"partition_key", b"regular-value", "missing-object"),)},
+    uses_path=True,
 )

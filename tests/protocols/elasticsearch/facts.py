@@ -25,4 +25,5 @@ FACTS = Facts(
             Lie(b'"state":"open"', b'"state":"close"', "protocol"),
         )
     },
+    uses_path=True,
 )

@@ -4,4 +4,4 @@ from __future__ import annotations
 
 from tests.bed.facts import Facts
 
-FACTS = Facts(user_alone=True)
+FACTS = Facts(user_alone=True, uses_path=True)

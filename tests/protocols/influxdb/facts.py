@@ -16,4 +16,5 @@ FACTS = Facts(
         )
     },
     user_alone=True,
+    uses_path=True,
 )

@@ -26,4 +26,5 @@ FACTS = Facts(
             Lie(b"v=f", b"v=g", "protocol"),
         )
     },
+    uses_path=True,
 )

@@ -33,4 +33,5 @@ FACTS = Facts(
     ),
     path="a database",
     user_alone=True,
+    uses_path=True,
 )

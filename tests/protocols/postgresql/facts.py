@@ -33,4 +33,5 @@ FACTS = Facts(
     needs_login=("#role=primary", "#max-lag=3s", "#table=a", "#query=SELECT 1", "/shop"),
     path="a database",
     user_alone=True,
+    uses_path=True,
 )

@@ -29,4 +29,5 @@ FACTS = Facts(
         ),
     },
     user_alone=True,
+    uses_path=True,
 )

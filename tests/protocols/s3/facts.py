@@ -18,4 +18,5 @@ FACTS = Facts(
         )
     },
     lies={"s3": (Lie(b"<Key>", b"<Kex>", "missing-object"),)},
+    uses_path=True,
 )

@@ -19,4 +19,5 @@ FACTS = Facts(
             Lie(b"default\x10\x01", b"default\x10\x02", "not-ready"),
         )
     },
+    uses_path=True,
 )

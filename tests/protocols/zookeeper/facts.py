@@ -17,4 +17,5 @@ FACTS = Facts(
         )
     },
     lies={"zookeeper": (Lie(b"Mode: standalone", b"Mode: follower\n\n", "not-ready"),)},
+    uses_path=True,
 )
