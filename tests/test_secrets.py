@@ -210,6 +210,11 @@ def scheme_of(name: str) -> Scheme:
     return scheme
 
 
+def login_with_canary(scheme: Scheme) -> str:
+    """Return the login for a URL, with the canary as its password. Some services have no users."""
+    return f"user:{CANARY}" if scheme.option("user") else f":{CANARY}"
+
+
 def of_schemes(ports: Sequence[int], secret: Path) -> Iterator[str]:
     """Generate targets of all schemes, with the canary as their secret. The servers on these ports use
     another protocol."""
@@ -217,7 +222,7 @@ def of_schemes(ports: Sequence[int], secret: Path) -> Iterator[str]:
         scheme = scheme_of(name)
         for port in ports:
             if scheme.option("password-file") is not None:
-                yield f"{name}://user:{CANARY}@127.0.0.1:{port}"
+                yield f"{name}://{login_with_canary(scheme)}@127.0.0.1:{port}"
             for option in secrets(scheme, secret, f"127.0.0.1:{port}"):
                 yield f"{name}://127.0.0.1:{port}{option}"
 
@@ -241,7 +246,7 @@ def with_canary(recording: Recording, secret: Path) -> Iterator[str]:
         if not is_secret(option):
             rest += f"#{given}"
     if scheme.option("password-file") is not None:
-        yield f"{scheme.name}://user:{CANARY}@{{place}}{rest}"
+        yield f"{scheme.name}://{login_with_canary(scheme)}@{{place}}{rest}"
     for given in secrets(scheme, secret, "{place}"):
         yield f"{scheme.name}://{{place}}{rest}{given}"
     if "{kubeconfig}" in rest:
