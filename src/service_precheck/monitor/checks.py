@@ -2,7 +2,8 @@
 
 Each call runs in a thread of its own. If a function never returns, only this thread hangs, and the check fails until
 the function returns. An asynchronous function runs in the application's event loop, and never in another one: there, it
-could neither use the application's connections nor notice a deadlock.
+could neither use the application's connections nor notice a deadlock. With gevent, each call is a greenlet instead of
+a thread, because gevent's sockets belong to one thread.
 
 The text of an exception may contain any secret of the application, so nobody sees more than its type and place. To
 show a reason, a check raises `blocked` of `service_precheck.plugin`.
@@ -23,6 +24,7 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     import asyncio
     from collections.abc import Awaitable, Callable
+    from types import FrameType
     from typing import Any
 
     from ..net.stream import Attempt
@@ -94,7 +96,8 @@ class Checks:
 
     def _find_hub(self) -> None:
         monkey = sys.modules.get("gevent.monkey")
-        if monkey is not None and monkey.is_module_patched("socket"):
+        # The hub runs nothing until its thread waits in gevent. In gunicorn's worker, that is after the patches.
+        if monkey is not None and (monkey.is_module_patched("socket") or _in_gevent_worker()):
             self._hub = sys.modules["gevent"].get_hub()
 
     def root(self) -> Group:
@@ -158,6 +161,18 @@ class Checks:
                 result.close()
             return blocked("failed", "the check has no event loop to run in", LOOP_ADVICE)
         return asyncio.run_coroutine_threadsafe(finish(), self.loop).result()
+
+
+def _in_gevent_worker() -> bool:
+    """Return True in the main thread of gunicorn's gevent worker, even between its fork and its patches."""
+    frame: FrameType | None = sys._getframe()  # noqa: SLF001 documented, in spite of its name
+    while frame is not None:
+        function = frame.f_globals.get("__name__"), frame.f_code.co_name
+        if function == ("gunicorn.arbiter", "spawn_worker"):
+            bases = type(frame.f_locals.get("worker")).__mro__
+            return any(base.__module__ == "gunicorn.workers.ggevent" for base in bases)
+        frame = frame.f_back
+    return False
 
 
 def _hanging(name: str, duration: float) -> Verdict:

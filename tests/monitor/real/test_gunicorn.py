@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import os
 import signal
+import sqlite3
 import sys
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -21,6 +23,7 @@ from service_precheck import Monitor
 
 health = Monitor(every=float(os.environ["EVERY"]))
 
+{check}
 if os.path.exists("with-check"):
     @health.check
     def pool():
@@ -35,13 +38,43 @@ def app(environ, start_response):
 app = health.wrap(app)
 health.serve(int(os.environ["PORT"]))
 """
+GEVENT = ("--worker-class", "gevent")
+# Each call of this check notes whether it runs in the main thread, and whether gevent has patched the sockets.
+GREENLET = """
+from gevent import monkey
+
+get_ident = monkey.get_original("_thread", "get_ident")
+main = get_ident()
+
+@health.check
+def pool():
+    with open("calls", "a") as calls:
+        print(os.getpid(), get_ident() == main, monkey.is_module_patched("socket"), file=calls)
+"""
+# Like psycopg2, SQLite waits without letting other greenlets run.
+BLOCKING = """
+import gevent, sqlite3
+
+def query():
+    connection = sqlite3.connect("orders.db", timeout=100)
+    try:
+        connection.execute("SELECT * FROM sqlite_master")
+    finally:
+        connection.close()
+
+@health.check
+def orders():
+    return gevent.get_hub().threadpool.apply(query)
+"""
 
 
 class Gunicorn(Replica):
     """gunicorn with four workers. The application listens on the port `app`, and shows what it knows about the cache."""
 
-    def __init__(self, folder: Path, target: str, *options: str, in_pod: bool = True) -> None:
-        (folder / "shop.py").write_text(APP)
+    def __init__(
+        self, folder: Path, target: str, *options: str, in_pod: bool = True, check: str = ""
+    ) -> None:
+        (folder / "shop.py").write_text(APP.format(check=check))
         self.app = free_port()
         program = str(Path(sys.executable).with_name("gunicorn"))
         bind = ("--bind", f"127.0.0.1:{self.app}", "--chdir", str(folder))
@@ -122,6 +155,41 @@ def test_the_master_runs_no_checks(tmp_path: Path) -> None:
         (tmp_path / "connected").touch()
         server.wait_for("/readyz", "pass")
         assert str(server.pid) not in (tmp_path / "callers").read_text().split()
+
+
+@pytest.mark.parametrize("options", [(), ("--preload",)])
+def test_checks_are_greenlets(tmp_path: Path, options: tuple[str, ...]) -> None:
+    """In a gevent worker, even the first call is a greenlet of the main thread, and comes after gunicorn's patches.
+    Other threads cannot use the application's connections."""
+    # This hook leaves time for a call between the fork and the patches.
+    config = tmp_path / "slow.py"
+    config.write_text("import time\ndef post_fork(server, worker): time.sleep(0.5)")
+    options += ("--config", str(config))
+    calls = tmp_path / "calls"
+    calls.touch()
+    with Gunicorn(tmp_path, "file:///etc#name=cache", *GEVENT, *options, check=GREENLET) as server:
+        server.wait_for("/readyz", "pass")
+        server.wait_until(lambda: len(set(calls.read_text().splitlines())) >= 4)
+        expected = {f"{worker} True True" for worker in server.workers()}
+        assert set(calls.read_text().splitlines()) == expected
+
+
+@pytest.mark.parametrize("options", [(), ("--preload",)])
+def test_a_blocking_driver_in_the_threadpool(tmp_path: Path, options: tuple[str, ...]) -> None:
+    """As the documentation advises, a check passes a blocking driver to gevent's threads. While the driver waits, the
+    check fails, and the workers answer requests."""
+    with (
+        closing(sqlite3.connect(tmp_path / "orders.db")) as database,
+        Gunicorn(tmp_path, "file:///etc#name=cache", *GEVENT, *options, check=BLOCKING) as server,
+    ):
+        server.wait_for("/readyz", "pass")
+        database.execute("BEGIN EXCLUSIVE")
+        server.wait_for("/healthz", "orders has not returned")
+        for _ in range(8):
+            assert server.ask("/", server.app) == (200, "True")
+        database.rollback()
+        server.wait_until(lambda: "has not returned" not in server.ask("/healthz")[1])
+        server.wait_for("/readyz", "pass")
 
 
 def test_the_master_does_not_reap_commands(tmp_path: Path) -> None:
