@@ -206,7 +206,10 @@ PAIRS = [line.rsplit(" | ", 1) for line in TRANSLATIONS.strip().split("\n")]
 
 
 def caveat(command: str, right: str) -> str:
-    """Return the words that follow a target with a program, a masked value or a dropped user."""
+    """Return the words that follow a target with a program, a masked value, a dropped login or a socket."""
+    if "#unix-socket=" in right:
+        advice = ". From another container, write the service's name instead of localhost, and remove #unix-socket"
+        return caveat(command, right.replace("#unix-socket=", "")) + advice
     if "pg_isready" in command and " -U" in command:
         return " (like pg_isready, this does not log in; to check the user and the database, see psql in docs/arriving.md)"
     if "***" in right:

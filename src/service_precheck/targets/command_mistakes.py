@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 _PAGE = "see 'What you have, what you write' in the documentation (docs/arriving.md)"
 _ONLY_CHECKS = " if the program only checks, because the gate kills each attempt at its time limit"
 _NO_LOGIN = " (like pg_isready, this does not log in; to check the user and the database, see psql in docs/arriving.md)"
+_SOCKET = ". From another container, write the service's name instead of localhost, and remove #unix-socket"
 # The variables in which other tools look for their targets. The first two belong to docker-compose-wait, the others
 # to kubernetes-entrypoint. In the targets, {0} stands for `NAMESPACE/`, and {1} for the name.
 _VARIABLES = {
@@ -167,6 +168,8 @@ def _mistake(tool: str, translation: Sequence[str], place: str, after: str = "")
         after += _ONLY_CHECKS
     if any("***" in word for word in translation):
         after = f", with your own value in place of ***{after}"
+    if any(re.search("://localhost.*#unix-socket=", word) for word in translation):
+        after += _SOCKET
     # An option and its value are two arguments.
     words = (word for one in translation for word in (one.split() if one[:2] == "--" else [one]))
     right = suggestion(*words) + after if translation else _PAGE
