@@ -212,6 +212,11 @@ def caveat(command: str, right: str) -> str:
         return caveat(command, right.replace("#unix-socket=", "")) + advice
     if "pg_isready" in command and " -U" in command:
         return " (like pg_isready, this does not log in; to check the user and the database, see psql in docs/arriving.md)"
+    if "mysqladmin" in command and " ping" in command and " -u" in command:
+        return (
+            " (like mysqladmin ping, this is ready even if the password is wrong; "
+            "to check the login, add #user= and #password-env=)"
+        )
     if "***" in right:
         return ", with your own value in place of ***"
     text = " if the program only checks, because the gate kills each attempt at its time limit"

@@ -22,7 +22,16 @@ if TYPE_CHECKING:
 
 _PAGE = "see 'What you have, what you write' in the documentation (docs/arriving.md)"
 _ONLY_CHECKS = " if the program only checks, because the gate kills each attempt at its time limit"
-_NO_LOGIN = " (like pg_isready, this does not log in; to check the user and the database, see psql in docs/arriving.md)"
+# Commands whose translations drop the login, and the remarks about this.
+_NO_LOGIN = {
+    r"pg_isready [^;&|]*(?<= )(?:-U|--username)": (
+        " (like pg_isready, this does not log in; to check the user and the database, see psql in docs/arriving.md)"
+    ),
+    r"(?:mysqladmin|mariadb-admin)(?=[^;&|]* ping\b)[^;&|]* (?:-[up]|--user|--password)": (
+        " (like mysqladmin ping, this is ready even if the password is wrong; "
+        "to check the login, add #user= and #password-env=)"
+    ),
+}
 _SOCKET = ". From another container, write the service's name instead of localhost, and remove #unix-socket"
 # The variables in which other tools look for their targets. The first two belong to docker-compose-wait, the others
 # to kubernetes-entrypoint. In the targets, {0} stands for `NAMESPACE/`, and {1} for the name.
@@ -100,9 +109,8 @@ def explain_command(text: str) -> Mistake | None:
 
 
 def _unused_login(command: str) -> str:
-    """Return a remark if the translation drops the user of `pg_isready`."""
-    found = re.search(r"pg_isready [^;&|]*(?<= )(?:-U|--username)", command)
-    return _NO_LOGIN if found else ""
+    """Return a remark if the translation drops the login of `pg_isready` or `mysqladmin ping`."""
+    return "".join(remark for pattern, remark in _NO_LOGIN.items() if re.search(pattern, command))
 
 
 def _explain_substitution(text: str) -> Mistake | None:
