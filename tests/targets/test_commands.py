@@ -686,3 +686,21 @@ def test_two_targets_on_a_folded_line(line: str) -> None:
 def test_spaces_that_belong_to_a_value(line: str) -> None:
     """Values may contain spaces if no target seems to follow them."""
     understand([line], {})
+
+
+@pytest.mark.parametrize(
+    ("text", "right"),
+    [
+        ('["CMD-SHELL", "pg_isready -h db || exit 1"]', "postgresql://db"),
+        ('["CMD","redis-cli","ping"]', "redis://localhost"),
+        ('[ "CMD", "nc", "-z", "$HOST", "80" ]', "'$(HOST):80'"),
+        ('["sh", "-c", "until nc -z db 5432; do sleep 1; done"]', "db:5432"),
+        (r'["sh", "-c", "until nc -z \"$HOST\" 80; do sleep 1; done"]', "'$(HOST):80'"),
+        ('["redis-cli", "-a", "secret99", "ping"]', "'redis://localhost#password-file=PATH'"),
+    ],
+)
+def test_a_command_as_a_list(text: str, right: str) -> None:
+    """People paste the whole `command` or `test` from a YAML file."""
+    message = told(text)
+    assert message.startswith("this is written for ")
+    assert through_a_shell(message.partition("; write ")[2]) == shlex.split(right)

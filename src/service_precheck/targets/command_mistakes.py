@@ -96,6 +96,7 @@ def explain_command(text: str) -> Mistake | None:
     """Return a mistake if the text of a target is the command of another tool."""
     if mistake := explain_variables(dict([text.split("=", 1)]) if "=" in text else {}):
         return mistake
+    text = _without_brackets(text)
     try:
         tool, translation = recognized(shlex.split(text), text)
     except ValueError:
@@ -106,6 +107,21 @@ def explain_command(text: str) -> Mistake | None:
     targets = [word + "".join(limits) for word in translation if word[:2] != "--"]
     after = f", and end the gate's arguments with {COMMAND}" * (COMMAND in translation)
     return _mistake(tool, targets, "", after + _unused_login(text))
+
+
+def _without_brackets(text: str) -> str:
+    """Return the command in a list such as `["sh", "-c", "..."]`. Return any other text unchanged."""
+    try:
+        words = json.loads(text)
+    except (RecursionError, ValueError):
+        return text
+    if not isinstance(words, list) or not all(isinstance(word, str) for word in words):
+        return text
+    if words[:1] == ["CMD-SHELL"]:
+        return " ".join(words)
+    # In double quotes, a variable remains a variable.
+    escaped = (re.sub(r'["\\]', r"\\\g<0>", word) for word in words)
+    return " ".join(word if re.fullmatch(r"[\w./:=-]+", word) else f'"{word}"' for word in escaped)
 
 
 def _unused_login(command: str) -> str:
