@@ -18,6 +18,7 @@ from tests.bed.asking import Ask
 # Each command, and the arguments that do the same.
 TRANSLATIONS = """
 nc -z db 5432 | db:5432
+curl 'http://es/h?wait_for_status=yellow&timeout=50s' | http://es/h?wait_for_status=yellow&timeout=50s#status=200-599
 nc -zvw2 $DB_HOST ${DB_PORT} | $(DB_HOST):$(DB_PORT)
 nc -z -w 30 db 5432 | db:5432#attempt-timeout=30s
 ncat -z -w 500ms db 5432 | db:5432

@@ -94,6 +94,8 @@ _HOSTS = (
 _MOST_WORDS, _LONGEST = 500, 4096
 # An argument that contains a secret, or that comes before one.
 _SECRET = re.compile(r"(?i)pass|secret|token|://.*@|^-p.")
+# Parameters of Elasticsearch's health page. Their values are not secret, so a translation shows them.
+_HARMLESS_PARAMETERS = frozenset(("?timeout", "?wait_for_status"))
 _ASSIGNMENT = re.compile(r"(\w+)=(.*)", re.DOTALL)
 # Passwords before a command, which its translation can use. Other variables may change what it checks.
 _PASSWORDS = ("AWS_SECRET_ACCESS_KEY=", "PGPASSWORD=")
@@ -469,7 +471,7 @@ def checked(translation: Sequence[str]) -> list[str]:
             # `mask` compares an option up to its first comma or parenthesis.
             headers = re.findall(r"#(header=([\w-]+):[^#,)]*)", target)
             plain = {option for option, name in headers if name.lower() in HARMLESS_HEADERS}
-            target = mask(target, harmless_names(known) | plain)
+            target = mask(target, harmless_names(known) | plain | _HARMLESS_PARAMETERS)
         shown.append(target)
     return shown
 
