@@ -483,6 +483,41 @@ def test_a_shell_in_the_image_of_the_gate(image: str, rules: list[str]) -> None:
     assert [one.rule for one in findings(graph)] == rules
 
 
+@pytest.mark.parametrize(
+    ("args", "more", "is_missing"),
+    [
+        ("-- python manage.py migrate", {}, True),
+        ("-- ./migrate", {"image": "registry.example:5000/service-precheck:0.1.0"}, True),
+        ("exec:///usr/local/bin/python#arg=manage.py", {}, True),
+        ("-- /tools2/run", {"volumeMounts": [{"mountPath": "/tools"}]}, True),
+        ("-- PASSWORD=secret99", {}, True),
+        ("-- /tools/run", {"volumeMounts": [{"mountPath": "/tools/"}]}, False),
+        ("exec:///tools/run", {"volumeMounts": [{"mountPath": "/tools/run"}]}, False),
+        ("-- run", {"volumeMounts": [{"mountPath": "/usr/bin/run"}]}, False),
+        ("-- ./run", {"volumeMounts": [{"mountPath": "/tools"}], "workingDir": "/tools"}, False),
+        ("-- run", {"env": [{"name": "PATH", "value": "/tools"}]}, False),
+        ("-- run", {"envFrom": [{"secretRef": {"name": "settings"}}]}, False),
+        ("-- $(PROGRAM)", {}, False),
+        ("-- precheck monitor b:80", {}, False),
+        ("exec:///usr/bin/python3#arg=-V", {}, False),
+        ("exec:///bin/check#optional", {}, False),
+        ("any(exec:///bin/check,b:80)", {}, False),
+        ("-- python", {"image": "service-precheck:0.1.0-django"}, False),
+        ("-- python", {"image": "shop/precheck"}, False),
+        ("-- python", {"image": "shop", "command": ["service-precheck"]}, False),
+    ],
+)
+def test_a_program_in_the_image_of_the_gate(
+    args: str, more: dict[str, object], *, is_missing: bool
+) -> None:
+    """A program is an error only if the container needs it and cannot have it."""
+    gate = {"name": "gate", "image": "service-precheck", "args": ["b:80", *args.split()], **more}
+    graph = graph_of(with_pod(workload("a"), initContainers=[gate]), workload("b"), B)
+    found = list(findings(graph))
+    assert [one.rule for one in found] == ["program"] * is_missing
+    assert not any("secret99" in one.wrong for one in found)
+
+
 @pytest.mark.parametrize("words", [("-o", "json", "-n", "shop"), ("-ojson", "-n=shop")])
 def test_the_short_options_of_kubectl(tmp_path: Path, words: tuple[str, ...]) -> None:
     """They mean the same as in `why`."""

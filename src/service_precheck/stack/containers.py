@@ -55,7 +55,7 @@ def may_have(
 
     With `as_port`, a service link that contains a URL does not count.
     """
-    if name in _AUTOMATIC or _may_set(name, container, workload, stack):
+    if name in _AUTOMATIC or may_set(name, container, workload, stack):
         return True
     link = _LINK.fullmatch(name)
     if not link or (as_port and link["url"]):
@@ -66,7 +66,7 @@ def may_have(
 def linked_service(name: str, container: Json, workload: Workload, stack: Stack) -> str:
     """Return the name of the Service without which a container lacks a variable, or ""."""
     link = _LINK.fullmatch(name)
-    if not link or link["service"] == "KUBERNETES" or _may_set(name, container, workload, stack):
+    if not link or link["service"] == "KUBERNETES" or may_set(name, container, workload, stack):
         return ""
     return _service_of(link)
 
@@ -83,7 +83,7 @@ def _may_link(name: str, workload: Workload, stack: Stack) -> bool:
     return name == "kubernetes" or (are_on and not has_no_address)
 
 
-def _may_set(name: str, container: Json, workload: Workload, stack: Stack) -> bool:
+def may_set(name: str, container: Json, workload: Workload, stack: Stack) -> bool:
     """Return True if the manifest of a container may set a variable."""
     return (
         any(text(one, "name") == name for one in parts(container, "env"))

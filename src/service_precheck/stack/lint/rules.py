@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from ...errors import similar
 from ...kubernetes.kinds import built_in
 from ...kubernetes.objects import part, parts
@@ -18,6 +20,7 @@ from ..waits import (
     INIT,
     PROBE,
     STARTUP,
+    Gate,
     Wait,
     containers,
     gate,
@@ -27,6 +30,7 @@ from ..waits import (
     targets_of,
 )
 from .graph import Graph, Need, Stage, name_of
+from .image import lacks
 from .rights import missing_right
 
 TYPE_CHECKING = False
@@ -119,6 +123,7 @@ def _gates(workload: Workload, graph: Graph) -> Iterator[Finding]:
                     yield Finding(ERROR, "target", workload, wrong, NODE_NAME_HINT)
         if has_gate_image(container):
             yield from _links(found.unknown, container, workload, graph.stack)
+            yield from _programs(found, container, workload, graph.stack)
         limit = "--timeout" if found.options.get("timeout") else ""
         if any(node.option("timeout") and not node.option("optional") for node in found.targets):
             limit = limit or "#timeout="
@@ -129,6 +134,28 @@ def _gates(workload: Workload, graph: Graph) -> Iterator[Finding]:
             )
             right = f"remove {limit}, and limit the rollout with progressDeadlineSeconds"
             yield Finding(WARNING, "time-limit", workload, wrong, right)
+
+
+def _programs(found: Gate, container: Json, workload: Workload, stack: Stack) -> Iterator[Finding]:
+    """Yield an error for each program that a gate must run, but that its container lacks."""
+    programs = [
+        target.path
+        for node in found.targets
+        if not node.option("optional")
+        for target in targets_of(node)
+        if target.scheme.name == "exec" and not target.flag("optional")
+    ]
+    words = command(container)
+    # If the arguments are those of another tool, the word after `--` may be a second waiter.
+    if "--" in words and not found.mistakes:
+        programs += words[words.index("--") + 1 :][:1]
+    for program in programs:
+        if lacks(program, container, workload, stack):
+            # This may be a whole command in quotes, with a password in it.
+            shown = program if re.fullmatch(r"[\w./-]+", program) else "a program"
+            wrong = f"the container {text_of(container, 'name')} runs {shown}, which the gate's image does not have"
+            right = "add the gate to your application's image, and use that image"
+            yield Finding(ERROR, "program", workload, wrong, right)
 
 
 def _links(
