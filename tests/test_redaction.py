@@ -5,12 +5,16 @@ from __future__ import annotations
 import base64
 import hashlib
 import html
+import html.entities
 import json
 import re
 import threading
+import time
 import urllib.parse
 
 import pytest
+from hypothesis import given
+from hypothesis import strategies as st
 
 from service_precheck.engine.tree import Leaf
 from service_precheck.model import Secrets, forget_secrets, keep_secret, printable
@@ -47,6 +51,66 @@ def test_every_spelling(secret: str) -> None:
     with Secrets((secret,)):
         for repeated in spellings(secret):
             assert printable(f"denied: {repeated}, sorry") == "denied: ***, sorry", repeated
+
+
+def escapes_of(character: str) -> list[str]:
+    """Return the ways in which JSON, a URL or HTML can spell a character."""
+    percent = "%" + character.encode().hex("%")
+    units = "\\u" + character.encode("utf-16-be").hex(" ", 2).replace(" ", "\\u")
+    code = ord(character)
+    name = html.entities.codepoint2name.get(code) if code < 256 else None
+    return [
+        *(percent, percent.upper(), units, units.upper().replace("U", "u")),
+        *(f"&#{code};", f"&#{code:03};", f"&#x{code:X};", f"&{name};" if name else character),
+        *(character, json.dumps(character)[1:-1], urllib.parse.quote_plus(character)),
+    ]
+
+
+@given(st.text("kZ7 +/=<>'\"üß€😀", min_size=3, max_size=20), st.data())
+def test_any_mix_of_escapes(rest: str, data: st.DataObject) -> None:
+    """A secret is masked whichever of its characters a server escapes, and however it does so (fault 68)."""
+    secret = f"Q{rest}"
+    repeated = "".join(data.draw(st.sampled_from(escapes_of(c))) for c in secret)
+    with Secrets((secret,)):
+        assert printable(f"a%20b &lt; ({repeated}) \\n") == "a%20b &lt; (***) \\n"
+
+
+@pytest.mark.parametrize(
+    ("secret", "repeated"),
+    [
+        ("Tr0ub&dor3", r"Tr0ub\u0026dor3"),
+        ("Tr0ub&dor3", r"Tr0ub\\u0026dor3"),
+        ("Tr0ub&dor3", r"Tr0ub\u0026amp;dor3"),
+        ("Tr0ub&dor3", "Tr0ub%2526dor3"),
+        ("aB3d/Xy9+Qz1/k2=", "aB3d/Xy9%2BQz1/k2%3D"),
+        ("aB3d/Xy9+Qz1/k2=", "aB3d&sol;Xy9&plus;Qz1&sol;k2&equals;"),
+        ("k%41&lt;\\", r"k%41\u0026lt;\\"),
+        ("k%41/z", "k%41%2Fz"),
+        ("k>>>z~~~k", r"az4\u002BPnp\u002Bfn5r"),
+    ],
+)
+def test_escapes_in_escapes(secret: str, repeated: str) -> None:
+    """A secret is masked behind several encoders, and if it contains something that looks like an escape."""
+    with Secrets((secret,)):
+        assert printable(f'{{"key":"{repeated}"}}') == '{"key":"***"}'
+
+
+def test_a_cut_inside_an_escape() -> None:
+    """The start of a secret is masked if the server has cut the text in the middle of an escape."""
+    with Secrets(("p@ss w/rd",)):
+        assert printable("denied: p%40ss%2...") == "denied: ***%2..."
+
+
+def test_many_escapes_and_secrets() -> None:
+    """The time that masking takes grows only in proportion to the length of the text."""
+
+    def duration(count: int) -> float:
+        began = time.process_time()
+        printable(r"Tr0ub\u0026dor3 %2525 &amp;amp; \\\\ &#x %ff " * count)
+        return time.process_time() - began
+
+    with Secrets(("Tr0ub&dor3",)):
+        assert duration(2000) < 30 * duration(200)
 
 
 @pytest.mark.parametrize("before", ["", "a", "me:", "user:"])

@@ -30,42 +30,92 @@ _USUAL = (
 _CUTS = ("'", '"', "`", "...", "\u2026")
 SHORTEST, PART = 4, 8
 
-# The characters, besides letters and digits, that URL encoders leave as they are. The first set is for
-# strict encoders, the second for JavaScript, and the third for paths in Go.
-_LEFT_AS_IS = ("-._~", "-._~!*'()", "-._~$&+=:@")
-_IN_JSON = {'"': '\\"', "\\": "\\\\", "/": "\\/", "\n": "\\n", "\r": "\\r", "\t": "\\t"}
-_IN_HTML = {"&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "'": "&#39;"}
+# The first characters of the escapes in JSON, URLs and HTML. A text may have passed through several encoders,
+# so up to _LAYERS of them are undone, in every order. This bounds the number of passes over a text.
+_MARKS = "\\%&"
+_LAYERS = 3
 
 
 def redact(text: str, secrets: Secrets) -> str:
     """Return `text` with `***` in place of each word that contains a secret, or a part of one."""
     if secrets.forms is None:
         hidden = {value for value in secrets.values if not _is_public(value, secrets.public)}
+        # A server may leave a part of a secret as it is, although this part looks like an escape.
+        plain = {one for value in hidden for _, one in _decodings(value) if len(one) >= SHORTEST}
         forms = {form for value in hidden for form in (value, *_spellings(value))}
-        secrets.forms = tuple(sorted(forms, key=len, reverse=True))
-    for form in secrets.forms:
+        forms |= {one for one in plain if not _is_public(one, secrets.public)}
+        secrets.forms = tuple({_spaced(form) for form in forms})
+    flags = _find_in_layers(text, secrets.forms, _spaced(secrets.public), _LAYERS, {})
+    parts: list[str] = []
+    end = 0
+    while (at := flags.find(1, end)) >= 0:
+        parts += (text[end:at], "***")
+        end = flags.find(0, at)
+        end = len(text) if end < 0 else end
+    return "".join(parts) + text[end:]
+
+
+def _spaced(text: str) -> str:
+    """Return `text` with a space for each `+`. In a URL, one can replace the other."""
+    return text.replace("+", " ")
+
+
+def _decodings(text: str) -> Iterator[tuple[str, str]]:
+    """Yield the mark of each kind of escape that `text` contains, and the text with these escapes decoded."""
+    for mark in _MARKS:
+        if mark in text:
+            from .escapes import decoded
+
+            if (plain := decoded(text, mark)) != text:
+                yield mark, plain
+
+
+def _find_in_layers(
+    text: str, forms: tuple[str, ...], public: str, layers: int, seen: dict[str, int]
+) -> bytearray:
+    """Return 1 for each character of `text` that must be masked, and 0 for all others.
+
+    `seen` contains the decoded texts that were searched already, each with its number of further layers.
+    """
+    flags = _find(_spaced(text), forms, public)
+    for mark, plain in _decodings(text) if layers else ():
+        if seen.get(plain, -1) >= layers - 1:
+            continue
+        seen[plain] = layers - 1
+        inner = _find_in_layers(plain, forms, public, layers - 1, seen)
+        if 1 in inner:
+            from .escapes import spread
+
+            flags = bytearray(map(max, flags, spread(inner, text, mark)))
+    return flags
+
+
+def _find(text: str, forms: tuple[str, ...], public: str) -> bytearray:
+    """Do the same as `_find_in_layers`, but decode nothing."""
+    flags = bytearray(len(text))
+    for form in forms:
         end = 0
         while (at := text.find(form, end)) >= 0:
-            text, end = _without_word(text, at, at + len(form))
-    for form in secrets.forms:
-        text = _without_start(text, form, secrets.public)
+            end = _flag_word(flags, text, at, at + len(form))
+        _flag_starts(flags, text, form, public)
     # The end of a secret is the start of the reversed secret.
-    text, public = text[::-1], secrets.public[::-1]
-    for form in secrets.forms:
-        text = _without_start(text, form[::-1], public)
-    return text[::-1]
+    flags, text, public = flags[::-1], text[::-1], public[::-1]
+    for form in forms:
+        _flag_starts(flags, text, form[::-1], public)
+    return flags[::-1]
 
 
-def _without_word(text: str, at: int, end: int) -> tuple[str, int]:
-    """Return `text` with `***` in place of the part between two positions, and the position after the `***`.
+def _flag_word(flags: bytearray, text: str, at: int, end: int) -> int:
+    """Set the flags between two positions, and return the position after the last one that was set.
 
-    If this part is inside a word, replace the whole word. The rest of it could help to guess the secret.
+    If this part is inside a word, flag the whole word. The rest of it could help to guess the secret.
     """
     while at and text[at - 1].isalnum():
         at -= 1
     while end < len(text) and text[end].isalnum():
         end += 1
-    return f"{text[:at]}***{text[end:]}", at + 3
+    flags[at:end] = b"\1" * (end - at)
+    return end
 
 
 def _is_public(value: str, public: str) -> bool:
@@ -77,8 +127,8 @@ def _is_public(value: str, public: str) -> bool:
     return value in public or value.lower() in _USUAL
 
 
-def _without_start(text: str, form: str, public: str) -> str:
-    """Return `text` with `***` in place of each word that contains only the start of a secret."""
+def _flag_starts(flags: bytearray, text: str, form: str, public: str) -> None:
+    """Set the flags of each word that contains only the start of a secret."""
     start = form[:SHORTEST]
     end = 0
     while (at := text.find(start, end)) >= 0:
@@ -86,8 +136,7 @@ def _without_start(text: str, form: str, public: str) -> str:
         while end < len(text) and end - at < len(form) and text[end] == form[end - at]:
             end += 1
         if _is_part(text, at, end, public):
-            text, end = _without_word(text, at, end)
-    return text
+            end = _flag_word(flags, text, at, end)
 
 
 def _is_part(text: str, at: int, end: int, public: str) -> bool:
@@ -95,13 +144,17 @@ def _is_part(text: str, at: int, end: int, public: str) -> bool:
     part = text[at:end]
     if _is_public(part, public):
         return False
+    if end < len(text) and text[end] in _MARKS:
+        # The cut may be inside an escape.
+        after = text[end + 1 : end + 9]
+        end += 1 + len(after) - len(after.lstrip("#ux0123456789abcdefABCDEF"))
     if end == len(text) or text.startswith(_CUTS, end):
         return len(part) >= PART or not (at and text[at - 1].isalnum())
     return len(part) >= PART and not part.isalpha()
 
 
 def _spellings(value: str) -> Iterator[str]:
-    """Yield other spellings of a value, which a server may use when it repeats the value."""
+    """Yield the spellings of a value that a server may use, apart from those with escapes."""
     try:
         # A variable may contain bytes that are not UTF-8.
         raw = value.encode("utf-8", "surrogateescape")
@@ -117,23 +170,8 @@ def _spellings(value: str) -> Iterator[str]:
             yield found.replace("+", "-").replace("/", "_")
     yield raw.hex()
     yield raw.hex().upper()
-    if value.isascii() and value.isalnum():
+    if value.isascii():
         return
     yield raw.decode("utf-8", "replace")
     # The head of an HTTP response is decoded as Latin-1, although many servers write UTF-8 there.
     yield raw.decode("latin-1")
-    for form in ("%{:02X}", "%{:02x}"):
-        for kept in _LEFT_AS_IS:
-            percent = "".join(
-                chr(byte)
-                if chr(byte) in kept or (byte < 128 and chr(byte).isalnum())
-                else form.format(byte)
-                for byte in raw
-            )
-            yield percent
-            yield percent.replace("%20", "+")
-    for plain in ("", "/"):
-        escaped = "".join(c if c == plain else _IN_JSON.get(c, c) for c in value)
-        yield escaped
-        yield "".join(c if c.isascii() else f"\\u{ord(c):04x}" for c in escaped)
-    yield "".join(_IN_HTML.get(c, c) for c in value)
