@@ -116,11 +116,14 @@ def refuses_login(error: ServerError) -> bool:
     return cause in (REFUSED, "unsupported") or error.code == NEEDS_TLS
 
 
-def explain(error: ServerError, *, tls_off: bool = False, of_query: bool = False) -> NotReady:
+def explain(
+    error: ServerError, *, tls_off: bool = False, of_query: bool = False, of_table: bool = False
+) -> NotReady:
     """Return the verdict on a server's error, as an exception to raise.
 
     `tls_off` means that the target turns TLS off, although some accounts require TLS. `of_query` means that
-    the error comes from the user's own query, not from a statement of the probe.
+    the error comes from the user's own query, not from a statement of the probe. `of_table` means that it
+    comes from reading a table or a view.
     """
     cause = _CAUSES.get(error.code) or (
         _INVALID_QUERY.get(error.state[:2], "not-ready") if of_query else _cause_by_state(error)
@@ -131,6 +134,14 @@ def explain(error: ServerError, *, tls_off: bool = False, of_query: bool = False
     elif "(using password: NO)" in str(error):
         hint = USER_ALONE
     seen = f"{error.peer} returned error {error}"
+    harmless = error.code in _CAUSES or error.state[:2] in _INVALID_QUERY
+    if (of_query or of_table) and not harmless:
+        # Many errors quote a value from a row, and most of them have only the general SQLSTATE HY000.
+        of_data = error.state.startswith("22")
+        description = "a value is invalid or out of range" if of_data else "the query failed"
+        seen = f"{error.peer} returned error {error.code}: {description}"
+        action = "run the query" if of_query else "read the table"
+        hint = f"{action} yourself to see the server's message, which may contain data"
     # A query with a wrong name in it does not prove that its rows are gone.
     return NotReady(Verdict(cause, seen, hint, final=cause == "failed", stale=of_query))
 

@@ -166,7 +166,7 @@ def _check(spec: Spec, server: Client, attempt: Attempt) -> str:
     if spec.tables or spec.query:
         _limit_statements(server, attempt)
     for table in spec.tables:
-        server.query(f"SELECT 1 FROM {_quoted(table)} LIMIT 1")  # noqa: S608 it is quoted
+        _check_table(server, table)
         proven.append(f"has the table {printable(table)}")
     if spec.query:
         _check_query(server, spec.query)
@@ -178,6 +178,15 @@ def _check(spec: Spec, server: Client, attempt: Attempt) -> str:
     if spec.database:
         proven.insert(0, f"has the database {printable(spec.database)}")
     return ", ".join(proven) or "accepts the login and answers a query"
+
+
+def _check_table(server: Client, table: str) -> None:
+    try:
+        server.query(f"SELECT 1 FROM {_quoted(table)} LIMIT 1")  # noqa: S608 it is quoted
+    except ServerError as error:
+        from . import errors
+
+        raise errors.explain(error, of_table=True) from error
 
 
 def _check_query(server: Client, query: str) -> None:

@@ -8,7 +8,7 @@ before 1.20 uses 08P01 for all its errors.
 from __future__ import annotations
 
 from ...errors import NotReady
-from ...model import Verdict
+from ...model import Verdict, printable
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -46,12 +46,22 @@ _POOLER_MESSAGES = (
     ("too many", "overloaded"),
     ("no more connections", "overloaded"),
 )
+# The messages of these codes and classes describe the server or the statement. Others may quote a row.
+_WITHOUT_VALUES = ("08", "0A", "21", "25", "40", "42501", "53", "55", "57")
+# What the verdict shows instead of such a message.
+_DESCRIPTIONS = {
+    "22012": "division by zero",
+    "22": "a value is invalid or out of range",
+    "42601": "the syntax of a value is invalid",
+    "P0": "a function raised an exception",
+}
 
 
-def explain(error: ServerError, *, tls_off: bool) -> NotReady:
+def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> NotReady:
     """Return the verdict on a server's error, as an exception to raise.
 
-    `tls_off` means that the target turns TLS off, although pg_hba.conf may require TLS.
+    `tls_off` means that the target turns TLS off, although pg_hba.conf may require TLS. `of_query` means that
+    the error comes from the user's own query.
     """
     code, message = error.code, error.fields.get("M", "")
     # Only a server that cannot start a process sends an error without a code.
@@ -72,6 +82,18 @@ def explain(error: ServerError, *, tls_off: bool) -> NotReady:
     elif code == "57014":
         hint = "use a faster query, or a longer #attempt-timeout="
     seen = f"{error.peer} returned {error}"
+    if of_query and _may_quote_a_row(error):
+        other = "an object does not exist" if cause == "missing-object" else "the query failed"
+        description = _DESCRIPTIONS.get(code) or _DESCRIPTIONS.get(code[:2], other)
+        seen = f"{error.peer} returned ERROR {printable(code)}: {description}"
+        hint = "run the query yourself to see the server's message, which may contain data"
     # A query with a wrong name in it does not prove that its rows are gone.
     stale = cause == "missing-object"
     return NotReady(Verdict(cause, seen, hint, final=cause == "failed", stale=stale))
+
+
+def _may_quote_a_row(error: ServerError) -> bool:
+    """Return True if the message of a query's error may contain a value from a table."""
+    # The server finds these errors in the text of the query, before it reads a row.
+    in_text = "P" in error.fields or error.fields.get("R") == "exec_parse_message"
+    return not (in_text or error.fatal or error.code.startswith(_WITHOUT_VALUES))

@@ -131,10 +131,7 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verd
         if spec.table:
             state.read_table(spec, server, rows[0])
         if spec.query:
-            from ...net.sql import check_row
-
-            left = attempt.deadline - net.monotonic()
-            check_row(server.peer, server.first_row(spec.query, left * QUERY_SHARE))
+            _check_query(spec, server, attempt)
             proven += ", returns a row for the query"
     finally:
         server.end()
@@ -143,10 +140,21 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verd
     return ready(f"{server.peer} {proven} ({', '.join(details)})")
 
 
-def _explain(spec: Spec, error: ServerError) -> NotReady:
+def _check_query(spec: Spec, server: Client, attempt: Attempt) -> None:
+    from ...net.sql import check_row
+
+    left = attempt.deadline - net.monotonic()
+    try:
+        row = server.first_row(spec.query, left * QUERY_SHARE)
+    except ServerError as error:
+        raise _explain(spec, error, of_query=True) from error
+    check_row(server.peer, row)
+
+
+def _explain(spec: Spec, error: ServerError, *, of_query: bool = False) -> NotReady:
     from . import errors
 
-    return errors.explain(error, tls_off=spec.tls == "off")
+    return errors.explain(error, tls_off=spec.tls == "off", of_query=of_query)
 
 
 SCHEMES = (

@@ -310,6 +310,21 @@ def test_an_error_after_the_first_row(ask: Ask, db: MariaDB) -> None:
     assert "1690" in verdict.seen
 
 
+def test_an_error_with_a_value(ask: Ask, db: MariaDB) -> None:
+    """The verdict does not contain an error's message if it may quote a row."""
+    of = f"mysql://app:geheim-17@{db.place}/shop"
+    query = "SELECT 1 FROM shop.migrations WHERE shop.refuse(version)"
+    db.sql(
+        "CREATE FUNCTION shop.refuse(a TEXT) RETURNS INT NO SQL "
+        "BEGIN SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = a; RETURN 1; END",
+        f"CREATE VIEW shop.broken AS {query}",
+    )
+    for option in (f"#query={query}", "#table=broken"):
+        assert ask(of + option).seen == f"{db.place} returned error 1644: the query failed"
+    verdict = ask(f"{of}#query=SELECT EXP(1000 * version) FROM migrations")
+    not_ready(verdict, "not-ready", "1690: a value is invalid or out of range", "run the query")
+
+
 def test_many_and_long_rows(ask: Ask, db: MariaDB) -> None:
     """The probe reads the whole result of a query, even if it has many rows or very long ones."""
     of = f"mysql://app:geheim-17@{db.place}/shop#query="

@@ -301,6 +301,24 @@ def test_query_fails(server: PostgreSQL, ask: Ask, query: str) -> None:
     assert server.sql("SELECT count(*), to_regclass('made') FROM counted", "shop") == [(1, None)]
 
 
+@pytest.mark.parametrize(
+    ("value", "shown"),
+    [
+        ("a::int", "22P02: a value is invalid or out of range"),
+        ("a::json", "22P02: a value is invalid or out of range"),
+        ("a::regclass", "42P01: an object does not exist"),
+        ("to_tsquery(a || ' &')", "42601: the syntax of a value is invalid"),
+        ("b", '42703: column "b" does not exist'),
+    ],
+)
+def test_error_with_a_value(server: PostgreSQL, ask: Ask, value: str, shown: str) -> None:
+    """The verdict does not contain an error's message if it may quote a row."""
+    server.sql("CREATE TABLE IF NOT EXISTS people AS SELECT 'alice' AS a", "shop")
+    server.sql("GRANT SELECT ON people TO app", "shop")
+    verdict = ask(f"postgresql://app:{WORD}@{server.address}/shop#query=SELECT {value} FROM people")
+    assert verdict.seen == f"{server.address} returned ERROR {shown}"
+
+
 def test_query_that_takes_too_long(server: PostgreSQL, ask: Ask) -> None:
     """The server itself ends a query that takes too long, so no query keeps running after the attempt."""
     place = f"postgresql://app:{WORD}@{server.address}/shop"
