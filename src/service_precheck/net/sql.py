@@ -12,7 +12,7 @@ def check_row(peer: str, row: tuple[str | None, ...] | None) -> None:
     """Raise NotReady if a query has no first row, or if this row is a single NULL, false or 0.
 
     Queries such as `SELECT EXISTS (...)` and `SELECT count(*)` always return a row. The message never
-    contains the server's text.
+    contains the server's text. Spaces at the end of a value do not count, because `char(n)` adds them.
     """
     if row is None:
         found = "no row"
@@ -20,9 +20,9 @@ def check_row(peer: str, row: tuple[str | None, ...] | None) -> None:
         return
     elif row[0] is None:
         found = "NULL"
-    elif row[0].lower() in _FALSE:
+    elif (value := row[0].rstrip(" ")).lower() in _FALSE:
         found = "false"
-    elif set(row[0].removeprefix("-").replace(".", "", 1)) == {"0"}:
+    elif set(value.removeprefix("-").replace(".", "", 1)) == {"0"}:
         found = "0"
     else:
         return

@@ -257,6 +257,8 @@ def test_query(server: PostgreSQL, ask: Ask) -> None:
         ("count(*) > 0 WHERE 1 = 0", "false"),
         ("count(*) WHERE 1 = 0", "0"),
         ("0.00", "0"),
+        ("'0'::char(3)", "0"),
+        ("'f'::char(5)", "false"),
         ("to_regclass('nope')", "NULL"),
         *((value, "") for value in ("1 = 1", "10", "0.01", "'0.0.0'", "''", "0, NULL")),
     ],
