@@ -66,6 +66,8 @@ _CAUSES = {
     1927: "not-ready",
     3032: "not-ready",
     4031: "not-ready",
+    # The statements in `init_connect` have failed.
+    1184: "not-ready",
     # ProxySQL cannot reach a server.
     9001: "not-ready",
     # A lock or a query exceeded the time limit. The probe sets this limit so that both end with the
@@ -94,6 +96,7 @@ _HINTS = {
     "client that keeps connecting without a login, such as a TCP check",
     1130: "create an account for this address, such as CREATE USER 'app'@'10.%'",
     1142: "run GRANT SELECT ON DATABASE.TABLE TO USER; the error is the same if the table does not exist",
+    1184: "check the statements in init_connect; the server's log contains their error",
     1203: "raise max_user_connections, or close other connections of this account",
     1226: "raise the limits of this account, such as MAX_USER_CONNECTIONS",
     1227: "run GRANT REPLICA MONITOR (MariaDB) or GRANT REPLICATION CLIENT (MySQL) ON *.* TO USER",

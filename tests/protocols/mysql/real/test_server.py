@@ -360,6 +360,16 @@ def test_read_only(ask: Ask, db: MariaDB, variable: str) -> None:
         db.sql(f"SET GLOBAL {variable} = 0")
 
 
+def test_init_connect_fails(ask: Ask, db: MariaDB) -> None:
+    """If the statements in `init_connect` fail, the cause is `not-ready`."""
+    db.sql("SET GLOBAL init_connect = 'SELECT * FROM shop.nowhere'")
+    try:
+        not_ready(ask(f"mysql://app:geheim-17@{db.place}"), "not-ready", "1184", "init_connect")
+        assert not driver(db)
+    finally:
+        db.sql("SET GLOBAL init_connect = ''")
+
+
 def test_no_galera(ask: Ask, db: MariaDB) -> None:
     """With `galera`, a server that does not belong to a cluster is not ready."""
     verdict = ask(f"mysql://app:geheim-17@{db.place}#galera")
