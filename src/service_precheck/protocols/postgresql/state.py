@@ -56,7 +56,10 @@ def query(spec: Spec) -> str:
         # Unlike a SELECT from the table, this waits for no lock, and logs no error while the table is
         # missing.
         table = f"to_regclass({_literal(spec.table)})"
-        columns += [f"has_any_column_privilege({table}, 'SELECT')", _hiding_schema(spec.table)]
+        # No privilege makes an index or a type readable. Let them pass, so that `read_table` reports them.
+        other = f"(SELECT relkind IN ('i', 'I', 'c') FROM pg_class WHERE oid = {table})"  # noqa: S608
+        readable = f"has_any_column_privilege({table}, 'SELECT') OR {other}"
+        columns += [readable, _hiding_schema(spec.table)]
         for value in ("relispopulated", "relpersistence = 'u' AND pg_is_in_recovery()"):
             columns.append(f"(SELECT {value} FROM pg_class WHERE oid = {table})")  # noqa: S608
         # The last column is the table's name, which the server quotes for `read_table`.

@@ -174,9 +174,10 @@ def test_kinds_of_relations(server: PostgreSQL, ask: Ask) -> None:
     place = f"postgresql://postgres@localhost/postgres#unix-socket={server.path}"
     server.sql("CREATE TABLE keyed (id serial PRIMARY KEY); CREATE TYPE pair AS (a int)")
     for name in ("keyed_pkey", "pair"):
-        verdict = ask(f"{place}#table={name}")
-        assert (verdict.cause, verdict.final) == ("not-ready", False)
-        assert "42809" in verdict.seen
+        for login in (place, f"postgresql://app:{WORD}@{server.address}/postgres"):
+            verdict = ask(f"{login}#table={name}")
+            assert (verdict.cause, verdict.final) == ("not-ready", False)
+            assert "42809" in verdict.seen
     assert ask(f"{place}#table=keyed_id_seq").ready
 
 
