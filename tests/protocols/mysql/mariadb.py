@@ -147,6 +147,14 @@ class MariaDB:
         """The server's process."""
         return self._daemon
 
+    def restart_with(self, *options: str) -> None:
+        """Stop the server, and start it with the same data and these further options."""
+        self.stop()
+        self._daemon.__exit__(None, None, None)
+        self._options += options
+        self._daemon = Daemon(*self._argv(), inside=self._inside).__enter__()
+        self.wait()
+
     def wait(self) -> None:
         """Wait until the server accepts a login through its socket."""
         self._daemon.wait_until(self._answers)

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
 # A variable that is off has one of these values, depending on the server.
 _OFF = ("0", "OFF")
+_RECOVERY = "innodb_force_recovery"
 _SYNTAX_ERROR = 1064
 _GALERA = ("cluster_size", "cluster_state_uuid", "cluster_status", "local_state_comment", "ready")
 
@@ -23,18 +24,25 @@ _GALERA = ("cluster_size", "cluster_state_uuid", "cluster_status", "local_state_
 def check_writable(server: Client) -> str:
     """Check that the server takes writes, and return a description for the verdict.
 
-    Raises NotReady (`read-only`, `protocol`). Apart from `read_only`, three variables can prevent writes.
+    Raises NotReady (`read-only`, `protocol`). Apart from `read_only`, four variables can prevent writes.
     `super_read_only` (only in MySQL) also stops administrators. `innodb_read_only` is on in the replicas of
-    Aurora. `transaction_read_only` is the default for new sessions.
+    Aurora. `transaction_read_only` is read from the session, because `init_connect` can set it there.
+    `innodb_force_recovery` prevents writes from level 1 in MySQL, and from level 5 in MariaDB.
     """
     old = server.greeting.mariadb or server.greeting.version.startswith("5.")
     names = ["read_only", "innodb_read_only", "tx_read_only" if old else "transaction_read_only"]
     if not server.greeting.mariadb:
         names.insert(0, "super_read_only")
-    rows = server.query("SELECT " + ", ".join(f"@@global.{name} AS {name}" for name in names))
+    columns = [f"@@global.{name} AS {name}" for name in names[:-1]]
+    columns += [f"@@session.{names[-1]} AS {names[-1]}", f"@@global.{_RECOVERY} AS {_RECOVERY}"]
+    rows = server.query(f"SELECT {', '.join(columns)}")
     row = rows[0] if rows else {}
-    if any(row.get(name) is None for name in names):
+    if any(row.get(name) is None for name in (*names, _RECOVERY)):
         raise blocked("protocol", f"{server.peer} does not report whether it is read-only")
+    level = row[_RECOVERY] or ""
+    if level not in (("0", "1", "2", "3", "4") if server.greeting.mariadb else _OFF):
+        seen = f"{server.peer} rejects writes: {_RECOVERY} is {printable(level, 20)}"
+        raise blocked("read-only", seen, f"finish the recovery, and restart without {_RECOVERY}")
     on = [name for name in names if row[name] not in _OFF]
     if on:
         hint = "wait until this server becomes the primary, or use the primary's address"

@@ -360,6 +360,31 @@ def test_read_only(ask: Ask, db: MariaDB, variable: str) -> None:
         db.sql(f"SET GLOBAL {variable} = 0")
 
 
+def test_read_only_session(ask: Ask, db: MariaDB) -> None:
+    """With `role=primary`, a server is not ready if `init_connect` makes each session read-only."""
+    db.sql("SET GLOBAL init_connect = 'SET SESSION TRANSACTION READ ONLY'")
+    try:
+        verdict = ask(f"mysql://app:geheim-17@{db.place}#role=primary")
+        not_ready(verdict, "read-only", "_read_only is on")
+        assert not driver(db, "DELETE FROM shop.orders")
+    finally:
+        db.sql("SET GLOBAL init_connect = ''")
+
+
+@pytest.mark.parametrize(
+    ("kind", "level", "writes"), [(MariaDB, 4, True), (MariaDB, 5, False), (MySQL, 1, False)]
+)
+def test_forced_recovery(ask: Ask, kind: type[MariaDB], level: int, writes: bool) -> None:
+    """With `role=primary`, a server is not ready if its level of `innodb_force_recovery` prevents writes."""
+    with kind() as server:
+        server.sql(*ACCOUNTS)
+        server.restart_with(f"--innodb-force-recovery={level}")
+        verdict = ask(f"mysql://app:geheim-17@{server.place}#role=primary")
+        assert verdict.ready == driver(server, "INSERT INTO shop.orders VALUES (1)") == writes
+        if not writes:
+            not_ready(verdict, "read-only", f"innodb_force_recovery is {level}", "restart")
+
+
 def test_init_connect_fails(ask: Ask, db: MariaDB) -> None:
     """If the statements in `init_connect` fail, the cause is `not-ready`."""
     db.sql("SET GLOBAL init_connect = 'SELECT * FROM shop.nowhere'")
