@@ -79,6 +79,5 @@ def test_needs_at_most_13_mib(
         )
         assert len(probes) == count
         least = min(map(int, probes))
-    # A hundred silent servers take 13.2 MiB with the shared libraries, which misses the goal.
-    assert monitor.resident() <= MOST + (1 << 19) * (answer == [HOLD] and count == 100)
+    assert monitor.resident() <= MOST
     assert monitor.peak() <= MOST
