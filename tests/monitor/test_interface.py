@@ -251,8 +251,11 @@ def test_an_older_worker_still_serves_the_port(enter: Enter, tmp_path: Path, met
     port, program = free_port(), tmp_path / "server.py"
     program.write_text(RELOAD)
     command = [sys.executable, str(program), method, str(port)]
-    enter(Gate(command=command, env={"PYTHONPATH": str(SOURCE)})).wait_output("reloaded")
+    server = enter(Gate(command=command, env={"PYTHONPATH": str(SOURCE)}))
+    server.wait_output("reloaded")
     until(lambda: b"/etc/group" in page(port))
+    # A reloader that has imported the application never ends, so the wait must not be silent.
+    server.wait_output(f"an older process serves port {port} with other targets")
 
 
 def test_another_application_serves_the_port() -> None:
@@ -449,6 +452,40 @@ def test_wait_in_a_restarted_worker(how: str, tmp_path: Path) -> None:
         for health in (restarted, worker("")):
             with pytest.raises(WaitTimeout):
                 health.wait(0.05)
+
+
+CHILD = """
+import importlib, os, sys, time
+from service_precheck import Monitor, WaitTimeout
+
+flag, module = sys.argv[1:]
+importlib.import_module(module)
+health = Monitor(f"file://{flag}#name=db", every=0.1)
+health.wait()
+os.remove(flag)
+while health["db"] is not False:
+    time.sleep(0.01)
+if os.fork():
+    os.wait()
+else:
+    try:
+        print("returned", bool(health.wait(0.2)))
+    except WaitTimeout:
+        print("waited")
+"""
+
+
+@pytest.mark.parametrize(
+    ("module", "expected"),
+    [("json", "waited"), ("gunicorn.arbiter", "returned False"), ("uvicorn", "returned False")],
+)
+def test_wait_in_a_child(module: str, expected: str, tmp_path: Path) -> None:
+    """Only the worker of a web server must answer requests in an outage. The child of a script waits."""
+    flag = tmp_path / "flag"
+    flag.touch()
+    command = [sys.executable, "-c", CHILD, str(flag), module]
+    with Gate(command=command, env={"PYTHONPATH": str(SOURCE)}) as script:
+        assert script.wait().stdout == f"{expected}\n"
 
 
 def test_every_worker_knows_the_port_of_the_application(caplog: pytest.LogCaptureFixture) -> None:

@@ -6,6 +6,8 @@ the work to a `Runner`.
 
 from __future__ import annotations
 
+import sys
+
 from .. import net
 from ..engine import FAILED, OPEN, Outcome
 from ..errors import Masked, Mistake, OperatorError, closest
@@ -38,6 +40,8 @@ if TYPE_CHECKING:
 FIRST_READ = 1.0
 # After `wait`, give the watcher at most this many seconds to find the targets ready, too.
 CATCH_UP = 5.0
+# The workers of gunicorn and uvicorn have loaded one of these modules.
+WEB_SERVERS = ("gunicorn.arbiter", "uvicorn.server")
 # The flag of an `async def` in its code object.
 CO_COROUTINE = 0x80
 
@@ -228,7 +232,9 @@ class Monitor:
 
     def _takes_requests(self) -> bool:
         """Return True in a web application. A script loses nothing if it waits for the end of an outage."""
-        return bool(self._has_wrapped or (self._runner.site and self._app) or family.server())
+        if self._has_wrapped or (self._runner.site and self._app):
+            return True
+        return any(name in sys.modules for name in WEB_SERVERS) and bool(family.server())
 
     def _known_outcome(self, patience: float) -> Outcome:
         """Return what is known about the targets. Wait at most `patience` seconds for missing results."""
@@ -255,8 +261,13 @@ class Monitor:
         self._find_loop()
         serving = self._runner.site
         if serving is None:
-            self._runner.serve(self._site(port, host, app))
+            board = self._runner.serve(self._site(port, host, app))
             self._app = app
+            if board.waits_for_old_targets:
+                _warn(
+                    f"an older process serves port {port} with other targets; this process takes over "
+                    "when it ends; if it does not end, as under a reloader, restart the server"
+                )
         elif (serving.port, serving.host, self._app) == (port, host, app):
             # A child process inherits the pages, but may have found its event loop only now.
             self._runner.start()
@@ -380,12 +391,16 @@ def described(state: State) -> list[str]:
 
 
 def _log_change(state: State) -> None:
+    # By default, Python shows warnings, but not what is less urgent. People must also see that a dependency is up again.
+    for line in described(state):
+        _warn(line)
+
+
+def _warn(line: str) -> None:
     # Most applications have already loaded this module. The others need it only now.
     import logging
 
-    # By default, Python shows warnings, but not what is less urgent. People must also see that a dependency is up again.
-    for line in described(state):
-        logging.getLogger("service_precheck").warning("%s", line)
+    logging.getLogger("service_precheck").warning("%s", line)
 
 
 def _is_complete(health: Health) -> bool:

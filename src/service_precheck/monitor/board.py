@@ -81,6 +81,8 @@ class Board:
         self._read: dict[str, tuple[object, Health | None]] = {}
         self._locks: dict[str, int] = {}
         self._closed = False
+        # True once a process of this application with other targets has had the port of a role.
+        self.waits_for_old_targets = False
         self._server = family.server()
         try:
             self._path, self._folder = _shared_folder(key, self._server)
@@ -166,8 +168,10 @@ class Board:
                 raise
             # After a reload with other targets, an older worker may still serve the port. And without a folder, a port
             # in use is the only sign that another process of the application serves it.
-            if self._folder >= 0 and not family.serves(name.rpartition(":")[2]):
-                raise
+            if self._folder >= 0:
+                if not family.serves(name.rpartition(":")[2]):
+                    raise
+                self.waits_for_old_targets = True
             return False
         except RuntimeError:
             # This process cannot start a thread. Perhaps another one can.

@@ -136,11 +136,11 @@ class Runner:
 
     # Starting.
 
-    def serve(self, site: Site) -> None:
+    def serve(self, site: Site) -> Board:
         """Start, and serve the pages as soon as no other process does. Raises OSError if the port is in use."""
         was_stopped = self.is_stopped
         try:
-            self.start(self._pages(site))
+            board = self.start(self._pages(site))
         except (OSError, OperatorError, RuntimeError):
             self.site = None
             # Nothing probes yet. So the next call must start everything.
@@ -148,6 +148,7 @@ class Runner:
                 self._stop()
             raise
         self.site = site
+        return board
 
     def start(self, *roles: Role) -> Board:
         """Start what can run in this process, and does not run yet.
