@@ -34,7 +34,7 @@ free.bind(("127.0.0.1", 0))
 port = free.getsockname()[1]
 free.close()
 
-health = Monitor(database)
+health = Monitor(database, changed=print)
 health.serve(port, app=database)
 reply = b""
 while b"200 OK" not in reply:
@@ -47,7 +47,10 @@ print(*(set(sys.modules) - before))
 
 
 def test_the_monitor_loads_few_modules() -> None:
-    """A watched port and a served page need no modules such as `socket`, `threading` or `http`."""
+    """A watched port and a served page need no modules such as `socket`, `threading` or `http`.
+
+    Without `changed`, the monitor also loads `logging`.
+    """
     command = [sys.executable, "-IS", "-c", PROGRAM]
     done = subprocess.run(command, capture_output=True, text=True, timeout=50)
     assert done.returncode == 0, done.stderr

@@ -301,6 +301,54 @@ def test_fork_during_an_import(tmp_path: Path) -> None:
     assert done.stdout == "True\n"
 
 
+FORK_DURING_A_LOG_LINE = """
+import io, os, signal, sys, threading, time
+from service_precheck import Monitor
+
+writing = threading.Event()
+
+class Slow(io.FileIO):
+    def write(self, data):
+        writing.set()
+        time.sleep(0.3)
+        return super().write(data)
+
+sys.stderr = io.TextIOWrapper(io.BufferedWriter(Slow(2, "w")))
+Monitor("127.0.0.1:1").start()
+writing.wait()
+if os.fork() == 0:
+    signal.alarm(5)
+    sys.stderr.flush()
+    os._exit(0)
+print(os.wait()[1])
+"""
+
+
+def test_fork_during_a_log_line() -> None:
+    """A child process can use standard error, although the monitor of its parent was writing to it."""
+    command = [sys.executable, "-c", FORK_DURING_A_LOG_LINE]
+    assert run(command=command, env={"PYTHONPATH": str(SOURCE)}, timeout=20).stdout == "0\n"
+
+
+MAIN_THREAD = """
+import sys, time
+from service_precheck import Monitor
+
+health = Monitor("127.0.0.1:1")
+health.start()
+while not hasattr(sys.modules.get("logging"), "shutdown"):
+    time.sleep(0.01)
+import threading
+print(threading.main_thread().ident == threading.get_ident())
+"""
+
+
+def test_the_log_does_not_steal_the_main_thread() -> None:
+    """Before Python 3.13, the thread that imports `threading` first counts as the main thread."""
+    command = [sys.executable, "-S", "-c", MAIN_THREAD]
+    assert run(command=command, env={"PYTHONPATH": str(SOURCE)}, timeout=20).stdout == "True\n"
+
+
 FORK_WITHOUT_THREADS = """
 import os, signal, time
 from service_precheck import Monitor, net

@@ -73,6 +73,9 @@ class Monitor:
                 "changed must not be an async function, because it runs in a thread; "
                 "pass a plain function that calls asyncio.run or asyncio.run_coroutine_threadsafe"
             )
+        if changed is None:
+            # If one of our threads loaded this module first, `threading` would take it for the main thread.
+            import logging  # noqa: F401
         self._runner = Runner(_parsed(targets), every, changed or _log_change)
         self._has_wrapped = False
         # The argument `app` of `serve`.
@@ -397,7 +400,6 @@ def _log_change(state: State) -> None:
 
 
 def _warn(line: str) -> None:
-    # Most applications have already loaded this module. The others need it only now.
     import logging
 
     logging.getLogger("service_precheck").warning("%s", line)

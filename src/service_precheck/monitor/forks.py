@@ -72,10 +72,10 @@ def is_uwsgi_parent() -> bool:
 
 
 def _await_locks() -> None:
-    """Let the monitor's threads finish their imports and their calls of OpenSSL before a fork.
+    """Let the monitor's threads finish their imports, their log lines and their calls of OpenSSL before a fork.
 
-    Both hold locks, which nobody would release in the child process. There, `import ssl` or the application's first
-    TLS connection could block forever.
+    All of these hold locks, which nobody would release in the child process. There, `import ssl`, a write to standard
+    error or the application's first TLS connection could block forever.
     """
     until = net.monotonic() + LONGEST_DELAY
     while _has_locks() and net.monotonic() < until:
@@ -89,12 +89,13 @@ def _has_locks() -> bool:
 
 
 def _locks(frame: FrameType | None) -> bool:
-    """Return True if this is one of our threads, and it is importing a module or calling OpenSSL."""
+    """Return True if this is one of our threads, and it is importing a module, logging or calling OpenSSL."""
     locks = frame is not None and frame.f_globals.get("__name__") in OPENSSL
     while frame is not None:
         if frame.f_code is net.run_thread.__code__:
             return locks
         locks |= frame.f_code.co_filename == "<frozen importlib._bootstrap>"
+        locks |= frame.f_globals.get("__name__") == "logging"
         frame = frame.f_back
     return False
 
