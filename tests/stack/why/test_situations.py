@@ -836,7 +836,7 @@ def test_anti_affinity() -> None:
             "0/2 nodes are available: 2 node(s) didn't match pod anti-affinity rules."
         )
     assert first_line(snapshot).endswith(" rules out every node.")
-    assert "get pods -o wide    # then add a node, run fewer replicas, or " in snapshot.text()
+    assert "get pods -o wide    # then add a node, or make podAntiAffinity " in snapshot.text()
 
 
 def crashing_with(line: str, service: str = "rabbitmq") -> Snapshot:

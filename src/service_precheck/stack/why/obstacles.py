@@ -200,7 +200,7 @@ class Obstacles(Explainer):
         if "match pod anti-affinity" in message:
             which = "suitable node" if message.count("node(s)") > 1 else "node"
             sentence = f"the pod anti-affinity of {self._name} rules out every {which}"
-            advice = f"then add a node, run fewer replicas, or make podAntiAffinity preferred in {self._workload}"
+            advice = f"then add a node, or make podAntiAffinity preferred in {self._workload}"
             command = self._cluster.command(self._pod.namespace, "get pods -o wide")
             return self._cause("scheduling", sentence, advice, command)
         return self._cause("scheduling", f"no node fits {self._name}")
