@@ -839,6 +839,19 @@ def test_anti_affinity() -> None:
     assert "get pods -o wide    # then add a node, or make podAntiAffinity " in snapshot.text()
 
 
+@pytest.mark.parametrize(
+    ("least", "reason"),
+    [(3, "api has only 1 replica, but web needs 3"), (1, "dns://api is not ready")],
+)
+def test_fewer_replicas_than_a_gate_needs(least: int, reason: str) -> None:
+    """If every pod is ready and addresses are still missing, the answer compares the replicas with `#min=`."""
+    snapshot = waiting_for_api("dns://api: api has too few addresses [too-few]")
+    snapshot.one("Pod", "web")["spec"]["initContainers"][0]["args"] = [f"dns://api#min={least}"]
+    snapshot.one("Service", "api")["spec"]["clusterIP"] = "None"
+    assert first_line(snapshot, "web") == f"web is not up: {reason}."
+    assert ("add replicas to deployment/api" in snapshot.text("web")) == (least > 1)
+
+
 def crashing_with(line: str, service: str = "rabbitmq") -> Snapshot:
     """Return a stack in which `worker` crashes with this line, and a Service with this name is down."""
     snapshot = Snapshot.of("81")

@@ -108,6 +108,8 @@ class Symptoms:
             return self._recovered(cluster.called(service))
         if cause in NO_DNS:
             return self._policy("the cluster's DNS server") or self._no_dns()
+        if cause == "too-few" and not place.pod and (few := self._few_replicas(target, service)):
+            return few
         if pods and (found := self._server(target, service, pods, cause)):
             return found
         server = pods[0] if pods and cause in _OF_SERVER else None
@@ -173,6 +175,22 @@ class Symptoms:
         # A loop that checks only the port would have ended if something listened there.
         is_refused = cause or (len(unprobed) == len(pod.main) and self._container.only_connects)
         return not_listening(cluster, pod, f"its port {port}") if is_refused else None
+
+    def _few_replicas(self, target: Target, service: Service) -> Cause | None:
+        """Return the cause if a `dns:` target needs more addresses than its workload has replicas."""
+        cluster, waiter, behind = self._cluster, self._waiter, self._cluster.behind(service)
+        if target.scheme.name != "dns" or not service.is_headless or len(behind) != 1:
+            return None
+        server, least = behind[0], int(target.number("min") or 1)
+        if server.kind not in ("Deployment", "StatefulSet") or server.replicas >= least:
+            return None
+        count = f"{server.replicas} replica{'s' * (server.replicas != 1)}"
+        sentence = (
+            f"{cluster.called(server)} has only {count}, but {cluster.called(waiter)} needs {least}"
+        )
+        command = cluster.command(server.namespace, f"get {server}")
+        advice = f"then add replicas to {server}, or lower #min= in {waiter}"
+        return Cause("missing", sentence, (server,), command, advice)
 
     def _unfinished_rollout(self, service: Service) -> Subject | None:
         """Return a subject behind a Service whose rollout has not replaced its old pods, or None."""
