@@ -852,6 +852,22 @@ def test_fewer_replicas_than_a_gate_needs(least: int, reason: str) -> None:
     assert ("add replicas to deployment/api" in snapshot.text("web")) == (least > 1)
 
 
+def test_the_anti_affinity_of_old_pods() -> None:
+    """A StatefulSet does not replace the pods whose old rule keeps its new pod out."""
+    snapshot = Snapshot.of("72")
+    old, new = snapshot.one("Pod", "etcd-0"), snapshot.one("Pod", "etcd-1")
+    del new["spec"]["nodeName"]
+    scheduled = condition(new, "PodScheduled")
+    scheduled["message"] = "1 node(s) didn't match pod anti-affinity rules."
+    assert "preferred in statefulset/etcd and delete its old pods" in snapshot.text("etcd-1")
+    scheduled["message"] = "1 node(s) didn't satisfy existing pods anti-affinity rules."
+    assert "no node fits etcd" in snapshot.text("etcd-1")
+    rule = {"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": "zone"}]}
+    old["spec"]["affinity"] = {"podAntiAffinity": rule}
+    assert "the old pods of etcd still require anti-affinity" in snapshot.text("etcd-1")
+    assert "then delete etcd-0, because" in snapshot.text("etcd-1")
+
+
 def crashing_with(line: str, service: str = "rabbitmq") -> Snapshot:
     """Return a stack in which `worker` crashes with this line, and a Service with this name is down."""
     snapshot = Snapshot.of("81")

@@ -11,7 +11,7 @@ from dataclasses import replace
 from ...kubernetes.kinds import built_in
 from ...kubernetes.objects import part, parts, text
 from ..objects import as_selector
-from .answer import STARTING, Cause, Step, immutable, named
+from .answer import STARTING, Cause, Step, immutable, listed, named
 from .explainer import STUCK, Explainer
 from .pods import time_of
 
@@ -197,13 +197,31 @@ class Obstacles(Explainer):
         if "affinity/selector" in message and (labels := as_selector(part(spec, "nodeSelector"))):
             cause = unlabelled(self._cluster, self._workload, self._name, labels)
             return replace(cause, evidence=(message, labels))
+        command = self._cluster.command(self._pod.namespace, "get pods -o wide")
         if "match pod anti-affinity" in message:
             which = "suitable node" if message.count("node(s)") > 1 else "node"
             sentence = f"the pod anti-affinity of {self._name} rules out every {which}"
             advice = f"then add a node, or make podAntiAffinity preferred in {self._workload}"
-            command = self._cluster.command(self._pod.namespace, "get pods -o wide")
+            if self._workload.kind == "StatefulSet":
+                advice += " and delete its old pods"
+            return self._cause("scheduling", sentence, advice, command)
+        if "existing pods anti-affinity" in message and (old := self._old_with_anti_affinity()):
+            sentence = f"the old pods of {self._name} still require anti-affinity, which keeps the new one out"
+            advice = f"then raise maxUnavailable in {self._workload}, so that the rollout can remove them"
+            if self._workload.kind == "StatefulSet":
+                advice = (
+                    f"then delete {listed(old)}, because the rollout waits for {self._pod.name}"
+                )
             return self._cause("scheduling", sentence, advice, command)
         return self._cause("scheduling", f"no node fits {self._name}")
+
+    def _old_with_anti_affinity(self) -> list[str]:
+        """Return the names of the workload's pods that require an anti-affinity although its template does not."""
+        rule = "affinity", "podAntiAffinity", "requiredDuringSchedulingIgnoredDuringExecution"
+        if parts(self._workload.pod, *rule):
+            return []
+        pods = self._cluster.current_pods(self._workload)
+        return sorted(pod.name for pod in pods if parts(pod.pod, *rule))
 
     def _claim(self, volume: dict[str, object]) -> Step | None:
         name = text(volume, "persistentVolumeClaim", "claimName")
