@@ -868,6 +868,21 @@ def test_the_anti_affinity_of_old_pods() -> None:
     assert "then delete etcd-0, because" in snapshot.text("etcd-1")
 
 
+@pytest.mark.parametrize(
+    ("value", "where"),
+    [
+        ("redis:6379", "in deployment/cart"),
+        ("other", "where deployment/cart gets this name, probably in configmap/settings"),
+    ],
+)
+def test_a_host_from_a_configmap(value: str, where: str) -> None:
+    """If the template does not contain a wrong host, the advice names the sources of its variables."""
+    snapshot = Snapshot.of("66")
+    gate = snapshot.one("Deployment", "cart")["spec"]["template"]["spec"]["initContainers"][0]
+    gate |= {"args": [value], "envFrom": [{"configMapRef": {"name": "settings"}}]}
+    assert f".svc {where}\n" in snapshot.text("cart")
+
+
 def crashing_with(line: str, service: str = "rabbitmq") -> Snapshot:
     """Return a stack in which `worker` crashes with this line, and a Service with this name is down."""
     snapshot = Snapshot.of("81")

@@ -5,13 +5,16 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from functools import cache
 
 from ...errors import similar
-from ...kubernetes.objects import number, parts, text
+from ...kubernetes.objects import number, part, parts, text
+from ..containers import command as command_of
 from ..names import place_of
 from ..objects import as_selector
+from ..waits import containers
 from .answer import Cause, Subject, immutable, listed, named
 
 TYPE_CHECKING = False
@@ -71,10 +74,10 @@ def target_port(service: Service, port: int) -> int | str:
 def no_object(cluster: Cluster, kind: str, namespace: str, name: str, waiter: Workload) -> Cause:
     """Return the cause that a Service, a workload or a claim does not exist. `kind` is in lower case."""
     sentence = f"there is no {kind} {cluster.called(named(kind, namespace, name))}"
-    advice = f"then create it, or correct the wait in {waiter}"
+    advice = f"then create it, or correct the wait {_source(waiter, name)}"
     if near := _similar(cluster, kind, namespace, name):
         sentence += f", but there is {near}"
-        advice = f"then correct the name in {waiter}"
+        advice = f"then correct the name {_source(waiter, name)}"
     elif kind == "job" and (time := cluster.completed(namespace, name)):
         job = cluster.called(named(kind, namespace, name))
         sentence = f"the job {job} succeeded {cluster.since(time)} ago, but no longer exists"
@@ -95,7 +98,7 @@ def _no_service(cluster: Cluster, place: Place, waiter: Workload) -> Cause:
     for one in cluster.stack.workloads:
         governing = text(one.thing, "spec", "serviceName")
         if one.namespace == namespace and governing and name in one.pods:
-            advice = f"then write {name}.{governing} in {waiter}"
+            advice = f"then write {name}.{governing} {_source(waiter, name)}"
             return replace(cause, sentence=f"{name} is a pod, not a service", advice=advice)
     if _similar(cluster, "service", namespace, name):
         return cause
@@ -111,7 +114,26 @@ def _no_service(cluster: Cluster, place: Place, waiter: Workload) -> Cause:
         return cause
     others = [text(one, "metadata", "namespace") for one in found]
     hosts = listed((f"{name}.{other}.svc" for other in others), "or")
-    return replace(cause, advice=f"then create it, or write {hosts} in {waiter}")
+    return replace(cause, advice=f"then create it, or write {hosts} {_source(waiter, name)}")
+
+
+def _source(waiter: Workload, name: str) -> str:
+    """Return where to correct a name, such as "in deployment/shop". It may come from a ConfigMap or a Secret."""
+    specs = [one for one, _ in containers(waiter)]
+    variables = [one for spec in specs for one in parts(spec, "env")]
+    words = [word for spec in specs for word in command_of(spec)]
+    words += [text(one, "value") for one in variables]
+    references = [one for spec in specs for one in parts(spec, "envFrom")]
+    references += [part(one, "valueFrom") for one in variables]
+    sources = dict.fromkeys(
+        f"{kind.lower()}/{found}"
+        for kind in ("configMap", "secret")
+        for one in references
+        if (found := text(one, f"{kind}Ref", "name") or text(one, f"{kind}KeyRef", "name"))
+    )
+    if not sources or name in re.findall(r"[\w-]+", " ".join(words)):
+        return f"in {waiter}"
+    return f"where {waiter} gets this name, probably in {listed(sources, 'or')}"
 
 
 def broken_alias(cluster: Cluster, service: Service) -> Cause | None:
