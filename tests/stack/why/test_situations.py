@@ -883,6 +883,13 @@ def test_a_host_from_a_configmap(value: str, where: str) -> None:
     assert f".svc {where}\n" in snapshot.text("cart")
 
 
+def test_a_service_in_a_namespace_without_objects() -> None:
+    """An empty list of Services would not show that the namespace itself is missing."""
+    text = waiting_for_api("api.old.svc:80: no such name [name-not-found]").text("web")
+    assert "service api in namespace old, which has no workloads or does not exist.\n" in text
+    assert "kubectl get namespaces    # then create it, or write api.shop.svc in " in text
+
+
 def crashing_with(line: str, service: str = "rabbitmq") -> Snapshot:
     """Return a stack in which `worker` crashes with this line, and a Service with this name is down."""
     snapshot = Snapshot.of("81")

@@ -107,6 +107,10 @@ def _no_service(cluster: Cluster, place: Place, waiter: Workload) -> Cause:
             sentence, advice = f"{cause.sentence}, only {one}", f"then create a Service for {one}"
             objects = (named("Service", namespace, name),)
             return Cause("missing", sentence, objects, cause.command, advice)
+    known = (*cluster.stack.objects, *cluster.pods)
+    if not any(one.namespace == namespace for one in known):
+        sentence = f"{cause.sentence}, which has no workloads or does not exist"
+        cause = replace(cause, sentence=sentence, command=cluster.command("", "get namespaces"))
     found = cluster.requests.get(
         "services", "", "--all-namespaces", f"--field-selector=metadata.name={name}"
     )
