@@ -890,6 +890,15 @@ def test_a_service_in_a_namespace_without_objects() -> None:
     assert "kubectl get namespaces    # then create it, or write api.shop.svc in " in text
 
 
+def test_nothing_listens_on_a_named_port() -> None:
+    """The answer shows the number of a port besides its name."""
+    snapshot = waiting_for_api("api:80: refused the connection [refused]")
+    snapshot.one("Service", "api")["spec"]["ports"][0]["targetPort"] = "main"
+    ports = [{"name": "main", "containerPort": 8080}]
+    snapshot.one("Pod", "api")["spec"]["containers"][0]["ports"] = ports
+    assert first_line(snapshot, "web").endswith("nothing listens on its port 8080 (main).")
+
+
 def crashing_with(line: str, service: str = "rabbitmq") -> Snapshot:
     """Return a stack in which `worker` crashes with this line, and a Service with this name is down."""
     snapshot = Snapshot.of("81")

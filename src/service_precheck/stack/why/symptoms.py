@@ -174,7 +174,8 @@ class Symptoms:
             return server
         # A loop that checks only the port would have ended if something listened there.
         is_refused = cause or (len(unprobed) == len(pod.main) and self._container.only_connects)
-        return not_listening(cluster, pod, f"its port {port}") if is_refused else None
+        shown = next((f"{one} ({name})" for one, name in pod.ports().items() if name == port), port)
+        return not_listening(cluster, pod, f"its port {shown}") if is_refused else None
 
     def _few_replicas(self, target: Target, service: Service) -> Cause | None:
         """Return the cause if a `dns:` target needs more addresses than its workload has replicas."""
