@@ -428,6 +428,9 @@ curl -f 'http://a/h[1-3]'
 curl -f -H 'Accept:' http://a/h
 curl -f -w '%output{/tmp/status}%{http_code}' http://a/h
 curl -v http://a/h 2>&1 | grep Connected
+curl -sv http://a/h 2>&1 | grep '200 OK'
+curl -fsS http://a/h 2>&1 | grep -q 401
+wget -O- http://a/h 2>&1 | grep '200 OK'
 curl http://a/h | grep 'a  b'
 curl http://db:3306 | grep MariaDB
 [ $(curl -s http://a/count) = 200 ]

@@ -132,6 +132,8 @@ _ODD_GREP = re.compile(r"""grep[^;|&\n'"]*['"][^'"]*(?:  |\t)|2>&1 ?\| ?grep(?![
 _BLIND_GREP = re.compile(
     r"(?:(?<![2>])>>? ?/dev/null|wget(?=[^;|]* -(?:\w*S|-server))(?![^;|]*2>&1))[^;|\n]*\| ?grep"
 )
+# Pipes in which grep also gets the log of curl or wget. Only that of `wget -S` has a translation: the status.
+_GREP_IN_LOG = re.compile(r"(?:curl|wget(?![^;|]* -(?:\w*S|-server)))(?=[^;|]*2>&1)[^;|]*\|\s*grep")
 # Commands that change nothing and always succeed.
 _IDLE = re.compile(r"(?:echo|printf)(?: .*)?|date(?: \+.*)?|:|true|set(?: -[euxo]+| pipefail)+")
 # Patterns for the text before a variable, and the values that the variable may have there. The first match counts.
@@ -306,7 +308,8 @@ def translate_script(text: str) -> list[str]:
 
 def _commands(text: str) -> list[tuple[str, list[str]]]:
     """Return the words of each command in a script, with the `;` or `&&` before it."""
-    if _ODD_GREP.search(text) or _BLIND_GREP.search(text) or any(_LITERAL_DOLLAR.findall(text)):
+    greps = (_ODD_GREP, _BLIND_GREP, _GREP_IN_LOG)
+    if any(grep.search(text) for grep in greps) or any(_LITERAL_DOLLAR.findall(text)):
         raise Unknown
     # The patterns would take long to search in many spaces.
     text = re.sub(r"\s+", lambda spaces: "\n" if "\n" in spaces[0] else " ", text)
