@@ -435,6 +435,8 @@ curl http://a/h | grep 'a  b'
 curl http://db:3306 | grep MariaDB
 [ $(curl -s http://a/count) = 200 ]
 psql -h db -U app -c 'show databases'
+pg_isready -h a,b -p 6432
+psql -h a,b -p 6432,6433 -U app -c 'select 1'
 mysql -h db -u app -e 'describe cluster'
 cqlsh db -e 'select 1'
 wait4x http http://a/h --expect-status-code 302

@@ -128,8 +128,11 @@ class Line:
 
     def address(self) -> str:
         """Return the host and the port that the options contain."""
-        port = self.get("port")
-        return self.get("host", "localhost") + (port and f":{port}")
+        host, port = self.get("host", "localhost"), self.get("port")
+        if port and "," in host + port:
+            # In a target, a port belongs only to the host before it.
+            raise Unknown
+        return host + (port and f":{port}")
 
     def login(self, user: str = "") -> str:
         """Return the options for the login, without the password itself. `user` is the default user."""
