@@ -83,6 +83,7 @@ for _kind in (OutsideText, OutsideData):
     ):
         _keep_marks(_kind, _name)
 _keep_marks(OutsideData, "decode")
+_keep_marks(OutsideText, "encode")
 _keep_marks(OutsideText, "__getitem__")
 
 

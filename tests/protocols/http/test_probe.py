@@ -350,6 +350,16 @@ def test_fault_24_retry_after(pages: ScriptedHTTP, ask: Ask) -> None:
 # -- redirects
 
 
+@pytest.mark.parametrize(
+    ("raw", "path"), [(b"/\xc3\xa9", "/%C3%A9"), (b"/\xc3\xa0", "/%C3%A0"), (b"/\xe9", "/%E9")]
+)
+def test_a_redirect_that_is_not_ascii(raw: bytes, path: str, pages: ScriptedHTTP, ask: Ask) -> None:
+    """Like curl, the probe percent-encodes each byte of the Location header once."""
+    pages.on("/a", redirect(raw.decode("latin-1")))
+    pages.on(path, page())
+    assert ask(f"{pages.url}/a").ready
+
+
 @pytest.mark.parametrize("location", ["/b", "b", "./b", "?x=1", "http://127.0.0.1:{port}/b"])
 def test_redirects_within_the_origin_are_followed(
     location: str, pages: ScriptedHTTP, ask: Ask

@@ -163,7 +163,8 @@ def _redirect(spec: Spec, response: Response, location: Location, request: str) 
         return None
     from ...net.location import follow
 
-    found = follow(location, reference)
+    # Headers are read as Latin-1, but the next request must contain the bytes that the server sent.
+    found = follow(location, reference.encode("latin-1").decode("utf-8", "surrogateescape"))
     if found is None:
         seen = f"{request} returned {response}, and its Location is not an HTTP URL"
         raise blocked("redirect", seen)
