@@ -123,6 +123,16 @@ def test_a_connection_that_closes_soon_is_not_ready(ask: Ask, lifetime: float) -
     assert "#settle=10ms" in verdict.hint
 
 
+def test_the_hint_does_not_repeat_a_short_settle(ask: Ask) -> None:
+    """If `#settle=10ms` does not help, the hint shows another remedy."""
+    with Server(close) as server:
+        # On a busy machine, the server may close the connection too late.
+        while (verdict := ask(f"{server.address}#settle=10ms")).ready:
+            pass
+    assert "#settle" not in verdict.hint
+    assert "nc -z with exec://" in verdict.hint
+
+
 def test_settle_sets_how_long_a_connection_must_stay_open(ask: Ask) -> None:
     """`settle` replaces the usual 100 ms, and may exceed the time limit of an attempt (fault 2)."""
     with Server(after(1.0, close)) as server:

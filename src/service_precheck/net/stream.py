@@ -316,11 +316,12 @@ class Stream:
                 raise
             attempt.lifetime = max(attempt.lifetime, net.monotonic() - self.opened)
             on_purpose = "if the server closes idle connections on purpose"
-            hint = (
-                f"{on_purpose}, use a target with its protocol: a service mesh accepts connections to closed ports, too"
-                if self.is_intercepted()
-                else f"{error.verdict.hint}; {on_purpose}, add #settle=10ms"
-            )
+            if self.is_intercepted():
+                hint = f"{on_purpose}, use a target with its protocol: a service mesh accepts connections to closed ports, too"
+            elif duration > 0.01:
+                hint = f"{error.verdict.hint}; {on_purpose}, add #settle=10ms"
+            else:
+                hint = f"{error.verdict.hint}; if the server closes each connection at once on purpose, run nc -z with exec://"
             raise NotReady(error.verdict.replace(hint=hint)) from error
 
     def is_intercepted(self) -> bool:
