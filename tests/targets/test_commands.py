@@ -184,7 +184,6 @@ zookeeper-shell.sh zk:2181 ls / | zookeeper://zk:2181
 dig @10.0.0.10 db.shop SRV | db.shop#server=10.0.0.10#type=SRV
 nslookup db.shop 10.0.0.10 | db.shop#server=10.0.0.10
 curl -fL -u me:$PW http://x | http://x#user=me#password-env=PW#redirects=any
-curl --retry 9 http://x | http://x#status=200-407#status=409-428#status=430-499
 curl -f --retry 9 -m 30 http://x | http://x#status=200-399#attempt-timeout=30s
 wget -T 20 -O /dev/null http://x | http://x#redirects=any#attempt-timeout=20s
 curl -kL http://x | http://x#status=2xx#status=400-599#redirects=any
@@ -431,6 +430,9 @@ curl -v http://a/h 2>&1 | grep Connected
 curl -sv http://a/h 2>&1 | grep '200 OK'
 curl -fsS http://a/h 2>&1 | grep -q 401
 wget -O- http://a/h 2>&1 | grep '200 OK'
+curl --retry 9 http://a/h
+curl -f http://a/b/../h
+curl -f --compressed http://a/h | grep ok
 curl http://a/h | grep 'a  b'
 curl http://db:3306 | grep MariaDB
 [ $(curl -s http://a/count) = 200 ]

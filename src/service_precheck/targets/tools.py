@@ -483,8 +483,11 @@ def _curl(line: Line) -> list[str]:
     fails, follows = "fail" in line, "location" in line
     statuses = _statuses(fails=fails, follows=follows)
     if "retry" in line and not fails:
-        # curl retries after 408, 429 and most errors of a server.
-        statuses = statuses.replace("599", "407#status=409-428#status=430-499")
+        # curl retries after some statuses, which depend on its version. In the end, it accepts even those.
+        raise Unknown
+    if "compressed" in line and "grep" in line:
+        # The gate does not decompress a page.
+        raise Unknown
     return _pages(line, statuses, line.get("max-time"), follows=follows)
 
 
@@ -576,7 +579,7 @@ def _expectation(line: Line, statuses: str, *, follows: bool) -> str:
         raise Unknown
     if "missing authentication" in pattern:
         # Elasticsearch's own example waits until the server requires a login.
-        if not statuses.endswith(("499", "599")):
+        if not statuses.endswith("599"):
             # wget and `curl -f` do not print the page of an error.
             raise Unknown
         statuses = _exact_status("401", follows=follows)
@@ -588,6 +591,9 @@ def _page(url: str) -> str:
     url = url.partition("#")[0]
     if re.search(r"\{|\[\w+-", VARIABLE.sub("", url)):
         # curl expands `{a,b}` and `[1-3]` into several URLs.
+        raise Unknown
+    if not {".", ".."}.isdisjoint(url.partition("?")[0].split("/")):
+        # curl resolves these segments, but the gate sends them.
         raise Unknown
     return url if _is_url(url) else f"http://{_schemeless(url)}"
 
