@@ -466,6 +466,21 @@ def test_a_translation_loses_nothing(script: str) -> None:
     assert told("sh", "-c", script).endswith("(docs/arriving.md)")
 
 
+@pytest.mark.parametrize(
+    ("text", "right"),
+    [
+        ("exec://pg_isready", "exec:///usr/bin/pg_isready"),
+        ("exec://pg_isready#arg=-h#arg=db", "exec:///usr/bin/pg_isready#arg=-h#arg=db"),
+        ("exec://mycheck#arg=a", "exec:///PATH/TO/mycheck#arg=a"),
+    ],
+)
+def test_a_program_without_a_folder(text: str, right: str) -> None:
+    """A target is not a command. Its correction keeps the arguments, and names only a folder that we know."""
+    message = told(text)
+    assert "the path is not absolute" in message
+    assert message.endswith(f"write {right}")
+
+
 def test_a_bearer_in_another_header() -> None:
     """`#token-file=` would send the token in the header Authorization."""
     assert "#header-file=X-Key=PATH" in told("curl", "-H", "X-Key: Bearer secret99", "http://x")

@@ -221,8 +221,8 @@ def _translate(arguments: Sequence[str], grep: str = "") -> list[str]:
 
 
 def _program(path: str) -> str:
-    """Return the name of a program or a script."""
-    return path.rpartition("/")[2].removesuffix(".sh")
+    """Return the name of a program or a script, or "" for a URL."""
+    return "" if "://" in path else path.rpartition("/")[2].removesuffix(".sh")
 
 
 def _tool(path: str) -> str:

@@ -327,7 +327,8 @@ class Explainer:
         """Explain a path that does not start at the root."""
         is_program = self._prefix == "exec://"
         right = program(path.split()) if is_program else f"{self._prefix}{_absolute(path)}"
-        self._add("the path is not absolute", suggestion(right))
+        _, mark, options = self._text.partition("#")
+        self._add("the path is not absolute", suggestion(right), f"{right}{mark}{options}")
 
     def wildcard(self, path: str) -> None:
         """Explain a space, or a character such as `*`, in the path of a file, a socket or a program."""

@@ -85,9 +85,10 @@ SPECIAL = {
     "sentinel": "write redis+sentinel://HOST:26379/NAME, with the name of the primary",
     "redis-sentinel": "write redis+sentinel://HOST:26379/NAME, with the name of the primary",
 }
-# Where the official images and Debian have programs that are not in /usr/bin.
+# Where the official images and Debian have well-known programs.
 _FOLDERS = {
     "/bin": ("bash", "sh"),
+    "/usr/bin": ("curl", "grep", "mysql", "mysqladmin", "nc", "pg_isready", "psql", "test", "wget"),
     "/usr/local/bin": (
         *("airflow", "alembic", "bundle", "django-admin", "flask", "node", "npx", "php", "pip"),
         *("python", "python3"),
@@ -124,9 +125,9 @@ def usual_scheme(port: str) -> str:
 
 
 def program(words: Sequence[str]) -> str:
-    """Return the `exec://` target for a command. If the folder is missing, assume that of the usual images."""
+    """Return the `exec://` target for a command. A well-known program gets its usual folder, others a placeholder."""
     path, *arguments = words or [""]
     if not path.startswith("/"):
-        folder = next((folder for folder, names in _FOLDERS.items() if path in names), "/usr/bin")
-        path = f"{'/PATH/TO' if '.' in path or not path else folder}/{path.removeprefix('./')}"
+        folder = next((folder for folder, names in _FOLDERS.items() if path in names), "/PATH/TO")
+        path = f"{folder}/{path.removeprefix('./')}"
     return f"exec://{path}" + "".join(f"#arg={quoted(argument)}" for argument in arguments)
