@@ -166,8 +166,8 @@ CAUSES = {
         "The server sends a redirect that the gate does not follow. It leads to another host, port or "
         "scheme, such as from `http://` to `https://`. Or it forms a loop, or follows ten other redirects.",
         "If the redirect leads to the service that you need, use its address in the target. If it leads to "
-        "a login page, use a health page that needs no login. The gate never sends credentials to another "
-        "host.",
+        "a login page, use a health page that needs no login. In HTTP, the gate never sends credentials to "
+        "another host.",
     ),
     "starting": Advice(
         "The service reports that it is still starting.",
