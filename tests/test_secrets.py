@@ -20,6 +20,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.targets import VARIABLE, Option, Scheme, schemes
+from tests.bed.facts import facts_of
 from tests.bed.pages import Request, ScriptedHTTP
 from tests.bed.process import SOURCE, TOOLBOX, Finished, Gate, run
 from tests.bed.recording import Recording, all_recordings, at, replay, shown
@@ -318,6 +319,27 @@ def test_the_toolbox(verb: tuple[str, ...], bench: Bench) -> None:
     assert done.status in (0, 1), done.stderr
     assert len(done.stdout) > 1000
     assert (found(done.stdout), found(done.stderr)) == ([], [])
+
+
+WITH_USER = {one.name: one for one in all_recordings() if one.scheme.option("user")}
+
+
+@pytest.mark.parametrize("name", WITH_USER)
+def test_a_token_as_the_user(name: str, authority: Authority) -> None:
+    """A user without a password may be a token, so no message contains it (fault 68)."""
+    recording = WITH_USER[name]
+    rest = recording.target.partition("{place}")[2]
+    text = f"{recording.scheme.name}://{CANARY}@{{place}}{rest}"
+    with ExitStack() as stack:
+        targets = []
+        for change in (bytes, plant):
+            server = stack.enter_context(Server(replay(recording, change, tls=shown(authority))))
+            targets.append(at(text, server.address, authority))
+        done = run("check", *targets, command=TOOLBOX)
+    # Some schemes reject a user without a password.
+    expected = (0, 1) if facts_of(recording.scheme.name).user_alone else (2,)
+    assert done.status in expected, done.stderr
+    assert (found(done.stdout), found(done.stderr)) == ([], []), done.stdout
 
 
 # Options whose secret the gate sends unchanged, so that the server can repeat it. Passwords are not among

@@ -70,7 +70,7 @@ def _send_password(
     password = credentials.password(target)
     if not password:
         name = _SCRAM if method == SASL else name
-        seen = f"{server.peer} requires a password for {user} ({name})"
+        seen = f"{server.peer} requires a password for {printable(user)} ({name})"
         hint = f"{USER_ALONE}. To check only the server, remove the user and the database"
         raise blocked("auth-refused", seen, hint)
     if method == PASSWORD and not private:

@@ -11,6 +11,7 @@ from pathlib import Path
 import psycopg
 import pytest
 
+from service_precheck.targets import SHORT
 from service_precheck.targets.security import USER_ALONE
 from tests.bed.asking import Ask
 from tests.bed.process import Gate
@@ -143,7 +144,7 @@ def test_password_is_missing(
     target = f"postgresql://{name}@{server.address}/postgres"
     verdict = ask(target)
     assert verdict.cause == "auth-refused"
-    assert f"requires a password for {name}" in verdict.seen
+    assert f"requires a password for {'***' if len(name) > SHORT else name} (" in verdict.seen
     assert verdict.hint.startswith(f"{USER_ALONE}. To check only the server, remove the user")
     assert gate(f"{target}#on-auth-refused=fail").wait().status == 1
     assert server.logged(since) == ""
