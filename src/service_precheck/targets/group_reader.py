@@ -29,7 +29,15 @@ class GroupReader:
     `read_target` reads the text of one member, and `read_options` the options of a group.
     """
 
-    __slots__ = ("_at", "_findings", "_negated", "_read_options", "_read_target", "_text")
+    __slots__ = (
+        "_at",
+        "_findings",
+        "_is_cut",
+        "_negated",
+        "_read_options",
+        "_read_target",
+        "_text",
+    )
 
     def __init__(
         self,
@@ -42,6 +50,8 @@ class GroupReader:
         self._at = 0
         # True inside an odd number of `not` groups, where targets must be gone.
         self._negated = False
+        # True if a member has an open `(` and ends at a `)`, which probably belongs to it.
+        self._is_cut = False
         self._findings = findings
         self._read_target = read_target
         self._read_options = read_options
@@ -51,6 +61,7 @@ class GroupReader:
         try:
             node = self._node(0)
             if self._at < len(self._text) and not self._findings.found:
+                self._check_parenthesis()
                 wrong = f"{self._text[self._at :]!r} follows the end of the group"
                 raise self._stop(wrong, "remove it", self._text[: self._at])
         except _Unreadable:
@@ -79,7 +90,9 @@ class GroupReader:
             self._findings.add(text, wrong, "add one, or remove the comma")
             return None
         self._check_password(own)
-        node = self._read_target(from_member(own) if depth else own)
+        member = from_member(own) if depth else own
+        self._is_cut |= text.startswith(")", self._at) and member.count("(") > member.count(")")
+        node = self._read_target(member)
         if self._negated and isinstance(node, Target) and can_be_gone(node):
             self._reject_several_objects(node, own)
             if (node.number("successes") or 1) > 1:
@@ -87,6 +100,11 @@ class GroupReader:
                 self._wrong(own, wrong, "remove #successes")
             return self._with_implied_flag(node, own)
         return node
+
+    def _check_parenthesis(self) -> None:
+        """Stop if a group seems to have ended early, at a `)` that belongs to a member."""
+        if self._is_cut:
+            raise self._stop("a ) in a member ends the group", "write %29 for it, as in count(*%29")
 
     def _check_password(self, member: str) -> None:
         """Stop if the `,` or `)` after a member seems to belong to its password."""
@@ -219,6 +237,7 @@ class GroupReader:
             if self._take(","):
                 self._check_comma(nodes[-1])
             elif self._at < len(text):
+                self._check_parenthesis()
                 rest = text[self._at :]
                 corrected = f"{text[: self._at].rstrip()}, {rest}"
                 raise self._stop(f"a comma is missing before {rest!r}", "add it", corrected)
