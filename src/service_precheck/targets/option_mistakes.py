@@ -6,7 +6,7 @@ The gate loads this module only when an option is wrong.
 from __future__ import annotations
 
 from ..errors import closest, split_advice, suggestion
-from . import COUNT, DURATION, FLAG, JSON, NUMBER, PORT, SIZE, Wrong, schemes
+from . import COMMON, COUNT, DURATION, FLAG, JSON, NUMBER, PORT, SIZE, Wrong, schemes
 from .mistakes import Explainer
 
 TYPE_CHECKING = False
@@ -117,6 +117,9 @@ class OptionExplainer(Explainer):
             wrong = f"#{given} needs a = before its value"
         elif given.lower() in _FOR_REQUEST_BODY and "contains" in names:
             wrong += ": the gate sends no request body, and #contains= searches the response"
+        if scheme is None and name not in names and any(one.name == name for one in COMMON):
+            self._findings.add(f"#{text}", wrong, f"write #{name} after each member")
+            return
         if scheme is not None and scheme.option(name) is None:
             if self._over_tls(name, text, wrong):
                 return
