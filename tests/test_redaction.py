@@ -95,6 +95,14 @@ def test_escapes_in_escapes(secret: str, repeated: str) -> None:
         assert printable(f'{{"key":"{repeated}"}}') == '{"key":"***"}'
 
 
+@pytest.mark.parametrize("end", ["\n", "\r\n", "\r"])
+def test_line_breaks_as_spaces(end: str) -> None:
+    """A secret of several lines is masked if the server repeats it in one line, as Redis does."""
+    with Secrets((f"Zq7xKv{end}W9Tr0ub{end}",)):
+        repeated = f"Zq7xKv{' ' * len(end)}W9Tr0ub"
+        assert printable(f"args beginning with: '{repeated}'") == "args beginning with: '***'"
+
+
 def test_a_cut_inside_an_escape() -> None:
     """The start of a secret is masked if the server has cut the text in the middle of an escape."""
     with Secrets(("p@ss w/rd",)):

@@ -170,6 +170,9 @@ def _spellings(value: str) -> Iterator[str]:
             yield found.replace("+", "-").replace("/", "_")
     yield raw.hex()
     yield raw.hex().upper()
+    if "\n" in (lines := value.strip()) or "\r" in lines:
+        # Redis replaces each of these characters with a space.
+        yield lines.replace("\r", " ").replace("\n", " ")
     if value.isascii():
         return
     yield raw.decode("utf-8", "replace")
