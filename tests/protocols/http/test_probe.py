@@ -105,6 +105,12 @@ def test_each_cookie_is_masked(pages: ScriptedHTTP, ask: Ask, tmp_path: Path) ->
         assert "bad session *** here" in ask(f"{pages.url}/#contains=ok#{option}").seen
 
 
+def test_secret_as_the_coding_is_masked(pages: ScriptedHTTP, ask: Ask) -> None:
+    """The hint about compression quotes a header, in which a server can repeat a secret."""
+    pages.on("*", page(200, b"no", ("Content-Encoding", "S3cretABC")))
+    assert "compressed (***)" in ask(f"{pages.url}/#contains=ok#header=X-Key: S3cretABC").hint
+
+
 def test_header_file_is_read_each_time(pages: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
     """`header-file` sets a header to the content of a file, without the final line break.
 

@@ -79,8 +79,8 @@ def _unexpected(response: Response, page: bytes | bytearray, seen: str) -> NotRe
 
     Its message shows the start of the page.
     """
-    coding = response.header("content-encoding").lower()
-    if coding not in ("", "identity"):
+    coding = response.header("content-encoding")
+    if coding.lower() not in ("", "identity"):
         hint = (
             f"turn off compression for this page: it is compressed ({printable(coding, 40)}), although the request "
             "does not allow it"
