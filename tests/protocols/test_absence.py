@@ -56,6 +56,16 @@ def test_missing_text_is_gone(pages: ScriptedHTTP) -> None:
     assert not is_gone(f"{pages.url}/missing#status=404")
 
 
+def test_encoded_page_is_not_gone(pages: ScriptedHTTP) -> None:
+    """The gate cannot find a text in a page that is in UTF-16, or compressed for the transfer."""
+    pages.on("/wide", page(200, "running".encode("utf-16")))
+    pages.on("/zip", page(200, b"\x1f\x8b", ("Transfer-Encoding", "gzip")))
+    pages.on("/chunks", page(200, b"4\r\ndone\r\n0\r\n\r\n", ("Transfer-Encoding", "chunked")))
+    assert not is_gone(f"{pages.url}/wide#contains=running")
+    assert not is_gone(f"{pages.url}/zip#contains=running")
+    assert is_gone(f"{pages.url}/chunks#contains=running")
+
+
 def test_redirect_to_a_closed_port_is_not_gone(pages: ScriptedHTTP) -> None:
     """The server that sends the redirect still answers."""
     pages.on("/", redirect(f"http://127.0.0.1:{free_port()}/"))

@@ -79,12 +79,16 @@ def _unexpected(response: Response, page: bytes | bytearray, seen: str) -> NotRe
 
     Its message shows the start of the page.
     """
-    coding = response.header("content-encoding")
-    if coding.lower() not in ("", "identity"):
-        hint = (
-            f"turn off compression for this page: it is compressed ({printable(coding, 40)}), although the request "
-            "does not allow it"
-        )
+    for name, coding in response.headers:
+        is_coding = name in ("content-encoding", "transfer-encoding")
+        if is_coding and coding.lower() not in ("", "identity", "chunked"):
+            hint = (
+                f"turn off compression for this page: it is compressed ({printable(coding, 40)}), although the "
+                "request does not allow it"
+            )
+            return _unreadable(seen, hint)
+    if b"\0" in page:
+        hint = "serve this page in UTF-8: it contains null bytes, as UTF-16 and binary data do"
         return _unreadable(seen, hint)
     start = bytes(page[:120]).decode("utf-8", "replace").strip()
     begins = f"it begins with '{printable(start, 60)}'" if start else "it is empty"
