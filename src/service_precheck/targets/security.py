@@ -302,3 +302,24 @@ def check_tls_choice(target: Target) -> tuple[str, ...]:
             )
         return ("#tls= turns TLS off, but another TLS option needs it; remove one of them",)
     return check_tls(target)
+
+
+def mask_header(value: str) -> str:
+    """Mask the value of a header, and the parts of it that a server may repeat alone. Return the value."""
+    keep_secret(value)
+    scheme, _, last = value.rpartition(" ")
+    keep_secret(last)
+    # Cookies and parameters, as in `a=X; b=Y` and `Token token="X", nonce="Y"`.
+    for part in (*value.split(";"), *value.replace(";", ",").split(",")):
+        keep_secret(part.split("=", 1)[-1].strip(' "'))
+    if scheme.strip().lower() == "basic":
+        from binascii import a2b_base64
+
+        try:
+            login = a2b_base64(f"{last}==").decode("utf-8", "replace")
+        except ValueError:
+            return value
+        # The user may be a token.
+        for part in login.split(":", 1):
+            keep_secret(part)
+    return value

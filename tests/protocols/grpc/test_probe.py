@@ -5,6 +5,8 @@ The folder `real` has the tests with a real server.
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -177,6 +179,15 @@ def test_secret_in_a_message(ask: Ask) -> None:
         verdict = ask(f"grpc://{server.address}#metadata=x-api-key: s3cret-key-1")
     assert verdict.cause == "forbidden"
     assert "s3cret" not in verdict.seen
+
+
+def test_parts_of_metadata_are_masked(ask: Ask, tmp_path: Path) -> None:
+    """A server may repeat only one parameter of a value."""
+    value = 'Token token="Kettle99"'
+    (tmp_path / "value").write_text(value)
+    with Server(Scripted(status(16, "bad key Kettle99 here"))) as server:
+        for option in (f"metadata=key: {value}", f"metadata-file=key={tmp_path}/value"):
+            assert "bad key *** here" in ask(f"grpc://{server.address}#{option}").seen
 
 
 @pytest.mark.parametrize("alpn", [(), ("http/1.1",)])

@@ -105,6 +105,25 @@ def test_each_cookie_is_masked(pages: ScriptedHTTP, ask: Ask, tmp_path: Path) ->
         assert "bad session *** here" in ask(f"{pages.url}/#contains=ok#{option}").seen
 
 
+@pytest.mark.parametrize(
+    "value",
+    [
+        'Token token="S3cretabc"',
+        'Token id=7, token="S3cretabc", nonce=8',
+        f"Basic {base64.b64encode(b'app:S3cretabc').decode()}",
+        f"basic {base64.b64encode(b'S3cretabc:').decode()}",
+    ],
+)
+def test_parts_of_a_header_are_masked(
+    value: str, pages: ScriptedHTTP, ask: Ask, tmp_path: Path
+) -> None:
+    """A server may repeat only one parameter of a header, or the decoded password."""
+    (tmp_path / "value").write_text(value)
+    pages.on("*", page(body=b"bad login S3cretabc here"))
+    for option in (f"header=Authorization: {value}", f"header-file=Authorization={tmp_path}/value"):
+        assert "bad login *** here" in ask(f"{pages.url}/#contains=ok#{option}").seen
+
+
 def test_secret_as_the_coding_is_masked(pages: ScriptedHTTP, ask: Ask) -> None:
     """The hint about compression quotes a header, in which a server can repeat a secret."""
     pages.on("*", page(200, b"no", ("Content-Encoding", "S3cretABC")))

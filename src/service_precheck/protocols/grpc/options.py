@@ -5,7 +5,7 @@ from __future__ import annotations
 from ...errors import blocked
 from ...model import keep_secret
 from ...targets import PATH, TEXT, Kind, Option, Target, Wrong
-from ...targets.security import ON_AUTH_REFUSED, check_tls_choice
+from ...targets.security import ON_AUTH_REFUSED, check_tls_choice, mask_header
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -18,9 +18,7 @@ _RESERVED = frozenset(("content-type", "te", "user-agent", "connection", "host")
 
 
 def _read_metadata(text: str) -> str:
-    value = text.partition(":")[2]
-    keep_secret(value.strip())
-    keep_secret(value.rpartition(" ")[2])
+    mask_header(text.partition(":")[2].strip())
     return text
 
 
@@ -103,7 +101,7 @@ def metadata(target: Target) -> Metadata:
         from ...files import read_secret
 
         name, _, path = text.partition("=")
-        fields.append((name, read_secret(path)))
+        fields.append((name, mask_header(read_secret(path))))
     if path := target.text("token-file"):
         from ...files import read_secret
 

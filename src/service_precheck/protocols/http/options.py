@@ -14,6 +14,7 @@ from ...targets.security import (
     ON_AUTH_REFUSED,
     check_login,
     check_tls,
+    mask_header,
 )
 
 # The names of other methods are case-sensitive.
@@ -64,11 +65,7 @@ def _read_header(text: str) -> str:
 def _mask_header(name: str, value: str) -> str:
     """Mask the value of a header, and the parts of it that a server may repeat alone. Return the value."""
     if is_secret(name):
-        keep_secret(value)
-        keep_secret(value.rpartition(" ")[2])
-    if name.lower() == "cookie":
-        for cookie in value.split(";"):
-            keep_secret(cookie.split("=", 1)[-1].strip(' "'))
+        mask_header(value)
     return value
 
 
