@@ -66,6 +66,14 @@ def test_encoded_page_is_not_gone(pages: ScriptedHTTP) -> None:
     assert is_gone(f"{pages.url}/chunks#contains=running")
 
 
+def test_last_page_of_a_redirect_counts(pages: ScriptedHTTP) -> None:
+    """A redirect to a missing page proves that the page is gone, unless the target allows no redirects."""
+    pages.on("/old", redirect("/new"))
+    pages.on("/new", page(404))
+    assert is_gone(f"{pages.url}/old")
+    assert not is_gone(f"{pages.url}/old#redirects=none")
+
+
 def test_redirect_to_a_closed_port_is_not_gone(pages: ScriptedHTTP) -> None:
     """The server that sends the redirect still answers."""
     pages.on("/", redirect(f"http://127.0.0.1:{free_port()}/"))
