@@ -60,7 +60,7 @@ def texts() -> dict[str, str]:
 
 TEXTS = texts()
 
-OTHERS: dict[str, bytes] = {
+SAMPLES = {
     "ssh": b"SSH-2.0-OpenSSH_9.2p1 Debian-2\r\n",
     "smtp": b"220 mail.example.org ESMTP ready\r\n",
     "http": b"HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\nConnection: close\r\n\r\n",
@@ -71,7 +71,9 @@ OTHERS: dict[str, bytes] = {
     "ones": b"\xff" * 64,
     "long length": b"\x7f\xff\xff\xff" * 8,
     "json": b'{"error": {"code": 400}}\n',
-} | {
+}
+# The prefix keeps a recording from replacing a sample of the same name.
+OTHERS = {f"sample {name}": reply for name, reply in SAMPLES.items()} | {
     # Use the first data that the server sent in each recording: its greeting or its first reply.
     name: next((data for sender, data in recording.connections[0] if sender == "server"), b"")
     for name, recording in RECORDINGS.items()
@@ -233,9 +235,9 @@ SETTINGS = b"\0\0\x06\x04\0\0\0\0\0\0\x03\0\0\0\x64"
 @pytest.mark.parametrize(
     ("reply", "words"),
     [
-        (OTHERS["smtp"], "; it sent '220 mail.example.org ESMTP ready'"),
-        (OTHERS["tls alert"], " replied in TLS to a plain-text request"),
-        (OTHERS["tls hello"], " replied in TLS to a plain-text request"),
+        (SAMPLES["smtp"], "; it sent '220 mail.example.org ESMTP ready'"),
+        (SAMPLES["tls alert"], " replied in TLS to a plain-text request"),
+        (SAMPLES["tls hello"], " replied in TLS to a plain-text request"),
         (SETTINGS, " speaks HTTP/2, not "),
     ],
     ids=["smtp", "tls alert", "tls hello", "http2"],
@@ -254,7 +256,8 @@ def test_another_protocol_is_named(
     with Server(then(reply, close)) as server:
         verdict = ask(at(TEXTS[name], server.address, authority), 2)
     assert verdict.cause == "protocol", (
-        f"{verdict.seen}; the probe must call `unexpected.explain` after at most {len(reply)} bytes"
+        f"{verdict.seen}; the probe must call `unexpected.explain` after at most {len(reply)} bytes; "
+        "if the reply is valid in your protocol, add an exception at the start of this test"
     )
     assert verdict.seen.partition(server.address)[2].startswith((" does not speak ", words))
     assert words in verdict.seen
