@@ -54,6 +54,7 @@ def test_targets_are_valid(page: Path) -> None:
         if one in INVALID:
             with pytest.raises(OperatorError):
                 grammar.parse(one)
+                pytest.fail(f"{one} is valid now; for a new scheme, see step 6 in CONTRIBUTING.md")
         else:
             grammar.parse(one)
 

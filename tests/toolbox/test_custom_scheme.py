@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from service_precheck.targets import schemes
 from tests.bed.fixtures import Enter
 from tests.bed.process import PIP, SOURCE, run
 from tests.bed.sockets import Server, say
@@ -17,6 +18,15 @@ from tests.bed.sockets import Server, say
 EXAMPLE = Path(__file__).parents[2] / "examples" / "custom-scheme"
 PRECHECK = [str(Path(PIP[0]).with_name("precheck"))]
 GREETING = b"220 mail.shop.example ESMTP\r\n"
+
+
+@pytest.fixture(scope="module", autouse=True)
+def not_built_in() -> None:
+    """Fail at once if a built-in scheme hides the example's. These tests would then wait for a server."""
+    assert "smtp" not in schemes.BUILT_IN, (
+        "smtp:// is built in now, so examples/custom-scheme needs another scheme; "
+        "see step 6 in CONTRIBUTING.md"
+    )
 
 
 @pytest.fixture(scope="module")
@@ -60,14 +70,14 @@ def test_the_causes_of_the_added_scheme(enter: Enter, installed: dict[str, str])
 def test_the_options_of_the_added_scheme(installed: dict[str, str]) -> None:
     """`precheck explain`, shell completion and messages about mistakes include the options that the
     package defines."""
-    done = run("explain", "smtp://mail.shop", command=PRECHECK, env=installed)
+    done = run("explain", "smtp://127.0.0.1", command=PRECHECK, env=installed)
     assert done.status == 0, done.stderr
     assert "ready proves    a mail server greets" in done.stdout
     assert "port 25" in done.stdout
     completion = run("completion", "bash", command=PRECHECK, env=installed)
     assert "smtp://" in completion.stdout
     assert "target:smtp) echo 'domain= " in completion.stdout
-    wrong = run("smtp://mail.shop#domian=x", command=PIP, env=installed)
+    wrong = run("smtp://127.0.0.1#domian=x", command=PIP, env=installed)
     assert wrong.status == 2
     assert "write #domain=TEXT" in wrong.stderr
     assert ", smtp.\n" in run("--help", command=PIP, env=installed).stdout
@@ -105,7 +115,7 @@ def test_a_package_that_does_not_load(tmp_path: Path, module: str, words: str) -
     """If the package does not load, the message says why, without a traceback. Completion still works
     for other schemes."""
     environment = broken_package(tmp_path, module)
-    done = run("smtp://mail.shop", command=PIP, env=environment)
+    done = run("smtp://127.0.0.1", command=PIP, env=environment)
     assert done.status == 2, done.stderr
     assert f"the package that adds smtp:// does not load: {words}" in done.stderr
     assert ("install it with its dependencies" in done.stderr) == ("no_such_driver" in module)
@@ -134,8 +144,10 @@ SMTP = Scheme(
     {defect}
 )
 """
-    target = f"smtp://mail.shop{'#key=s3cret' * ('key' in defect)}"
-    done = run("a", target, "b:x", command=PIP, env=broken_package(tmp_path, module))
+    target = f"smtp://127.0.0.1{'#key=s3cret' * ('key' in defect)}"
+    done = run(
+        "127.0.0.1:1", target, "127.0.0.1:x", command=PIP, env=broken_package(tmp_path, module)
+    )
     assert done.status == 2, done.stderr
     assert "2 mistakes in the input" in done.stderr
     place = words.replace("{}", tmp_path.name)
@@ -165,7 +177,9 @@ SMTP = Scheme("smtp", "host:port", probe, proves="", not_proves="", example="smt
 )
 def test_check_shows_the_defect_of_a_probe(tmp_path: Path, body: str, reason: str) -> None:
     """Authors try their probe with `precheck check`. It shows them the line in the probe, and the reason."""
-    done = run("check", "smtp://a", command=PRECHECK, env=package_with_probe(tmp_path, body))
+    done = run(
+        "check", "smtp://127.0.0.1", command=PRECHECK, env=package_with_probe(tmp_path, body)
+    )
     assert done.status == 1
     assert f"in {tmp_path.name}/broken.py, line 4 [local]" in done.stdout
     assert reason in done.stderr
@@ -174,14 +188,14 @@ def test_check_shows_the_defect_of_a_probe(tmp_path: Path, body: str, reason: st
 def test_a_probe_that_ignores_its_deadline(tmp_path: Path) -> None:
     """The hint points at the probe. Only for our own schemes is a file system the likely reason."""
     environment = package_with_probe(tmp_path, "threading.Event().wait()")
-    done = run("check", "smtp://a#attempt-timeout=100ms", command=PRECHECK, env=environment)
+    done = run("check", "smtp://127.0.0.1#attempt-timeout=100ms", command=PRECHECK, env=environment)
     assert done.status == 1
     assert "the probe of smtp:// may ignore attempt.deadline" in done.stdout
 
 
 def test_without_the_package_the_scheme_is_a_mistake() -> None:
     """Without the package, `smtp://` is an unknown scheme."""
-    done = run("smtp://mail.shop", command=PIP)
+    done = run("smtp://127.0.0.1", command=PIP)
     assert done.status == 2
     assert "there is no scheme 'smtp'" in done.stderr
 
