@@ -83,7 +83,7 @@ pg_isready -h /run/postgresql | postgresql://localhost#unix-socket=/run/postgres
 PGPASSWORD=$WORD psql -h db -U app -d shop -c "select 1;" | postgresql://db/shop#user=app#password-env=WORD
 PGPASSWORD=s3cret psql -h db -U app | postgresql://db#user=app#password-file=PATH
 psql postgresql://app:secret99@db/shop -c "select 1" | postgresql://app:***@db/shop
-etcdctl --endpoints=http://a:2379,http://b:2379 endpoint health | etcd://a:2379,b:2379
+etcdctl --endpoints=http://a:2379,http://b:2379 endpoint health | etcd://a:2379 etcd://b:2379
 wait-on tcp:5432 tcp:db:5432 http-get://api/x -t 30000 | --timeout 30000ms localhost:5432 db:5432 http://api/x
 curl -s http://x > /dev/null | http://x#status=200-599
 until nc -z db 5432 | db:5432
@@ -450,6 +450,7 @@ PGPASSWORD=secret99 psql $DATABASE_URL
 AWS_ACCESS_KEY_ID=other aws s3 ls s3://uploads
 pg_isready -d $DATABASE_URL
 clickhouse-client --host clickhouse -q 'select 1'
+etcdctl --endpoints=a:2379,$OTHERS endpoint health
 rabbitmqctl await_startup -t 60
 ping -w 60 db
 test -e /shared/*.done

@@ -461,10 +461,11 @@ def _zookeeper_shell(line: Line) -> list[str]:
 
 
 def _etcd(line: Line) -> list[str]:
-    hosts = _schemeless(line.get("endpoints", "localhost:2379"))
+    """Translate `etcdctl endpoint health`. It needs every endpoint, but a target needs only one of its hosts."""
+    hosts = line.get("endpoints", "localhost:2379")
     if "https://" in hosts or not line.take("endpoint", "health"):
         raise Unknown
-    return [f"etcd://{hosts.replace('http://', '')}"]
+    return [f"etcd://{_schemeless(host).removeprefix('http://')}" for host in hosts.split(",")]
 
 
 def _wait_on(line: Line) -> list[str]:
