@@ -154,6 +154,10 @@ kafka-topics.sh --bootstrap-server kafka:9092 --list | kafka://kafka:9092
 cub kafka-ready -b kafka:9092 3 60 | --timeout 60s kafka://kafka:9092#brokers=3
 cub zk-ready zookeeper:2181 60 | --timeout 60s zookeeper://zookeeper:2181
 sh -c "echo ruok | nc -w 2 zk 2181 | grep imok" | zookeeper://zk:2181
+cub zk-ready a:2181,b:2181/kafka 60 | --timeout 60s zookeeper://a:2181,b:2181
+cub zk-ready $HOST:$PORT/$CHROOT 60 | --timeout 60s zookeeper://$(HOST):$(PORT)
+zkCli.sh -server zk:2181/kafka | zookeeper://zk:2181
+zkCli.sh -server zk:2181/kafka ls /brokers | zookeeper://zk:2181/kafka/brokers
 zkServer.sh status | zookeeper://localhost
 mc ready local | s3://localhost:9000
 temporal operator cluster health --address temporal:7233 | temporal://temporal:7233
@@ -451,6 +455,8 @@ AWS_ACCESS_KEY_ID=other aws s3 ls s3://uploads
 pg_isready -d $DATABASE_URL
 clickhouse-client --host clickhouse -q 'select 1'
 etcdctl --endpoints=a:2379,$OTHERS endpoint health
+cub zk-ready $KAFKA_ZOOKEEPER_CONNECT 40
+zkCli.sh -server $SERVERS
 rabbitmqctl await_startup -t 60
 ping -w 60 db
 test -e /shared/*.done

@@ -409,12 +409,21 @@ def _clickhouse(_line: Line) -> list[str]:
     return []
 
 
+def _session(servers: str) -> str:
+    """Return the target for a tool that only connects to ZooKeeper. The application may create its chroot later."""
+    hosts = servers.partition("/")[0]
+    if re.search(r"(?<!:)\$$", VARIABLE.sub("$", hosts)):
+        # The variable may end with a chroot.
+        raise Unknown
+    return f"zookeeper://{hosts}"
+
+
 def _cub(line: Line) -> list[str]:
     """Translate the commands that Confluent's images use to wait."""
     command, what, limit = line.word(), line.word(), time_limit(line.word("0"))
     if command == "kafka-ready" and "bootstrap-servers" in line:
         return [*limit, f"kafka://{line.get('bootstrap-servers')}#brokers={what or 1}"]
-    return [*limit, f"zookeeper://{what}"] if command == "zk-ready" else []
+    return [*limit, _session(what)] if command == "zk-ready" else []
 
 
 def _grpc(line: Line) -> list[str]:
@@ -447,8 +456,10 @@ def _zookeeper(line: Line) -> list[str]:
     """Translate `zkServer.sh status`, and `zkCli.sh` if it names a server."""
     if not line.take("status") and "server" not in line:
         raise Unknown
-    znode = line.word().removesuffix("/") if line.take("ls") else ""
-    return [f"zookeeper://{line.get('server', 'localhost')}{znode}"]
+    servers = line.get("server", "localhost")
+    if not line.take("ls"):
+        return [_session(servers)]
+    return [f"zookeeper://{servers}{line.word().removesuffix('/')}"]
 
 
 def _zookeeper_shell(line: Line) -> list[str]:
