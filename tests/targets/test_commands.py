@@ -64,6 +64,7 @@ wait4x influxdb http://x:8086 | influxdb://x:8086
 wait4x temporal server x:7233 | temporal://x:7233
 wait4x postgresql postgres://app:secret99@db/x | postgres://app:***@db/x
 wait4x mysql "app:secret99@tcp(db:3306)/x" | mysql://app:***@tcp(db:3306)/x
+wait4x mongodb mongodb://a,b | mongodb://a,b#role=primary
 wait4x exec "nc -z db 5432" | db:5432
 tcp db:5432 | db:5432
 http http://x --expect-status-code 200 | http://x#status=200
@@ -457,6 +458,12 @@ clickhouse-client --host clickhouse -q 'select 1'
 etcdctl --endpoints=a:2379,$OTHERS endpoint health
 cub zk-ready $KAFKA_ZOOKEEPER_CONNECT 40
 zkCli.sh -server $SERVERS
+mongosh --host rs0/a:27017 --eval 'db.version()'
+mongosh mongodb://a,b --eval 'db.version()'
+mongosh 'mongodb://a/?replicaSet=rs0' --eval 'db.version()'
+mongosh $MONGO_URL --eval 'db.version()'
+wait4x mongodb 'mongodb://a/?directConnection=true'
+wait4x mongodb $MONGO_URL
 rabbitmqctl await_startup -t 60
 ping -w 60 db
 test -e /shared/*.done

@@ -384,9 +384,10 @@ def _mongodb(line: Line) -> list[str]:
     ping = r"db\.(admin|run)Command\(\W*ping\W*(1\W*)?\)(\.ok)?|db\.version\(\)|quit\(\)|"
     if not re.fullmatch(ping, _statement(line.get("eval"))):
         raise Unknown
-    if url := line.word():
-        return [url] if _is_url(url) else []
-    return [f"mongodb://{line.address()}"]
+    url = line.word() or f"mongodb://{line.address()}"
+    # With a replica set or several hosts, mongosh needs the primary. A variable for the URL may contain them.
+    is_direct = url.startswith("mongodb://") and not re.search(r"(?i),|replicaSet=", url)
+    return [url] if is_direct and "/" not in line.get("host") else []
 
 
 def _amqp(line: Line) -> list[str]:
@@ -636,7 +637,12 @@ def _wait4x(line: Line) -> list[str]:
         places = [f"temporal://{place}" for place in places[1:]]
     elif kind == "mysql":
         places = [place if _is_url(place) else f"mysql://{_schemeless(place)}" for place in places]
-    elif kind not in ("kafka", "mongodb", "postgresql", "rabbitmq", "redis", "tcp"):
+    elif kind == "mongodb":
+        if any("://" not in place or re.search("(?i)direct", place) for place in places):
+            raise Unknown
+        # wait4x pings the primary, unless the connection is direct.
+        places = [f"{place}#role=primary" for place in places]
+    elif kind not in ("kafka", "postgresql", "rabbitmq", "redis", "tcp"):
         raise Unknown
     # For other kinds, a failed check does not mean that the service is gone.
     inverts = kind == "tcp" and "invert-check" in line
