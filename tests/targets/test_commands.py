@@ -464,6 +464,8 @@ mongosh 'mongodb://a/?replicaSet=rs0' --eval 'db.version()'
 mongosh $MONGO_URL --eval 'db.version()'
 wait4x mongodb 'mongodb://a/?directConnection=true'
 wait4x mongodb $MONGO_URL
+influx ping --host http://proxy/influx
+wait4x influxdb http://proxy/influx
 rabbitmqctl await_startup -t 60
 ping -w 60 db
 test -e /shared/*.done

@@ -193,6 +193,13 @@ def _schemeless(place: str) -> str:
     return place
 
 
+def _pathless(place: str) -> str:
+    """Return a host with its port. Raises Unknown if a path follows, which a target would read as a database."""
+    if "/" in place.rstrip("/"):
+        raise Unknown
+    return place
+
+
 def _statement(query: str) -> str:
     return " ".join(query.split()).rstrip("; ")
 
@@ -435,7 +442,7 @@ def _grpc(line: Line) -> list[str]:
 def _influxdb(line: Line) -> list[str]:
     scheme, _, place = line.get("host", "http://localhost:8086").partition("://")
     tls = "#tls" if scheme == "https" else ""
-    return [f"influxdb://{place}{tls}"] if line.take("ping") else []
+    return [f"influxdb://{_pathless(place)}{tls}"] if line.take("ping") else []
 
 
 def _kafka(line: Line) -> list[str]:
@@ -632,7 +639,10 @@ def _wait4x(line: Line) -> list[str]:
 
         places = [target for place in places for target in translate_script(place)]
     elif kind == "influxdb":
-        places = [place.replace("http", "influxdb", 1) for place in places]
+        places = [
+            f"influxdb://{_pathless(_schemeless(place).removeprefix('http://'))}"
+            for place in places
+        ]
     elif kind == "temporal" and places[:1] == ["server"]:
         places = [f"temporal://{place}" for place in places[1:]]
     elif kind == "mysql":
