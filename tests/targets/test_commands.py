@@ -215,6 +215,10 @@ def caveat(command: str, right: str) -> str:
     if "#unix-socket=" in right:
         advice = ". From another container, write the service's name instead of localhost, and remove #unix-socket"
         return caveat(command, right.replace("#unix-socket=", "")) + advice
+    if right.startswith("mongodb:") and "#role=" not in right:
+        return ". This target waits until a replica set is initiated; before rs.initiate(), write only HOST:PORT"
+    if "ruok" in command:
+        return " (unlike ruok, this needs a quorum; if other servers start only after this wait, write only HOST:PORT)"
     if "pg_isready" in command and " -U" in command:
         return " (like pg_isready, this does not log in; to check the user and the database, see psql in docs/arriving.md)"
     if "mysqladmin" in command and " ping" in command and " -u" in command:

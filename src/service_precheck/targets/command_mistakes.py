@@ -22,8 +22,11 @@ if TYPE_CHECKING:
 
 _PAGE = "see 'What you have, what you write' in the documentation (docs/arriving.md)"
 _ONLY_CHECKS = " if the program only checks, because the gate kills each attempt at its time limit"
-# Commands whose translations drop the login, and the remarks about this.
-_NO_LOGIN = {
+# Commands whose translations drop the login or need more than they do, and the remarks about this.
+_REMARKS = {
+    r"\bruok\W*\|": (
+        " (unlike ruok, this needs a quorum; if other servers start only after this wait, write only HOST:PORT)"
+    ),
     r"pg_isready [^;&|]*(?<= )(?:-U|--username)": (
         " (like pg_isready, this does not log in; to check the user and the database, see psql in docs/arriving.md)"
     ),
@@ -32,6 +35,7 @@ _NO_LOGIN = {
         "to check the login, add #user= and #password-env=)"
     ),
 }
+_INITIATED = ". This target waits until a replica set is initiated; before rs.initiate(), write only HOST:PORT"
 _SOCKET = ". From another container, write the service's name instead of localhost, and remove #unix-socket"
 # The variables in which other tools look for their targets. The first two belong to docker-compose-wait, the others
 # to kubernetes-entrypoint. In the targets, {0} stands for `NAMESPACE/`, and {1} for the name.
@@ -71,7 +75,7 @@ def explain_arguments(arguments: Sequence[str], options: Mapping[str, Option]) -
     if not tool:
         return None
     translation.sort(key=lambda word: (word == COMMAND, not word.startswith("--")))
-    return _mistake(tool, translation, f"argument {start + 1}", _unused_login(" ".join(arguments)))
+    return _mistake(tool, translation, f"argument {start + 1}", _remarks(" ".join(arguments)))
 
 
 def with_missing_dashes(mistake: Mistake, texts: Sequence[tuple[str, str]]) -> Mistake:
@@ -106,7 +110,7 @@ def explain_command(text: str) -> Mistake | None:
     limits = [f"#{word[2:].replace(' ', '=')}" for word in translation if word[:9] == "--timeout"]
     targets = [word + "".join(limits) for word in translation if word[:2] != "--"]
     after = f", and end the gate's arguments with {COMMAND}" * (COMMAND in translation)
-    return _mistake(tool, targets, "", after + _unused_login(text))
+    return _mistake(tool, targets, "", after + _remarks(text))
 
 
 def _without_brackets(text: str) -> str:
@@ -124,9 +128,9 @@ def _without_brackets(text: str) -> str:
     return " ".join(word if re.fullmatch(r"[\w./:=-]+", word) else f'"{word}"' for word in escaped)
 
 
-def _unused_login(command: str) -> str:
-    """Return a remark if the translation drops the login of `pg_isready` or `mysqladmin ping`."""
-    return "".join(remark for pattern, remark in _NO_LOGIN.items() if re.search(pattern, command))
+def _remarks(command: str) -> str:
+    """Return the remarks about the differences between a command and its translation."""
+    return "".join(remark for pattern, remark in _REMARKS.items() if re.search(pattern, command))
 
 
 def _explain_substitution(text: str) -> Mistake | None:
@@ -192,6 +196,8 @@ def _mistake(tool: str, translation: Sequence[str], place: str, after: str = "")
         after += _ONLY_CHECKS
     if any("***" in word for word in translation):
         after = f", with your own value in place of ***{after}"
+    if any(word.startswith("mongodb:") and "#role=" not in word for word in translation):
+        after += _INITIATED
     if any(re.search("://localhost.*#unix-socket=", word) for word in translation):
         after += _SOCKET
     # An option and its value are two arguments.

@@ -190,7 +190,8 @@ SCHEMES = (
         "mongodb",
         "hosts",
         probe,
-        proves="a server answers commands and accepts the login; with `role`, it is the primary or a "
+        proves="a server answers commands and accepts the login; its replica set, if any, is initiated; "
+        "with `role`, it is the primary or a "
         "secondary",
         not_proves="that a database or collection exists, or that the user may read it",
         example="mongodb://mongo-0.mongo,mongo-1.mongo/?replicaSet=rs0#role=primary",
