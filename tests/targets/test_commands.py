@@ -94,6 +94,7 @@ mysql -h db -u app -psecret99 -e "select 1" | mysql://db#user=app#password-file=
 mysqladmin ping | mysql://localhost#unix-socket=PATH
 mysql -h localhost -u app -e "select 1" | mysql://localhost#unix-socket=PATH#user=app
 mysqladmin ping -h localhost --protocol=TCP | mysql://localhost
+mysqladmin ping -h127.0.0.1 | mysql://127.0.0.1
 mysqladmin ping -P 3307 | mysql://localhost:3307
 mysqladmin ping -h db -S /run/my.sock | mysql://db
 mariadb-admin ping --socket=/run/my.sock | mysql://localhost#unix-socket=/run/my.sock
@@ -211,10 +212,12 @@ PAIRS = [line.rsplit(" | ", 1) for line in TRANSLATIONS.strip().split("\n")]
 
 
 def caveat(command: str, right: str) -> str:
-    """Return the words that follow a target with a program, a masked value, a dropped login or a socket."""
-    if "#unix-socket=" in right:
-        advice = ". From another container, write the service's name instead of localhost, and remove #unix-socket"
-        return caveat(command, right.replace("#unix-socket=", "")) + advice
+    """Return the words that follow a target with a program, a masked value or another pitfall."""
+    for host in ("localhost", "127.0.0.1"):
+        if host in right:
+            advice = f". From another container, write the service's name instead of {host}"
+            advice += ", and remove #unix-socket" * ("#unix-socket=" in right)
+            return caveat(command, right.replace(host, "")) + advice
     if right.startswith("mongodb:") and "#role=" not in right:
         return ". This target waits until a replica set is initiated; before rs.initiate(), write only HOST:PORT"
     if "ruok" in command:
@@ -746,4 +749,5 @@ def test_a_command_as_a_list(text: str, right: str) -> None:
     """People paste the whole `command` or `test` from a YAML file."""
     message = told(text)
     assert message.startswith("this is written for ")
-    assert through_a_shell(message.partition("; write ")[2]) == shlex.split(right)
+    shown = message.removesuffix(caveat(text, right)).partition("; write ")[2]
+    assert through_a_shell(shown) == shlex.split(right)

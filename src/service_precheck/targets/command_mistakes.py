@@ -36,7 +36,9 @@ _REMARKS = {
     ),
 }
 _INITIATED = ". This target waits until a replica set is initiated; before rs.initiate(), write only HOST:PORT"
-_SOCKET = ". From another container, write the service's name instead of localhost, and remove #unix-socket"
+_LOOPBACK = re.compile(
+    r"(?!exec:)(?:not\()?(?:\w+://(?:[^/#]*@)?)?(localhost|127\.[\d.]+|\[::1\])(?![\w.$-])"
+)
 # The variables in which other tools look for their targets. The first two belong to docker-compose-wait, the others
 # to kubernetes-entrypoint. In the targets, {0} stands for `NAMESPACE/`, and {1} for the name.
 _VARIABLES = {
@@ -198,8 +200,9 @@ def _mistake(tool: str, translation: Sequence[str], place: str, after: str = "")
         after = f", with your own value in place of ***{after}"
     if any(word.startswith("mongodb:") and "#role=" not in word for word in translation):
         after += _INITIATED
-    if any(re.search("://localhost.*#unix-socket=", word) for word in translation):
-        after += _SOCKET
+    if local := next(filter(None, map(_LOOPBACK.match, translation)), None):
+        after += f". From another container, write the service's name instead of {local[1]}"
+        after += ", and remove #unix-socket" * ("#unix-socket=" in local.string)
     # An option and its value are two arguments.
     words = (word for one in translation for word in (one.split() if one[:2] == "--" else [one]))
     right = suggestion(*words) + after if translation else _PAGE
