@@ -220,6 +220,9 @@ def caveat(command: str, right: str) -> str:
             return caveat(command, right.replace(host, "")) + advice
     if right.startswith("mongodb:") and "#role=" not in right:
         return ". This target waits until a replica set is initiated; before rs.initiate(), write only HOST:PORT"
+    if "--timeout " in right or "#timeout=" in right:
+        rest = right.replace("--timeout ", "").replace("#timeout=", "")
+        return caveat(command, rest) + " (in an init container, leave out the time limit)"
     if "ruok" in command:
         return " (unlike ruok, this needs a quorum; if other servers start only after this wait, write only HOST:PORT)"
     if "pg_isready" in command and " -U" in command:
@@ -696,7 +699,7 @@ def test_a_chain_of_tools_that_wait() -> None:
     assert told(*chain.format("", "").split()).endswith("write db:5432 redis:6379 -- COMMAND")
     assert "write db:5432 redis:6379, and end" in told(chain.format("", ""))
     same = told(*chain.format("-t 9", "-t 9").split())
-    assert same.endswith("write --timeout 9s db:5432 redis:6379 -- COMMAND")
+    assert "write --timeout 9s db:5432 redis:6379 -- COMMAND (in an init container" in same
     for options in ("-t 5", "--unknown"):
         assert "db:5432" not in told(*chain.format("-t 9", options).split())
 

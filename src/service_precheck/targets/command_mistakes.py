@@ -36,6 +36,7 @@ _REMARKS = {
     ),
 }
 _INITIATED = ". This target waits until a replica set is initiated; before rs.initiate(), write only HOST:PORT"
+_TIME_LIMIT = " (in an init container, leave out the time limit)"
 _LOOPBACK = re.compile(
     r"(?!exec:)(?:not\()?(?:\w+://(?:[^/#]*@)?)?(localhost|127\.[\d.]+|\[::1\])(?![\w.$-])"
 )
@@ -198,6 +199,8 @@ def _mistake(tool: str, translation: Sequence[str], place: str, after: str = "")
         after += _ONLY_CHECKS
     if any("***" in word for word in translation):
         after = f", with your own value in place of ***{after}"
+    if any(word.startswith("--timeout") or "#timeout=" in word for word in translation):
+        after += _TIME_LIMIT
     if any(word.startswith("mongodb:") and "#role=" not in word for word in translation):
         after += _INITIATED
     if local := next(filter(None, map(_LOOPBACK.match, translation)), None):
