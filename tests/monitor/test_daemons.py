@@ -1,7 +1,10 @@
-"""Programs that close all descriptors after a fork, or change their user."""
+"""Programs that close all descriptors after a fork, change their user, or lose their folder."""
 
 from __future__ import annotations
 
+import os
+import shutil
+import signal
 import sys
 from pathlib import Path
 
@@ -9,7 +12,7 @@ import pytest
 
 from tests.bed.fixtures import Enter
 from tests.bed.sockets import Server
-from tests.monitor.replicas import Replica
+from tests.monitor.replicas import Replica, ready_all_the_time
 
 START = """
 import multiprocessing, os, signal, sys, time
@@ -133,3 +136,33 @@ def test_a_child_with_another_user_takes_over(enter: Enter) -> None:
     replica.wait_for("/readyz", "pass", timeout=10)
     app.shut()
     replica.wait_for("/readyz", "fail")
+
+
+READER = """
+if os.fork() == 0:
+    health.start()
+    while True:
+        say("child:", health["db"], os.path.exists(os.environ["FLAG"]))
+        time.sleep(0.05)
+signal.pause()
+"""
+
+
+def test_removed_folder(enter: Enter, tmp_path: Path) -> None:
+    """All processes meet in a new folder, and the replica stays in service during an outage."""
+    server, flag = enter(Server()), tmp_path / "flag"
+    replica = enter(program(READER, server, FLAG=str(flag)))
+    wait_output(replica, "child: True False\n")
+    server.shut()
+    wait_output(replica, "child: False False\n")
+    with ready_all_the_time(replica):
+        (folder,) = replica.pod.shared.iterdir()
+        # A new file would keep the folder from being removed.
+        for process in (processes := (replica.pid, *replica.workers())):
+            os.kill(process, signal.SIGSTOP)
+        shutil.rmtree(folder)
+        flag.touch()
+        for process in processes:
+            os.kill(process, signal.SIGCONT)
+        replica.wait_until(lambda: any(folder.glob("ready-*")), 10)
+        replica.wait_until(lambda: replica.log.count("child: False True\n") > 10, 10)

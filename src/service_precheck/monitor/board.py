@@ -48,6 +48,8 @@ MEMBER = "in-"
 # A port may still be in use when a process takes over. Try again after the first of these pauses, and then after longer
 # ones, up to the last. In seconds.
 SHORTEST, LONGEST = 0.001, 1.0
+# Check at most this often whether the folder still exists, in seconds.
+LOOK = 0.1
 
 # All versions of Python can read this format of `marshal`.
 FORMAT = 2
@@ -83,6 +85,8 @@ class Board:
         self._closed = False
         # True once a process of this application with other targets has had the port of a role.
         self.waits_for_old_targets = False
+        self._closed = self._is_removed = False
+        self._next_look = 0.0
         self._server = family.server()
         try:
             self._path, self._folder = _shared_folder(key, self._server)
@@ -210,6 +214,17 @@ class Board:
         return os.open(name, flags | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600, dir_fd=self._folder)
 
     @property
+    def is_removed(self) -> bool:
+        """True soon after somebody has removed the folder, as systemd does when its user logs out."""
+        if self._next_look < net.monotonic():
+            self._next_look = net.monotonic() + LOOK
+            try:
+                self._is_removed = not os.fstat(self._folder).st_nlink
+            except OSError:
+                return False
+        return self._is_removed
+
+    @property
     def was_ready(self) -> bool:
         """True once everything has been ready at the same time, in any process of the application.
 
@@ -324,7 +339,8 @@ class Board:
 
     def leave(self) -> None:
         """Give up all roles. Outside a pod, the last process also removes the files, unless it is a worker."""
-        is_needed = in_pod() or self._server
+        # After a removal, the path may belong to a new folder.
+        is_needed = in_pod() or self._server or self._is_removed
         try:
             if self._folder >= 0 and not is_needed and _empty_if_unused(self._folder):
                 os.rmdir(self._path)

@@ -6,7 +6,8 @@
     app       probes the application's own port, in the process with the server
     checks    the application's own functions, which run in every process
 
-A runner is stopped, running or suspended. It has a board only while it runs. A fork or a change of the user suspends it.
+A runner is stopped, running or suspended. It has a board only while it runs. A fork, a change of the user, or the
+removal of the board's folder suspends it.
 """
 
 from __future__ import annotations
@@ -157,7 +158,7 @@ class Runner:
         """
         with self._starting:
             if self._board is not None and self._is_interrupted():
-                self._leave_user(self._board)
+                self._leave_board(self._board)
             board, suspended = self._board, self._suspended
             if board is None:
                 board = self._join()
@@ -282,9 +283,11 @@ class Runner:
     # Forks and changes of the user.
 
     def _is_interrupted(self) -> bool:
-        # After a change of the user, the process can no longer open the files of its board.
         board = self._board
-        return bool(self._suspended) if board is None else board.user != os.geteuid()
+        if board is None:
+            return bool(self._suspended)
+        # In both cases, the process can no longer open the files of its board.
+        return board.user != os.geteuid() or board.is_removed
 
     def _suspend(self, board: Board) -> None:
         """Forget the board and the watchers, but remember what `start` must continue."""
@@ -293,8 +296,8 @@ class Runner:
         if self.site is not None and self.site.app is not None:
             self.site.app.watcher = None
 
-    def _leave_user(self, board: Board) -> None:
-        """Stop everything but the pages. The new user may not be allowed to open their port again."""
+    def _leave_board(self, board: Board) -> None:
+        """Stop everything but the pages. A new user may not be allowed to open their port again."""
         watchers = self._watchers
         self._suspend(board)
         for watcher in watchers:
@@ -302,7 +305,7 @@ class Runner:
         board.leave()
 
     def _resume(self) -> None:
-        """Start again if a fork or a change of the user has interrupted the runner."""
+        """Start again if something has interrupted the runner."""
         was_closed = self._closed
         if self._is_interrupted():
             self.start()
