@@ -10,6 +10,9 @@ A scheme consists of two things:
   proves. `gone` lists the causes that prove that a target is gone, for `not(...)`. By default, these are a
   missing name and a refused connection.
 
+Inside a Python application, `probe` may run in a thread that blocks signals. A subprocess inherits this mask. So end it
+with SIGKILL, as `subprocess.run` does, or start it with `os.posix_spawn(..., setsigmask=())`.
+
 Register the object as an entry point in the group `service_precheck.schemes`.
 """
 

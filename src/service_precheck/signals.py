@@ -25,6 +25,9 @@ else:
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from typing import TypeVar
+
+    Result = TypeVar("Result")
 
 # Process groups of the commands that are running. They are killed when the gate exits.
 children: set[int] = set()
@@ -47,6 +50,8 @@ before_exit: list[Callable[[int], None]] = []
 pipe: tuple[int, int] | None = None
 
 _inherited: dict[int, object] = {}
+# The signals that the application's thread had blocked when it last started one of our threads.
+_their_mask: set[int] = set()
 # The signals that the parent process ignores, but this process must not. See `keep_exit_statuses`.
 _unignored: list[int] = []
 
@@ -75,6 +80,33 @@ def keep_exit_statuses() -> None:
 def handlers_installed() -> bool:
     """Return True in the gate's own process, False in a program that uses the library."""
     return bool(_inherited)
+
+
+def call_with_mask(function: Callable[..., Result], *arguments: object, ours: bool) -> Result:
+    """Call a function with the signal mask of our threads, or with that of the application.
+
+    Our threads block signals. Otherwise, they would take those that the application blocks to handle them later. But
+    the processes that its own code starts would inherit our mask. In our own programs, the mask never changes.
+    """
+    global _their_mask  # noqa: PLW0603 it describes the whole process
+    if sys.platform == "win32" or owns_children:
+        return function(*arguments)
+    # A handler, such as that of `faulthandler`, must still see the crash of a thread.
+    crashes = ("SEGV", "BUS", "FPE", "ILL", "ABRT", "TRAP", "SYS")
+    blocked = _signal.valid_signals() - {
+        getattr(_signal, f"SIG{name}") for name in (*crashes, "KILL", "STOP")
+    }
+    # Read the mask first: a call that changes it may raise KeyboardInterrupt.
+    before = _signal.pthread_sigmask(_signal.SIG_BLOCK, ())
+    if before != blocked:
+        if not ours:
+            return function(*arguments)
+        _their_mask = before
+    try:
+        _signal.pthread_sigmask(_signal.SIG_SETMASK, blocked if ours else _their_mask)
+        return function(*arguments)
+    finally:
+        _signal.pthread_sigmask(_signal.SIG_SETMASK, before)
 
 
 def open_pipe() -> None:

@@ -527,3 +527,47 @@ def test_each_application_reports_changes(enter: Enter, tmp_path: Path) -> None:
             program.wait_output(expected)
             assert program.stdout == expected
         act()
+
+
+BLOCKS_LATER = """
+import os, signal, time
+from service_precheck import Monitor
+
+health = Monitor("file:///etc/passwd")
+health.serve(int(os.environ["PORT"]), host="127.0.0.1")
+health.wait()
+assert not signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+os.kill(os.getpid(), signal.SIGTERM)
+time.sleep(0.2)
+print(signal.sigwait([signal.SIGTERM]).name)
+"""
+
+
+def test_blocked_signal() -> None:
+    """A signal that the application blocks after `serve` stays pending."""
+    env = {"PYTHONPATH": str(SOURCE), "PORT": str(free_port())}
+    assert run(command=[sys.executable, "-c", BLOCKS_LATER], env=env).stdout == "SIGTERM\n"
+
+
+MASKS = """
+import queue, signal, subprocess, sys
+from service_precheck import Monitor
+
+masks = queue.Queue()
+show = "import signal; print(*map(int, signal.pthread_sigmask(signal.SIG_BLOCK, ())))"
+
+def child(*_):
+    masks.put(subprocess.check_output([sys.executable, "-c", show], text=True))
+
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGHUP])
+health = Monitor("127.0.0.1:1", changed=child)
+health.check(child)
+health.start()
+print(masks.get(), masks.get(), sep="", end="")
+"""
+
+
+def test_mask_of_subprocesses() -> None:
+    """The subprocesses of a check and of `changed` get the application's mask, and not that of our threads."""
+    done = run(command=[sys.executable, "-c", MASKS], env={"PYTHONPATH": str(SOURCE)})
+    assert done.stdout == "1\n1\n"

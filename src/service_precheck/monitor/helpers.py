@@ -8,7 +8,7 @@ from __future__ import annotations
 import sys
 from _contextvars import ContextVar
 
-from .. import net
+from .. import net, signals
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ def call(function: Callable[..., Result], *arguments: object) -> Result:
     _calls.add(this)
     token = _is_calling.set(True)
     try:
-        return function(*arguments)
+        return signals.call_with_mask(function, *arguments, ours=False)
     finally:
         _is_calling.reset(token)
         _calls.discard(this)

@@ -90,7 +90,7 @@ def _real(module: str, name: str) -> Any:  # noqa: ANN401 the type of the functi
 
 # gevent may also replace these functions later, so nobody may call them through their modules.
 Lock: Callable[[], LockType] = _real("_thread", "allocate_lock")
-start_thread: Callable[..., int] = _real("_thread", "start_new_thread")
+_start_thread: Callable[..., int] = _real("_thread", "start_new_thread")
 get_ident: Callable[[], int] = _real("_thread", "get_ident")
 sleep: Callable[[float], None] = _real("time", "sleep")
 if sys.platform != "win32":
@@ -522,6 +522,11 @@ def explain_errno(code: int) -> tuple[str, str]:
     if code in _LOCAL:
         return "local", f"was not probed: {os.strerror(code)} (on this machine)"
     return _CAUSES.get(code) or ("unreachable", f"cannot be reached ({os.strerror(code)})")
+
+
+def start_thread(function: Callable[..., object], arguments: tuple[object, ...]) -> int:
+    """Start a thread that takes no signals of an application."""
+    return signals.call_with_mask(_start_thread, function, arguments, ours=True)
 
 
 def spawn(function: Callable[[], None], name: str) -> None:
