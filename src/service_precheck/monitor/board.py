@@ -82,11 +82,10 @@ class Board:
         self._checks: Health | None = None
         self._read: dict[str, tuple[object, Health | None]] = {}
         self._locks: dict[str, int] = {}
-        self._closed = False
-        # True once a process of this application with other targets has had the port of a role.
-        self.waits_for_old_targets = False
         self._closed = self._is_removed = False
         self._next_look = 0.0
+        # True once a process of this application with other targets has had the port of a role.
+        self.waits_for_old_targets = False
         self._server = family.server()
         try:
             self._path, self._folder = _shared_folder(key, self._server)

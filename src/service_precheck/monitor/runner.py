@@ -280,7 +280,7 @@ class Runner:
             # Somebody called `close` in the meantime.
             part.close()
 
-    # Forks and changes of the user.
+    # Interruptions.
 
     def _is_interrupted(self) -> bool:
         board = self._board
