@@ -828,6 +828,29 @@ def test_a_wrong_answer_from_an_old_pod(updated: int, reason: str) -> None:
     assert len(snapshot.answer().findings) == 1
 
 
+@pytest.mark.parametrize(
+    ("log", "updated", "is_followed"),
+    [
+        ("wget: server returned error: HTTP/1.1 404 Not Found", 0, True),
+        ("", 0, True),
+        ("wget: server returned error: HTTP/1.1 404 Not Found", 1, False),
+        ("wget: download timed out", 0, False),
+    ],
+)
+def test_a_loop_that_an_old_pod_answers(log: str, updated: int, is_followed: bool) -> None:
+    """An unfinished rollout also explains a loop with an HTTP client, unless its connection fails."""
+    script = "until wget -q http://api:80/v2; do sleep 3; done"
+    snapshot = with_loop(waiting_for_api("api:80"), "web", script, log)
+    probe = {"exec": {"command": ["true"]}}
+    snapshot.one("Pod", "api")["spec"]["containers"][0]["readinessProbe"] = probe
+    api = snapshot.one("Deployment", "api")
+    api["spec"]["paused"] = True
+    api["status"]["updatedReplicas"] = updated
+    reason = "api is paused" if is_followed else "api:80 seems ready, but web keeps waiting"
+    assert first_line(snapshot, "web") == f"web is not up: {reason}."
+    assert log in snapshot.text("web")
+
+
 def test_anti_affinity() -> None:
     """If each node already has a pod that this one avoids, the advice lists the ways out."""
     snapshot = Snapshot.of("58")

@@ -194,6 +194,11 @@ class Container:
         return bool(re.search(r"\bnc |/dev/tcp/|wait-for-it", words)) and "grep" not in words
 
     @property
+    def uses_http(self) -> bool:
+        """True if the container's command runs an HTTP client."""
+        return bool(re.search(r"\b(?:curl|wget) ", " ".join(command(self.spec))))
+
+    @property
     def has_succeeded(self) -> bool:
         """True if the container has ended with status 0, and is not running again."""
         return number(self.status, "state", "terminated", "exitCode", default=1) == 0

@@ -15,7 +15,6 @@ from ..containers import command, variables
 from ..mentions import expanded, valid_targets
 from ..waits import PROBE, STARTUP
 from . import gate_log, gates
-from .answer import Cause
 from .dependencies import Dependencies
 from .lookups import NO_NAME
 from .pods import time_of
@@ -88,7 +87,7 @@ def waiting(cluster: Cluster, container: Container) -> list[Step]:
     targets = [one for one in targets if one.host and one.host in log] or targets
     quotes = container.quoted(last_words(log))
     leads = [lead for target in targets for lead in dependencies.suspected(target)]
-    leads = [replace(lead, quotes=quotes) if isinstance(lead.to, Cause) else lead for lead in leads]
+    leads = [replace(lead, quotes=quotes) for lead in leads]
     return dependencies.steps(leads) or [problems.unexplained(container, quotes, targets)]
 
 

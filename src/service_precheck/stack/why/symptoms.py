@@ -21,6 +21,7 @@ from .explainer import ASK_AGAIN, STUCK
 from .lookups import NO_DNS, difference
 from .obstacles import missing
 from .pods import time_of
+from .quotes import fails_to_connect
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -174,6 +175,10 @@ class Symptoms:
             return server
         # A loop that checks only the port would have ended if something listened there.
         is_refused = cause or (len(unprobed) == len(pod.main) and self._container.only_connects)
+        if not is_refused and self._container.uses_http:
+            # Many loops print no status. Unless the connection fails, the answer must be wrong.
+            log = cluster.requests.log(self._container)
+            return None if fails_to_connect(log) else self._unfinished_rollout(service)
         shown = next((f"{one} ({name})" for one, name in pod.ports().items() if name == port), port)
         return not_listening(cluster, pod, f"its port {shown}") if is_refused else None
 
