@@ -797,7 +797,11 @@ def test_last_words_with_only_a_cluster_ip() -> None:
 @pytest.mark.parametrize(
     ("selector", "needs", "command"),
     [
-        ({"pool": "gpu"}, ", which needs pool=gpu", "get nodes --show-labels"),
+        (
+            {"pool": "gpu"},
+            ", which needs pool=gpu and may lack a toleration",
+            "get nodes -l pool=gpu -o custom-columns=NAME:.metadata.name,TAINTS:.spec.taints",
+        ),
         ({}, "", "get daemonset/log-agent -o yaml"),
     ],
 )
@@ -849,6 +853,19 @@ def test_a_loop_that_an_old_pod_answers(log: str, updated: int, is_followed: boo
     reason = "api is paused" if is_followed else "api:80 seems ready, but web keeps waiting"
     assert first_line(snapshot, "web") == f"web is not up: {reason}."
     assert log in snapshot.text("web")
+
+
+def test_a_node_selector_and_a_taint() -> None:
+    """The tainted node may have the label, so the answer does not blame only the selector."""
+    snapshot = Snapshot.of("58")
+    assert "--show-labels    # then correct nodeSelector in " in snapshot.text()
+    condition(snapshot.one("Pod", "ranker"), "PodScheduled")["message"] = (
+        "0/2 nodes are available: 1 node(s) didn't match Pod's node affinity/selector, "
+        "1 node(s) had untolerated taint(s)."
+    )
+    assert first_line(snapshot).endswith(" needs pool=gpu-large and may lack a toleration.")
+    assert "get nodes -l pool=gpu-large -o " in snapshot.text()
+    assert "then correct tolerations in deployment/ranker, or nodeSelector if" in snapshot.text()
 
 
 def test_anti_affinity() -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 
+from ...errors import for_shell
 from ...kubernetes.kinds import built_in
 from ...kubernetes.objects import part, parts, text
 from ..objects import as_selector
@@ -113,11 +114,21 @@ def _defaulted_limit(workload: Workload, message: str) -> str:
     return ""
 
 
-def unlabelled(cluster: Cluster, workload: Workload, name: str, labels: str) -> Cause:
-    """Return the cause that no node fits a workload with a node selector. `name` is its name in the sentence."""
+def unlabelled(
+    cluster: Cluster, workload: Workload, name: str, labels: str, *, taints: bool
+) -> Cause:
+    """Return the cause that no node fits a workload with a node selector. `name` is its name in the sentence.
+
+    `taints` is True if a taint may keep the workload off a node that has these labels.
+    """
     sentence = f"no node fits {name}, which needs {labels}"
     command = cluster.command("", "get nodes --show-labels")
     advice = f"then correct nodeSelector in {workload}"
+    if taints:
+        sentence += " and may lack a toleration"
+        columns = "custom-columns=NAME:.metadata.name,TAINTS:.spec.taints"
+        command = cluster.command("", f"get nodes -l {for_shell(labels)} -o {columns}")
+        advice = f"then correct tolerations in {workload}, or nodeSelector if no node is listed"
     return Cause("scheduling", sentence, (workload,), command, advice)
 
 
@@ -195,7 +206,9 @@ class Obstacles(Explainer):
             advice = f"then lower the request in {self._workload}, or add a node"
             return self._cause("scheduling", sentence, advice, evidence=(message, amount))
         if "affinity/selector" in message and (labels := as_selector(part(spec, "nodeSelector"))):
-            cause = unlabelled(self._cluster, self._workload, self._name, labels)
+            # The scheduler checks taints before labels, so a tainted node may have the right labels.
+            taints = "taint" in message
+            cause = unlabelled(self._cluster, self._workload, self._name, labels, taints=taints)
             return replace(cause, evidence=(message, labels))
         command = self._cluster.command(self._pod.namespace, "get pods -o wide")
         if "match pod anti-affinity" in message:

@@ -163,7 +163,7 @@ def _without_pods(cluster: Cluster, subject: Subject) -> Step:
         show = cluster.command(workload.namespace, f"get {workload} -o yaml")
         cause = Cause("scheduling", f"no node fits {name}", (workload,), show, advice)
         if labels := as_selector(part(workload.pod, "nodeSelector")):
-            cause = unlabelled(cluster, workload, name, labels)
+            cause = unlabelled(cluster, workload, name, labels, taints=True)
         return Step(subject, "has no pods", cause)
     if (pods := cluster.pods_of(workload)) and pods[0].was_stopped:
         return Problems(cluster, pods[0]).other()
