@@ -146,6 +146,16 @@ def test_provisioners(reason: str, age: int, answer: str) -> None:
     assert first_line(snapshot, "shop") == answer
 
 
+def test_a_volume_of_another_claim() -> None:
+    """A retained volume still refers to its deleted claim. Only the volume shows whether it is Released."""
+    snapshot = Snapshot.of("01")
+    message = 'volume "disk-1" already bound to a different claim.'
+    snapshot.one("Event", "data-mysql-0").update(reason="FailedBinding", message=message)
+    text = snapshot.text("shop")
+    assert text.startswith("shop is not up: the volume disk-1 is reserved for another claim, ")
+    assert "Next: kubectl get pv disk-1    # if it is Released " in text
+
+
 @pytest.mark.parametrize(("runs", "is_up"), [(1, False), (60, True)])
 def test_between_two_crashes(runs: int, is_up: bool) -> None:
     """Without a readiness probe, a pod is ready between two crashes. It is up only if it outlives its last run."""

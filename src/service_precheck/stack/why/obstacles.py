@@ -154,6 +154,14 @@ def unbound(
         return Cause(
             "storage", f'there is no storage class "{found[1]}"', (claim,), command, advice
         ), quotes
+    if found := re.search(r'volume "([\w.-]+)" already bound to a different claim', message):
+        sentence = f"the volume {found[1]} is reserved for another claim, which may no longer exist"
+        command = cluster.command("", f"get pv {found[1]}")
+        advice = (
+            "if it is Released and its data belongs to this claim, remove its claimRef; "
+            f"otherwise correct volumeName in {immutable(claim)}"
+        )
+        return Cause("storage", sentence, (claim,), command, advice), quotes
     command = cluster.command(claim.namespace, f"describe pvc {claim.name}")
     if (
         "Failed" not in reason
