@@ -558,7 +558,7 @@ def test_a_script_without_its_first_line(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("command", ["./start", "start"])
-@pytest.mark.parametrize("first", [b"#!/bin/sh\r\n", b"#!/nonexistent\n"])
+@pytest.mark.parametrize("first", [b"#!/bin/sh\r\n", b"#!/no/such/shell\n"])
 def test_a_script_without_its_interpreter(tmp_path: Path, command: str, first: bytes) -> None:
     """The kernel reports a missing file, but the script exists. So the status is 126, not 127."""
     script = tmp_path / "start"

@@ -15,6 +15,9 @@ from tests.bed.daemon import Daemon
 from tests.bed.ports import free_port
 from tests.bed.process import need_cached
 
+# Temporal creates its home folder if it can. Even root cannot create this one.
+_NO_HOME = {"HOME": "/proc/no-home"}
+
 
 class Temporal(Daemon):
     """A server at `address`."""
@@ -25,7 +28,7 @@ class Temporal(Daemon):
         self.address = f"127.0.0.1:{self.port}"
         words = ["server", "start-dev", "--headless", "--log-level", "warn"]
         words += ["--ip", "127.0.0.1", "--port", str(self.port)]
-        super().__init__(self._program, *words, env={"HOME": "/nonexistent"})
+        super().__init__(self._program, *words, env=_NO_HOME)
 
     def wait_serving(self) -> Self:
         """Wait until Temporal's own client can use the server, and the server has logged its start."""
@@ -47,7 +50,7 @@ class Temporal(Daemon):
         """Run Temporal's own client on this server."""
         return subprocess.run(
             [self._program, *words, "--address", self.address, "--command-timeout", "5s"],
-            env={"HOME": "/nonexistent"},
+            env=_NO_HOME,
             capture_output=True,
             text=True,
             timeout=60,
