@@ -118,6 +118,9 @@ def own():
     if DEPTH < 4 and not begun:
         begun.append(True)
         import multiprocessing
+        # Python refuses to start a process while a new process still imports the program.
+        while hasattr(multiprocessing.current_process(), "_inheriting"):
+            time.sleep(0.01)
         os.environ["DEPTH"] = str(DEPTH + 1)
         multiprocessing.get_context("spawn").Process(target=time.sleep, args=(60,)).start()
 
