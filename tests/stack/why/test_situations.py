@@ -878,6 +878,26 @@ def test_a_node_selector_and_a_taint() -> None:
     assert "then correct tolerations in deployment/ranker, or nodeSelector if" in snapshot.text()
 
 
+@pytest.mark.parametrize(
+    ("other", "reason"),
+    [
+        ("were unschedulable", ", which needs pool=gpu-large, and a node is cordoned."),
+        ("didn't have free ports for the requested pod ports", " in use on every suitable node."),
+        ("didn't match pod anti-affinity rules", " rules out every suitable node."),
+        ("didn't match pod topology spread constraints", ": no node fits ranker."),
+    ],
+)
+def test_a_node_selector_and_another_reason(other: str, reason: str) -> None:
+    """A cordoned node may have the label. A node that fails a later check has it."""
+    snapshot = Snapshot.of("58")
+    condition(snapshot.one("Pod", "ranker"), "PodScheduled")["message"] = (
+        "0/2 nodes are available: 1 node(s) didn't match Pod's node affinity/selector, "
+        f"1 node(s) {other}."
+    )
+    assert first_line(snapshot).endswith(reason)
+    assert "# then correct nodeSelector" not in snapshot.text()
+
+
 def test_anti_affinity() -> None:
     """If each node already has a pod that this one avoids, the advice lists the ways out."""
     snapshot = Snapshot.of("58")

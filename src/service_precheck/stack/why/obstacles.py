@@ -30,6 +30,8 @@ _NOT_FOUND = re.compile(
     re.IGNORECASE,
 )
 _NO_KEY = re.compile(r"couldn't find key (\S+) in (Secret|ConfigMap) [\w-]+/([\w.-]+)")
+# Reasons that the scheduler gives only for a node that has the right labels.
+_AFTER_LABELS = re.compile(r"free ports|pod affinity|anti-affinity|topology spread|[vV]olume")
 _ABOVE_LIMIT = re.compile(
     r"spec\.(\w+)\[(\d+)\]\.resources\.requests: [^,]*? less than or equal to (\S+) limit"
 )
@@ -213,12 +215,15 @@ class Obstacles(Explainer):
             sentence += amount and f", which requests {amount}"
             advice = f"then lower the request in {self._workload}, or add a node"
             return self._cause("scheduling", sentence, advice, evidence=(message, amount))
-        if "affinity/selector" in message and (labels := as_selector(part(spec, "nodeSelector"))):
-            # The scheduler checks taints before labels, so a tainted node may have the right labels.
-            taints = "taint" in message
-            cause = unlabelled(self._cluster, self._workload, self._name, labels, taints=taints)
-            return replace(cause, evidence=(message, labels))
+        labels = as_selector(part(spec, "nodeSelector"))
+        if labels and "affinity/selector" in message and not _AFTER_LABELS.search(message):
+            return replace(self._unlabelled(labels, message), evidence=(message, labels))
         command = self._cluster.command(self._pod.namespace, "get pods -o wide")
+        if "free ports" in message:
+            sentence = f"the host port of {self._name} is in use on every suitable node"
+            advice = f"then remove the pod that has it, or change the port in {self._workload}"
+            command = self._cluster.command("", "get pods --all-namespaces -o wide")
+            return self._cause("scheduling", sentence, advice, command)
         if "match pod anti-affinity" in message:
             which = "suitable node" if message.count("node(s)") > 1 else "node"
             sentence = f"the pod anti-affinity of {self._name} rules out every {which}"
@@ -235,6 +240,16 @@ class Obstacles(Explainer):
                 )
             return self._cause("scheduling", sentence, advice, command)
         return self._cause("scheduling", f"no node fits {self._name}")
+
+    def _unlabelled(self, labels: str, message: str) -> Cause:
+        # The scheduler checks cordons and taints before labels, so such a node may have the right labels.
+        if "were unschedulable" not in message:
+            taints = "taint" in message
+            return unlabelled(self._cluster, self._workload, self._name, labels, taints=taints)
+        sentence = f"no node fits {self._name}, which needs {labels}, and a node is cordoned"
+        command = self._cluster.command("", f"get nodes -l {for_shell(labels)}")
+        advice = f"then uncordon a listed node, or correct nodeSelector in {self._workload} if none is listed"
+        return self._cause("scheduling", sentence, advice, command)
 
     def _old_with_anti_affinity(self) -> list[str]:
         """Return the names of the workload's pods that require an anti-affinity although its template does not."""
