@@ -113,7 +113,7 @@ def check_login(
     else:
         user = target.text("user") or target.user
         if target.user and target.text("user"):
-            wrong.append("the user is given twice, before the host and as #user=; keep one of them")
+            wrong.append("the target has a user before the host and in #user=; keep one of them")
     passwords = [name for name in ("password-file", "password-env") if target.text(name)]
     if len(passwords) + bool(target.password) > 1:
         wrong.append("the target has more than one password; keep one of them")

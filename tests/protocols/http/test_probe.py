@@ -983,7 +983,7 @@ def test_mistakes_in_options(options: str, words: str) -> None:
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ("http://a:b@x/#user=c", "the user is given twice"),
+        ("http://a:b@x/#user=c", "has a user before the host and in #user="),
         ("http://a:b@x/#password-file=/x", "more than one password"),
         ("http://a:b%0A@x/", "not printable"),
         ("https://x/#alpn=h2", "uses only HTTP/1.1"),

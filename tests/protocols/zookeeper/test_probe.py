@@ -73,7 +73,7 @@ def server(
         ("zk#voters=2#mode=leader", "#voters= counts only leaders and followers; remove #mode="),
         ("10.0.0.1,10.0.0.2#voters=3", "#voters=3 needs 3 servers, but the target has 2"),
         ("me%3Ayou:secret@zk/a", "the user contains a colon"),
-        ("me:secret@zk/a#user=you", "the user is given twice"),
+        ("me:secret@zk/a#user=you", "has a user before the host and in #user="),
         ("zk#tls=false#ca=/ca.pem", "#tls= turns TLS off"),
         ("zk#mode=master", "use any, leader"),
     ],
