@@ -78,8 +78,6 @@ class Monitor:
             import logging  # noqa: F401
         self._runner = Runner(_parsed(targets), every, changed or _log_change)
         self._has_wrapped = False
-        # The argument `app` of `serve`.
-        self._app = ""
         # The board at the last call of `wait`. Each process has its own.
         self._waited_with: Board | None = None
 
@@ -235,7 +233,8 @@ class Monitor:
 
     def _takes_requests(self) -> bool:
         """Return True in a web application. A script loses nothing if it waits for the end of an outage."""
-        if self._has_wrapped or (self._runner.site and self._app):
+        site = self._runner.site
+        if self._has_wrapped or (site is not None and site.app is not None):
             return True
         return any(name in sys.modules for name in WEB_SERVERS) and bool(family.server())
 
@@ -265,13 +264,12 @@ class Monitor:
         serving = self._runner.site
         if serving is None:
             board = self._runner.serve(self._site(port, host, app))
-            self._app = app
             if board.waits_for_old_targets:
                 _warn(
                     f"an older process serves port {port} with other targets; this process takes over "
                     "when it ends; if it does not end, as under a reloader, restart the server"
                 )
-        elif (serving.port, serving.host, self._app) == (port, host, app):
+        elif serving.given == (port, host, app):
             # A child process inherits the pages, but may have found its event loop only now.
             self._runner.start()
         else:
@@ -286,7 +284,7 @@ class Monitor:
             from ..targets.masking import mask
 
             raise _mistake(f"host={mask(host)!r}", "is not an IP address", "write host='127.0.0.1'")
-        site = Site(port, host)
+        site = Site(port, host, app)
         if app:
             from .app import App
 

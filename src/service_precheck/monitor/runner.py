@@ -44,7 +44,9 @@ FORK_DELAY = 1.0
 class Site:
     """The address of the pages, and the application's port that they depend on."""
 
-    def __init__(self, port: int, host: str) -> None:
+    def __init__(self, port: int, host: str, app: str) -> None:
+        # The arguments of `Monitor.serve`.
+        self.given = port, host, app
         self.port = port
         self.host = host
         self.address = net.host_port(host, port) if host else str(port)
