@@ -24,7 +24,6 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     import asyncio
     from collections.abc import Awaitable, Callable
-    from types import FrameType
     from typing import Any
 
     from ..net.stream import Attempt
@@ -165,14 +164,9 @@ class Checks:
 
 def _in_gevent_worker() -> bool:
     """Return True in the main thread of gunicorn's gevent worker, even between its fork and its patches."""
-    frame: FrameType | None = sys._getframe()  # noqa: SLF001 documented, in spite of its name
-    while frame is not None:
-        function = frame.f_globals.get("__name__"), frame.f_code.co_name
-        if function == ("gunicorn.arbiter", "spawn_worker"):
-            bases = type(frame.f_locals.get("worker")).__mro__
-            return any(base.__module__ == "gunicorn.workers.ggevent" for base in bases)
-        frame = frame.f_back
-    return False
+    frame = helpers.caller("gunicorn.arbiter", "spawn_worker")
+    worker = frame and frame.f_locals.get("worker")
+    return any(base.__module__ == "gunicorn.workers.ggevent" for base in type(worker).__mro__)
 
 
 def _hanging(name: str, duration: float) -> Verdict:

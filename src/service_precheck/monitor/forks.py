@@ -39,16 +39,11 @@ opened = net.opened = {}
 
 def is_preloading() -> bool:
     """Return True while gunicorn or Celery prepares the process from which it forks its workers."""
-    frame: FrameType | None = sys._getframe()  # noqa: SLF001 documented, in spite of its name
-    while frame is not None:
-        function = frame.f_globals.get("__name__"), frame.f_code.co_name
-        if function == ("gunicorn.arbiter", "setup"):
-            return True
-        # This method sends the signal `worker_init`.
-        if function == ("celery.worker.worker", "setup_instance"):
-            return _celery_forks(frame.f_locals["self"])
-        frame = frame.f_back
-    return False
+    if helpers.caller("gunicorn.arbiter", "setup"):
+        return True
+    # This method sends the signal `worker_init`.
+    frame = helpers.caller("celery.worker.worker", "setup_instance")
+    return frame is not None and _celery_forks(frame.f_locals["self"])
 
 
 def _celery_forks(worker: Any) -> bool:  # noqa: ANN401 Celery has no types

@@ -13,7 +13,7 @@ from .. import net, signals
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
-    from types import CodeType, FrameType
+    from types import FrameType
     from typing import Any, TypeVar
 
     Result = TypeVar("Result")
@@ -58,18 +58,26 @@ def _starts_helper() -> bool:
     if _calls and threading and threading.get_ident() != threading.main_thread().ident:
         return True
     # The child of `subprocess` is about to run another program.
-    return in_our_thread() or any(code.co_name == "_execute_child" for code in _callers())
+    return in_our_thread() or any(one.f_code.co_name == "_execute_child" for one in _callers())
 
 
 def in_our_thread() -> bool:
     """Return True in a thread of the monitor."""
-    return net.run_thread.__code__ in _callers()
+    return any(one.f_code is net.run_thread.__code__ for one in _callers())
 
 
-def _callers() -> Iterator[CodeType]:
+def caller(module: str, function: str) -> FrameType | None:
+    """Return the frame of this function if it is among the callers, else None."""
+    for frame in _callers():
+        if frame.f_code.co_name == function and frame.f_globals.get("__name__") == module:
+            return frame
+    return None
+
+
+def _callers() -> Iterator[FrameType]:
     frame: FrameType | None = sys._getframe()  # noqa: SLF001 documented, in spite of its name
     while frame is not None:
-        yield frame.f_code
+        yield frame
         frame = frame.f_back
 
 
