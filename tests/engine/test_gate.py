@@ -71,6 +71,24 @@ def test_short_interval_shortens_how_long_a_verdict_is_fresh(sim: Simulation) ->
     assert len(sim.probed["a"]) == 2
 
 
+@pytest.mark.parametrize(("changes", "status"), [((0.0,), OPEN), ((0.0, 33.0), TIMED_OUT)])
+def test_quick_targets_follow_a_slow_last_check(
+    sim: Simulation, changes: tuple[float, ...], status: int
+) -> None:
+    """The target a may go down while the gate waits for the last answer of a slow target."""
+
+    def slow(_since: float) -> Verdict:
+        sim.now += 4.5
+        return UP
+
+    sim.up("a", *changes)
+    sim.script("slow", slow)
+    sim.up("b", 30.0)
+    assert sim.run("x://a", "x://slow", "x://b", timeout=60.0).status == status
+    assert len(sim.probed["slow"]) == 2
+    assert sim.probed["a"][2] > 34.5
+
+
 def test_gate_stays_closed_if_a_ready_target_is_lost(sim: Simulation) -> None:
     """If the target a is no longer ready when b becomes ready, the gate reports that and does not open
     (fault 46c)."""

@@ -19,7 +19,7 @@ from .workers import News, Workers
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Sequence, Iterator
 
     from .tree import Leaf, Tree
 
@@ -50,6 +50,7 @@ class Prober:
         "_closed",
         "_defects",
         "_draw",
+        "_met_slow",
         "_interval",
         "_late_check",
         "_on_defect",
@@ -96,6 +97,8 @@ class Prober:
         # True while everything is ready. `confirming` contains the leaves that `confirm` then probes once more.
         self.is_confirming = False
         self.confirming: set[Leaf] = set()
+        # True if one of those attempts was slow.
+        self._met_slow = False
         # The jitter of the next delays. Attempts that started together get the same, so they stay together.
         self._draw = 0.0
 
@@ -244,6 +247,7 @@ class Prober:
                 return Verdict("local", "there is no free file descriptor for an attempt")
             finally:
                 leaf.kept, leaf.lifetime = attempt.kept, attempt.lifetime
+                leaf.is_slow = net.monotonic() - attempt.started > FRESH
                 if self._closed:
                     leaf.drop()
 
@@ -273,6 +277,7 @@ class Prober:
             return None
         if not isinstance(result, Verdict):
             result = self._explain_defect(leaf, result)
+        self._met_slow |= leaf.is_slow and leaf in self.confirming
         self.confirming.discard(leaf)
         return leaf, _lasting(leaf, result)
 
@@ -344,7 +349,8 @@ class Prober:
     def confirm(self, now: float) -> bool:
         """Return True once everything is ready, and was so a moment ago.
 
-        If the last verdict on a leaf is too old, probe the leaf once more. Call this method until it returns True.
+        If the last verdict on a leaf is too old, probe the leaf once more. If that takes long, the quick leaves follow
+        again. Call this method until it returns True.
         """
         if self._tree.root.value is not True:
             self.is_confirming = False
@@ -352,11 +358,18 @@ class Prober:
             return False
         if not self.is_confirming:
             self.is_confirming = True
-            self.confirming = {leaf for leaf in self._tree.leaves if self._is_stale(leaf, now)}
-            for leaf in self.confirming:
-                if not leaf.running:
-                    self.plan(leaf, now)
+            self._begin_round(self._tree.leaves, now)
+        elif self._met_slow and not self.confirming:
+            # Each such round has fewer leaves than the last, so the rounds end.
+            self._begin_round([leaf for leaf in self._tree.leaves if not leaf.is_slow], now)
         return not self.confirming
+
+    def _begin_round(self, leaves: Sequence[Leaf], now: float) -> None:
+        self._met_slow = False
+        self.confirming = {leaf for leaf in leaves if self._is_stale(leaf, now)}
+        for leaf in leaves:
+            if leaf in self.confirming and not leaf.running:
+                self.plan(leaf, now)
 
     def _is_stale(self, leaf: Leaf, now: float) -> bool:
         """Return True if the last verdict on a leaf may no longer be true.

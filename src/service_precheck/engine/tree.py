@@ -39,6 +39,7 @@ class Leaf:
         "final_refusal",
         "greetings",
         "interval",
+        "is_slow",
         "kept",
         "late_at",
         "lifetime",
@@ -104,6 +105,8 @@ class Leaf:
         # While `refusals` is not 0, the time at which to retry the login with the same credentials.
         self.refused_until = begun
         self.running = False
+        # True if the last attempt took so long that other verdicts have become stale in the meantime.
+        self.is_slow = False
         # True while a watch runs. Its verdicts arrive without further attempts.
         self.watching = False
         # The version of the target's credential files at the last attempt.
