@@ -107,6 +107,14 @@ def test_log(caplog: pytest.LogCaptureFixture, tmp_path: Path) -> None:
     }
 
 
+def test_a_disabled_logger(caplog: pytest.LogCaptureFixture, tmp_path: Path) -> None:
+    """`dictConfig` disables our logger if an early outage has created it. Later outages must appear all the same."""
+    logging.getLogger("service_precheck").disabled = True
+    with closing(Monitor(f"file://{tmp_path}/ready#name=disk")) as health:
+        health.start()
+        wait_for_text(caplog, "down: disk: ")
+
+
 def wait_for_text(caplog: pytest.LogCaptureFixture, text: str) -> None:
     end = time.monotonic() + 20
     while text not in caplog.text:

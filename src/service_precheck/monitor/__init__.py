@@ -400,7 +400,10 @@ def _log_change(state: State) -> None:
 def _warn(line: str) -> None:
     import logging
 
-    logging.getLogger("service_precheck").warning("%s", line)
+    logger = logging.getLogger("service_precheck")
+    # By default, `dictConfig` and `fileConfig` disable all loggers that exist. Ours would exist only after an outage.
+    logger.disabled = False
+    logger.warning("%s", line)
 
 
 def _is_complete(health: Health) -> bool:
