@@ -395,6 +395,7 @@ def test_a_command_without_translation(command: str) -> None:
 
 # Each of these scripts does something that no target does.
 LOSSES = """
+until curl -sf https://api.$(cat /x/serviceaccount/namespace).svc/; do sleep 1; done
 until nc -z ${DB_HOST:-db} ${DB_PORT:-5432}; do sleep 1; done
 until curl -f http://a/${PAGE%.html}; do sleep 1; done
 until curl -f http://a/$1; do sleep 1; done

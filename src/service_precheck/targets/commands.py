@@ -114,9 +114,10 @@ _STATUS = re.compile(
 )
 # What people write after the command of a health check.
 _EXIT = re.compile(r"\s*\|\|\s*(?:exit(?:\s+[1-9]\d*)?|false)\s*;?\s*$")
-# The gate looks up a name without a suffix in its own namespace first.
+# The gate looks up a name without a suffix in its own namespace first. Other tools may send the name to the server, or
+# compare it with a certificate.
 _OWN_NAMESPACE = re.compile(
-    r"\.\$\(cat \S+/serviceaccount/namespace\)(?:\.svc(?:\.cluster\.local)?)?"
+    r"\b((?:nc|nslookup) [\w .-]+)\.\$\(cat \S+/serviceaccount/namespace\)(?:\.svc(?:\.cluster\.local)?)?"
 )
 # A condition in parentheses: `until (nc -z db 5432)`.
 _SUBSHELL = re.compile(r"\b(until|while !) ?\(([^()]*)\)")
@@ -313,7 +314,7 @@ def _commands(text: str) -> list[tuple[str, list[str]]]:
         raise Unknown
     # The patterns would take long to search in many spaces.
     text = re.sub(r"\s+", lambda spaces: "\n" if "\n" in spaces[0] else " ", text)
-    text = _EXIT.sub("", _OWN_NAMESPACE.sub("", text))
+    text = _EXIT.sub("", _OWN_NAMESPACE.sub(r"\1", text))
     # The folder shows `_is_idle` that `echo hello >/dev/tcp/db/5432` is not only a message.
     text = _ZOOKEEPER.sub(r"zkCli -server \1:\2", _CONNECTION.sub(r" /dev/tcp/nc \1 \2", text))
     text = _STATUS.sub(_with_status, text)
