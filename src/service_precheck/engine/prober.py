@@ -19,7 +19,7 @@ from .workers import News, Workers
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence, Iterator
+    from collections.abc import Callable, Iterator, Sequence
 
     from .tree import Leaf, Tree
 
@@ -50,9 +50,9 @@ class Prober:
         "_closed",
         "_defects",
         "_draw",
-        "_met_slow",
         "_interval",
         "_late_check",
+        "_met_slow",
         "_on_defect",
         "_on_note",
         "_once",
