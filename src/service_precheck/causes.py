@@ -70,7 +70,8 @@ CAUSES = {
         "The cluster does not know this name, but somebody outside the cluster has it, perhaps a stranger.",
         "If you mean a Service, check that it exists, and write its name with `.svc`: `mysql.shop.svc`. If "
         "you mean the server outside the cluster, write its name with a final dot: `example.com.`. Without "
-        "the dot, the gate never sends a login to a public address whose name a Service could have.",
+        "the dot, the gate never sends a login to a public address whose name a Service could have. The "
+        "exception is a name that the node's search domains complete, such as `db.corp.example`.",
     ),
     "refused": Advice(
         "The host is up, but nothing listens on the port. This makes `not(...)` ready, but it proves only that "

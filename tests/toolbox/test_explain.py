@@ -103,6 +103,14 @@ def test_a_name_that_a_service_could_have(
         assert "ambiguous" not in fields(done.stdout)
 
 
+def test_the_search_domains_of_the_node(pod: Path) -> None:
+    """The output names the exception for a search domain outside the cluster, if there is one."""
+    found = fields(told("--resolv-conf", str(pod), "db:5432").stdout)
+    assert "so it accepts db.corp.example and sends the login there" in found["ambiguous"]
+    pod.write_text(resolv_conf("10.96.0.10", search=SEARCH[:3], options="ndots:5"))
+    assert "trusts" not in told("--resolv-conf", str(pod), "db:5432").stdout
+
+
 def test_the_gate_looks_up_the_names_in_the_output(enter: Enter) -> None:
     """The gate's first lookup sends queries for exactly the names that the output lists."""
     world = enter(World("10.96.0.10"))

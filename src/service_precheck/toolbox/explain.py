@@ -221,6 +221,9 @@ def _names(target: Target, host: str, files: Files) -> Iterator[str]:
     for candidate in candidates:
         if candidate.service:
             yield from _doubt(candidate, config)
+            if foreign := [one.name for one in candidates if one.is_foreign]:
+                yield _line("", "but the gate trusts the search domains outside the cluster,")
+                yield _line("", f"so it accepts {' or '.join(foreign)} and sends the login there")
     servers = ", then ".join(
         address if port == DNS_PORT else f"{address} port {port}"
         for address, port in config.servers
