@@ -52,8 +52,8 @@ OPTIONS = (
 PURPOSE = (
     "Watches each TARGET until it gets SIGTERM, and serves pages about them:\n\n"
     "  /livez    for the liveness probe: always 200\n"
-    "  /readyz   for the readiness probe: 503 until every target has been ready, and while a\n"
-    "            target with #on-lost=leave is down\n"
+    "  /readyz   for the readiness probe: 503 until all targets except optional ones have\n"
+    "            been ready, and while a target with #on-lost=leave is down\n"
     "  /healthz  all states as JSON\n"
     "  /metrics  for Prometheus\n"
     "  /         for people"
