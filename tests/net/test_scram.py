@@ -119,6 +119,17 @@ def test_iteration_counts(
     assert ("with fewer iterations" in caught.value.verdict.hint) == (cause == "unsupported")
 
 
+@pytest.mark.parametrize(
+    ("rounds", "shown"), [(2 * 10**9, "2000000000"), (10**30, f"more than {10**19}")]
+)
+def test_the_message_has_the_servers_iteration_count(rounds: int, shown: str) -> None:
+    """A long number is not cut without notice."""
+    made = Scram(MECHANISMS[0], "user", "pencil", "db:1", least=1)
+    with pytest.raises(NotReady) as caught:
+        made.final(b"r=%b-and-more,s=c2FsdA==,i=%d" % (made._nonce, rounds))
+    assert f"requires {shown} iterations" in caught.value.verdict.seen
+
+
 @given(challenge=st.binary(max_size=200), mechanism=st.sampled_from(MECHANISMS))
 def test_any_reply(challenge: bytes, mechanism: str) -> None:
     """Whatever bytes the server sends, the login succeeds or fails with a cause. It never raises

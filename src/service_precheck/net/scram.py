@@ -68,14 +68,15 @@ class Scram:
             salt = a2b_base64(salt_text)
         except NotBase64:
             salt = b""
-        # Eight digits are enough to exceed MOST_ROUNDS, and `int` refuses very long texts.
-        rounds = int(rounds_text[:8]) if rounds_text.isdigit() else 0
+        # `int` refuses very long texts. Twenty digits are enough for every number of 64 bits.
+        rounds = int(rounds_text[:20]) if rounds_text.isdigit() else 0
         if not nonce.startswith(self._nonce) or len(nonce) == len(self._nonce) or not salt:
             raise self._invalid("an invalid challenge")
         if rounds < self._least:
             raise self._invalid(f"an iteration count below {self._least}")
         if rounds > MOST_ROUNDS:
-            seen = f"{self.peer} requires {rounds} iterations in the SCRAM login"
+            more = "more than " if len(rounds_text) > 20 else ""
+            seen = f"{self.peer} requires {more}{rounds} iterations in the SCRAM login"
             hint = (
                 "set the password of the gate's account again, with fewer iterations, such as 4096"
             )
