@@ -239,3 +239,11 @@ def test_commands_for_terminals_and_ci_systems(text: str, shown: str) -> None:
     """Text from outside cannot run a command of a terminal or a CI system (fault 67)."""
     assert printable(text) == shown
     assert printable(shown) == shown
+
+
+@pytest.mark.parametrize("escapes", [r"\xc2\xa7", r"\302\247"])
+def test_byte_escapes_do_not_hide_a_secret(escapes: str) -> None:
+    """Python and shells write the bytes of a character that is not ASCII as escapes."""
+    with Secrets():
+        keep_secret("Zq7x§Kw9vTr4mLp2s")
+        assert printable(f"got 'Zq7x{escapes}Kw9vTr4mLp2s'") == "got '***'"

@@ -1,4 +1,4 @@
-"""Decode the escapes of JSON, URLs and HTML, so that `redaction` can find a secret behind them.
+"""Decode the escapes of JSON, shells, URLs and HTML, so that `redaction` can find a secret behind them.
 
 The gate loads this module only if a secret or a text from outside contains the first character of an escape.
 """
@@ -71,6 +71,11 @@ def _read_json(text: str) -> tuple[int, str]:
     """Return the length and the character of the escape at the start of `text`. The length is 0 without one."""
     if text[1:2] in _IN_JSON:
         return 2, _IN_JSON[text[1]]
+    # Python and shells write a byte as `\xc2` or `\302`. It counts as Latin-1, which `redaction` also looks for.
+    if text[1:2] == "x" and (code := _hex(text, 2, 2)) >= 0:
+        return 4, chr(code)
+    if len(text) >= 4 and not text[1:4].strip("01234567"):
+        return 4, chr(int(text[1:4], 8))
     if text[1:2] != "u" or (code := _hex(text, 2, 4)) < 0:
         return 0, ""
     if 0xD800 <= code < 0xDC00 and text[6:8] == "\\u" and 0xDC00 <= _hex(text, 8, 4) < 0xE000:
