@@ -265,3 +265,74 @@ def test_a_shared_prefix_is_not_a_misspelling(name: str, other: str, is_meant: b
     with pytest.raises(OperatorError) as caught:
         parse_all([(f"$({name}):80", "")], {other: "1"})
     assert (f"did you mean $({other})?" in str(caught.value)) == is_meant
+
+
+HIDDEN = "Zq7xKw9vTr4mLp2s"
+SECRETS = {
+    "DB_PASSWORD": HIDDEN,
+    "BOT_TOKEN": HIDDEN,
+    "DBURL": f"postgresql://u:{HIDDEN}@db/shop",
+    "DB_SECRET": f"postgresql://u:{HIDDEN}@db/shop",
+    "DSN": f"host=db user=app password={HIDDEN}",
+    "PROXY": f"http://u:{HIDDEN}@proxy:3128",
+    "KEYCLOAK_HOST": "keycloak",
+    "TOKEN_SERVICE_HOST": "10.0.0.1",
+    "SECRET_DIR": "/secrets",
+    "CACHE_KEY": "warm",
+    "TLS_SECRET": "shop-tls",
+    "API_TOKEN": "/run/secrets/token",
+    "PWD": "/app",
+}
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "http://api/bot$(BOT_TOKEN)/getMe",
+        "http://api/$(BOT_TOKEN)#proxy=$(PROXY)",
+        "http://api#contains=$(DB_PASSWORD)",
+        "http://api#token-file=$(BOT_TOKEN)",
+        "http://api#header-file=X-Key=$(BOT_TOKEN)",
+        "http://$(BOT_TOKEN):x@api",
+        "redis://cache#password-file=$(DB_PASSWORD)",
+        "redis://cache#key=$(DBURL)",
+        "db:1#name=$(DBURL)",
+        "db:1#name=$(DSN)",
+        "db:1#timeout=$(DB_PASSWORD)",
+        "$(DB_PASSWORD)",
+        "file:///x/$(DBURL)",
+        "mysql://app:$(DB_PASSWORD)@db/$(DB_PASSWORD)",
+        "any(a:1, http://api/$(BOT_TOKEN))",
+        "any(a:1, b:1)#name=$(BOT_TOKEN)",
+        "any(exec:///bin/true#arg=x, http://api/$(BOT_TOKEN))",
+    ],
+)
+def test_a_secret_variable_is_rejected_where_it_would_be_shown(text: str) -> None:
+    """The message names the variable, but not its value."""
+    with pytest.raises(OperatorError, match="looks like a secret") as caught:
+        parse_all([(text, "")], SECRETS)
+    assert HIDDEN not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "mysql://app:$(DB_PASSWORD)@db",
+        "http://$(BOT_TOKEN)@api",
+        "http://api/?key=$(BOT_TOKEN)",
+        "http://api#header=Authorization: Bearer $(BOT_TOKEN)",
+        "http://api#proxy=$(PROXY)",
+        "$(DBURL)#role=primary",
+        "$(DSN)",
+        "any(a:1#name=a, $(DB_SECRET))",
+        "http://$(KEYCLOAK_HOST)/health",
+        "$(TOKEN_SERVICE_HOST):80",
+        "redis://cache#password-file=$(SECRET_DIR)/password#key=$(CACHE_KEY)",
+        "kube://shop/secret/$(TLS_SECRET)",
+        "http://api#token-file=$(API_TOKEN)",
+        "file://$(PWD)/ready",
+    ],
+)
+def test_masked_secrets_and_similar_names_are_accepted(text: str) -> None:
+    """A secret may be in any masked place, and a word such as KEY in a name does not make a secret."""
+    assert HIDDEN not in str(parse_all([(text, "")], SECRETS))

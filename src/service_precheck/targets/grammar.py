@@ -88,9 +88,11 @@ def parse_all(
         findings = Findings(environment if probed else None)
         text = given.strip()
         if "$(" in text and len(text) <= LONGEST:
-            from .variables import replaced
+            from .variables import reject_shown_secrets, replaced
 
             text = replaced(text, environment, findings)
+            if not findings.found:
+                reject_shown_secrets(given.strip(), environment, findings, _shown)
         node = None if findings.found else _read(text, findings)
         if not findings.found and given.endswith("\n") and "#" not in given and "(" not in given:
             # Kubernetes or a shell may have put a variable here, which the application gets untrimmed.
@@ -132,6 +134,15 @@ def _read(text: str, findings: Findings, *, translated: bool = False) -> Node | 
         lambda member: _target(member, findings, translated=translated),
         lambda options, group: _options(options, GROUP_OPTIONS, group, findings),
     ).read()
+
+
+def _shown(text: str) -> str:
+    """Return the target in a text with its secrets masked, or else the mistakes in it."""
+    findings = Findings()
+    node = _read(text, findings)
+    if not findings.found:
+        return str(node)
+    return str([(one.given, one.wrong, one.right) for one in _explained(text, text, findings)])
 
 
 def _explained(given: str, text: str, findings: Findings) -> Iterator[Mistake]:

@@ -12,18 +12,24 @@ from __future__ import annotations
 from ..errors import similar
 from ..net import is_address, secret_problem
 from . import IN_PATH, quoted, schemes
-from .groups import ECHO_ADDS_LINE_BREAK, GROUPS, LONGEST, as_member
+from .groups import ECHO_ADDS_LINE_BREAK, GROUPS, LONGEST, Findings, as_member
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
-
-    from .groups import Findings
+    from collections.abc import Callable, Iterator, Mapping
 
 # These characters would end a user's name, a password or a parameter, so they are encoded there.
 _IN_LOGIN = b"+:/?@ $"
 _IN_QUERY = b"&=+;/:?@ $"
 _GROUP_STARTS = tuple(f"{kind}(" for kind in GROUPS)
+# A variable is a secret if its name ends like this. A wrong guess rejects a valid target, so this rule is narrower
+# than the one for the output of commands: KEYCLOAK_HOST, SECRET_DIR and CACHE_KEY are not secrets.
+_SECRET_ENDS = (
+    *("PASSWORD", "PASSWD", "PASSPHRASE", "_PASS", "_PWD", "_PW", "SECRET", "TOKEN"),
+    *("APIKEY", "API_KEY", "SECRET_KEY", "SECRET_ACCESS_KEY", "PRIVATE_KEY"),
+)
+# Takes the place of a secret, to find out whether the output would show it.
+_STAND_IN = "qzstandinzq"
 
 
 def replaced(text: str, environment: Mapping[str, str], findings: Findings) -> str:
@@ -78,6 +84,61 @@ def replaced(text: str, environment: Mapping[str, str], findings: Findings) -> s
         value = _in_address(value, member) if special is None else quoted(value, special)
         done += as_member(value) if in_group else value
     return done + text[at:]
+
+
+def reject_shown_secrets(
+    text: str, environment: Mapping[str, str], findings: Findings, shown: Callable[[str], str]
+) -> None:
+    """Add a mistake if a secret variable is in a part of the text that the gate does not mask.
+
+    `shown` returns the masked text of a target, or the mistakes in it. So the rule needs no list of places.
+    """
+    for start, end, name in _variables(text):
+        value = environment.get(name, "")
+        if not _is_secret(name, value):
+            continue
+        before, after = text[:start], text[end:]
+        member, _ = _last_member(replaced(before, environment, Findings()))
+        if _is_exempt(name, value, member, after):
+            continue
+        if _STAND_IN in shown(replaced(before + _STAND_IN + after, environment, Findings())):
+            right = (
+                f"write the path of a file here, or for a password #password-env={name}"
+                if member.endswith("-file=")
+                else "use it only as a password, in a query or in a header"
+            )
+            wrong = f"the variable {name} looks like a secret, and the output would show it here"
+            findings.add(text, wrong, f"{right}; if it is not a secret, use another variable")
+            return
+
+
+def _is_secret(name: str, value: str) -> bool:
+    """Return True if the name or the value of a variable marks it as a secret."""
+    if _has_password(value):
+        return True
+    folder, slash, _ = value[1:].partition("/")
+    is_path = value.startswith("/") and bool(slash) and folder.isalpha() and folder.islower()
+    name = "_" + name.upper().replace("-", "_").replace(".", "_")
+    # PWD is the working directory.
+    return bool(value) and name.endswith(_SECRET_ENDS) and name != "_PWD" and not is_path
+
+
+def _has_password(value: str) -> bool:
+    """Return True for a URL or a connection string with a password."""
+    logins = (url.partition("/")[0].rpartition("@")[0] for url in value.split("://")[1:])
+    return "password=" in value.lower() or any(":" in login for login in logins)
+
+
+def _is_exempt(name: str, value: str, before: str, after: str) -> bool:
+    """Return True if a secret variable may be between these parts of a target, although a stand-in would show."""
+    if before.rpartition("#")[2].startswith("arg="):
+        # `exec:` masks the secret variables in its arguments.
+        return True
+    if "://" in value or _has_password(value):
+        # If the value is the address of the target, the parser finds the secrets in it.
+        return _special_characters(before, after) is None
+    # This is the name of a Secret, as in `kube://secret/$(TLS_SECRET)` and `/run/secrets/$(DB_SECRET)`.
+    return name.upper().endswith("SECRET") and before.endswith(("secret/", "secrets/"))
 
 
 def _variables(text: str) -> Iterator[tuple[int, int, str]]:
