@@ -93,7 +93,7 @@ def test_a_tls_option_implies_tls(text: str, wants: bool) -> None:
         ),
         ("flag://a#key=/k.pem", "#key= needs a certificate"),
         ("store://a#cert-key=/k.pem", "#cert-key= needs a certificate"),
-        ("flag://u@a#user=v", "before the host and as #user=; keep one of them"),
+        ("flag://u@a#user=v", "before the host and in #user=; keep one of them"),
         ("flag://u:p@a#password-env=P", "more than one password"),
         ("flag://a#password-file=/p", "#password-file= needs a user; add #user=NAME"),
         ("flag://:p@a", "the password needs a user"),
