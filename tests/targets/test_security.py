@@ -190,7 +190,12 @@ def test_a_user_without_a_password(name: str, text: str) -> None:
         return
     with pytest.raises(OperatorError) as caught:
         parse(f"{name}://{text}")
-    assert [f"{one.wrong}; {one.right}" for one in caught.value.mistakes] == [security.USER_ALONE]
+    assert [f"{one.wrong}; {one.right}" for one in caught.value.mistakes] == [
+        security.USER_ALONE
+    ], (
+        "the missing password must be the only mistake here; call `check_login` in the scheme's `check`, "
+        "and report other mistakes in a login only if it has a password"
+    )
 
 
 @pytest.mark.parametrize(
