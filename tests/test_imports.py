@@ -208,15 +208,18 @@ def test_a_service_loads_what_its_facts_list(
             builtin |= {"_hashlib"}
     with play(recording, authority) as target:
         ours, others = split(loaded(python, target, first=STEADY))
-    assert others <= LEAN | {"binascii"} | builtin, (
-        "the gate loads only C modules of the standard library; list these as `builtin` in the protocol's facts.py"
-    )
+    # Python 3.12 merged these two modules into `_sha2`.
+    others = {"_sha2" if name in ("_sha256", "_sha512") else name for name in others}
+    others -= LEAN | {"binascii"} | builtin
     probe = f"protocols.{schemes.BUILT_IN[recording.scheme.name]}"
     # If the target has a secret, the gate also loads `redaction` to mask it in the server's text.
     ours -= LOOKUP | {"redaction"}
     listed = WAITING | {"targets.security", probe} | own
     where = f"`loads` in tests/protocols/{folder_of(recording.scheme.name)}/facts.py"
-    assert not ours - listed, f"add {sorted(ours - listed)} to {where}"
+    assert not (ours - listed) | others, (
+        f"add {sorted(ours - listed)} and builtin={tuple(sorted(others))} to {where}; "
+        "`builtin` may contain only C modules of the standard library"
+    )
     assert not listed - ours, f"the gate does not load {sorted(listed - ours)}; check {where}"
 
 

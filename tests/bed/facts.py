@@ -22,7 +22,8 @@ class Loads:
     every target.
 
     `own` contains the names of modules in `service_precheck`, without that prefix. `builtin` contains
-    the names of the interpreter's C modules.
+    the names of the interpreter's C modules. The name `_sha2` also covers `_sha256` and `_sha512` of
+    Python 3.11.
     """
 
     own: frozenset[str]

@@ -17,7 +17,7 @@ FACTS = Facts(
                 f"protocols.kafka.{part}"
                 for part in ("client", "cluster", "errors", "login", "messages", "options")
             ),
-            builtin=("_sha2", "_sha256", "_sha512"),
+            builtin=("_sha2",),
         )
     },
     lies={"kafka": (Lie(b"v=", b"v=A", "protocol"),)},

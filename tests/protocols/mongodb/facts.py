@@ -16,7 +16,7 @@ FACTS = Facts(
                 f"protocols.mongodb.{part}"
                 for part in ("bson", "client", "login", "member", "options")
             ),
-            builtin=("_sha2", "_sha256", "_sha512", "_hashlib"),
+            builtin=("_sha2", "_hashlib"),
         )
     },
     lies={

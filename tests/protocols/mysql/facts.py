@@ -15,7 +15,7 @@ FACTS = Facts(
     loads={
         "mysql": _LOADS | load("net.sql"),
         "mysql-replica": _LOADS,
-        "mysql-sha2": _LOADS | load("protocols.mysql.rsa", builtin=("_sha2", "_sha256", "_sha512")),
+        "mysql-sha2": _LOADS | load("protocols.mysql.rsa", builtin=("_sha2",)),
         "mysql-tls": _LOADS | load("net.sql", "protocols.mysql.tls"),
     },
     lies={

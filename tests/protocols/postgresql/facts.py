@@ -8,7 +8,7 @@ _LOADS = load(
     "targets.credentials",
     *(f"protocols.postgresql.{part}" for part in ("client", "login", "options", "state")),
 )
-_SCRAM = load("net.digests", "net.scram", builtin=("_sha2", "_sha256", "_sha512"))
+_SCRAM = load("net.digests", "net.scram", builtin=("_sha2",))
 FACTS = Facts(
     tested=("PostgreSQL 15", "PgBouncer 1.18"),
     loads={

@@ -14,7 +14,7 @@ FACTS = Facts(
             "protocols.s3.client",
             "protocols.s3.login",
             "protocols.s3.options",
-            builtin=("_sha2", "_sha256", "_sha512"),
+            builtin=("_sha2",),
         )
     },
     lies={"s3": (Lie(b"<Key>", b"<Kex>", "missing-object"),)},
