@@ -390,6 +390,41 @@ def test_a_pod_with_the_old_template() -> None:
     assert "\nNext: kubectl delete pod db-0 " in text
 
 
+def kinds(snapshot: Snapshot, question: str) -> list[str]:
+    return [one.cause.kind for one in snapshot.answer(question).findings]
+
+
+@pytest.mark.parametrize(("has_claim", "kind"), [(True, "storage"), (False, "scheduling")])
+def test_an_old_pod_without_a_node(has_claim: bool, kind: str) -> None:
+    """A new template may also fix the volumes or the scheduling. But a partition keeps the old template."""
+    snapshot = Snapshot.of("01")
+    if not has_claim:
+        snapshot.one("Pod", "mysql-0")["spec"]["volumes"] = []
+    mysql = snapshot.one("StatefulSet", "mysql")
+    mysql["status"]["updateRevision"] = "mysql-new"
+    assert kinds(snapshot, "shop") == ["outdated"]
+    mysql["spec"]["updateStrategy"] = {"rollingUpdate": {"partition": 1}}
+    assert kinds(snapshot, "shop") == [kind]
+
+
+def test_an_old_pod_that_is_only_slow() -> None:
+    """The StatefulSet replaces this pod as soon as it is ready."""
+    snapshot = Snapshot.of("47")
+    snapshot.one("StatefulSet", "db")["status"]["updateRevision"] = "db-new"
+    assert kinds(snapshot, "shop") == ["starting"]
+
+
+def test_an_old_pod_with_a_removed_wait() -> None:
+    """A wait leads to its cause only as long as the template has it."""
+    snapshot = Snapshot.of("71")
+    before = kinds(snapshot, "zk")
+    zk = snapshot.one("StatefulSet", "zk")
+    zk["status"]["updateRevision"] = "zk-new"
+    assert kinds(snapshot, "zk") == before == ["cycle"]
+    del zk["spec"]["template"]["spec"]["initContainers"]
+    assert kinds(snapshot, "zk") == ["outdated"]
+
+
 def test_a_wait_for_localhost() -> None:
     """An init container cannot wait for a proxy in the same pod, unless that proxy is a sidecar."""
     snapshot = Snapshot.of("41")

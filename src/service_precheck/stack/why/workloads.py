@@ -5,7 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ...kubernetes.objects import number, part, text
+from ...targets.groups import leaves
 from ..objects import as_selector
+from ..waits import waits
 from . import gates, programs
 from .answer import STARTING, Cause, Step
 from .obstacles import Obstacles, rejected, unlabelled
@@ -16,6 +18,8 @@ from .symptoms import not_listening
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from ...targets import Target
+    from ..objects import Workload
     from .answer import Subject
     from .cluster import Cluster
     from .pods import Container, Pod
@@ -69,11 +73,21 @@ def _if_outdated(cluster: Cluster, subject: Subject, pod: Pod, found: list[Step]
     sentence = f"{cluster.called(pod)} still has the old template of its StatefulSet"
     command = cluster.command(pod.namespace, f"delete pod {pod.name}")
     cause = Cause("outdated", sentence, (pod,), command, "its replacement gets the new template")
-    own = ("container", "crash", "image", "missing", "port", "probe", "target")
-    return [
-        replace(one, to=cause) if isinstance(one.to, Cause) and one.to.kind in own else one
-        for one in found
-    ]
+    has_old_waits = not _awaited(cluster, pod) <= _awaited(cluster, workload)
+
+    def may_be_fixed(step: Step) -> bool:
+        if isinstance(step.to, Cause):
+            # A slow pod needs only time, and deleting a pod does not help if its node is lost.
+            return step.to.kind not in (STARTING, "node")
+        # Another workload is down. It remains the cause if the new template waits for it, too.
+        return has_old_waits
+
+    return [replace(one, to=cause) if may_be_fixed(one) else one for one in found]
+
+
+def _awaited(cluster: Cluster, workload: Workload) -> set[Target]:
+    """Return the targets that a pod or a template waits for."""
+    return {target for wait in waits(workload, cluster.stack) for target in leaves(wait.node)}
 
 
 def _off(cluster: Cluster, subject: Subject, state: str) -> Step:
