@@ -146,6 +146,14 @@ def test_provisioners(reason: str, age: int, answer: str) -> None:
     assert first_line(snapshot, "shop") == answer
 
 
+def test_a_claim_without_a_class() -> None:
+    """Nothing provisions a volume for this claim, so the answer leads to the volumes that exist."""
+    snapshot = Snapshot.of("01")
+    message = "no persistent volumes available for this claim and no storage class is set"
+    snapshot.one("Event", "data-mysql-0").update(reason="FailedBinding", message=message)
+    assert "Next: kubectl get pv    # if a volume is Released " in snapshot.text("shop")
+
+
 def test_a_volume_of_another_claim() -> None:
     """A retained volume still refers to its deleted claim. Only the volume shows whether it is Released."""
     snapshot = Snapshot.of("01")

@@ -172,9 +172,15 @@ def unbound(
         return Cause(
             STARTING, f"{cluster.called(user)} waits for a new volume", (), command
         ), quotes
-    return Cause(
-        "storage", f"the claim {cluster.called(claim)} has no volume", (claim,), command
-    ), quotes
+    advice = ""
+    if "no storage class is set" in message:
+        command = cluster.command("", "get pv")
+        advice = (
+            "if a volume is Released and its data belongs to this claim, remove its claimRef; "
+            "otherwise create a matching volume or a default storage class"
+        )
+    sentence = f"the claim {cluster.called(claim)} has no volume"
+    return Cause("storage", sentence, (claim,), command, advice), quotes
 
 
 class Obstacles(Explainer):
