@@ -199,3 +199,10 @@ def test_any_failure_with_the_address_of_a_service_that_is_down(log: str) -> Non
 def test_other_lines_about_a_service_that_is_down(log: str) -> None:
     """A line needs a failure and an address, and the application must not have gone on."""
     assert first_line(crashing_with(log, "mq"), "worker") == CRASH
+
+
+def test_an_application_in_back_off() -> None:
+    """Deleting the pod ends the wait. It may hold files, so the command itself still only reads."""
+    (finding,) = with_ready_server(NC, 1).answer("worker").findings
+    assert finding.cause.command.startswith("kubectl get pod --watch worker-")
+    assert finding.cause.advice.startswith("kubectl delete pod worker-")

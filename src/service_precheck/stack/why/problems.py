@@ -115,10 +115,15 @@ class Problems(Explainer):
         ago = self._cluster.since(time_of(container.end, "finishedAt"))
         words = f"gave up {ago} ago{self._which(container)}; the kubelet waits up to 5 min before it tries again"
         # Deleting a pod is harmless only if it has done no work yet, and something replaces it for free.
-        is_harmless = container.must_end and self._workload.kind not in ("Job", "Pod")
-        verb = "delete pod" if is_harmless else "get pod --watch"
-        command = self._cluster.command(self._pod.namespace, f"{verb} {self._pod.name}")
-        advice = "; ".join(filter(None, ("its replacement starts at once" * is_harmless, advice)))
+        is_replaced = self._workload.kind not in ("Job", "Pod")
+        delete = self._cluster.command(self._pod.namespace, f"delete pod {self._pod.name}")
+        command = self._cluster.command(self._pod.namespace, f"get pod --watch {self._pod.name}")
+        remedy = ""
+        if is_replaced and container.must_end:
+            command, remedy = delete, "its replacement starts at once"
+        elif is_replaced:
+            remedy = f"{delete} retries at once, but discards the pod's temporary files"
+        advice = "; ".join(filter(None, (remedy, advice)))
         return self._step(words, self._cause("back-off", sentence, advice, command))
 
     def _probe_failure(self, container: Container, probe: str) -> str:

@@ -261,5 +261,5 @@ def _crash(cluster: Cluster, container: Container) -> list[Step]:
         and not container.running_since
         and (host := programs.recovered(cluster, container, log))
     ):
-        return [problems.back_off(container, host, "a gate would prevent this")]
+        return [problems.back_off(container, host, "a gate would prevent the back-off")]
     return found or [problems.crash(container)]
