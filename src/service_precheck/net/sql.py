@@ -5,7 +5,7 @@ from __future__ import annotations
 from ..errors import blocked
 
 # PostgreSQL's false, the same as a text, and MySQL's BIT(1).
-_FALSE = ("f", "false", "\0")
+_FALSE = ("f", "false", "\0", "off")
 
 
 def check_row(peer: str, row: tuple[str | None, ...] | None) -> None:

@@ -260,6 +260,7 @@ def test_query(server: PostgreSQL, ask: Ask) -> None:
         ("0.00", "0"),
         ("'0'::char(3)", "0"),
         ("'f'::char(5)", "false"),
+        ("current_setting('hot_standby_feedback')", "false"),
         ("to_regclass('nope')", "NULL"),
         *((value, "") for value in ("1 = 1", "10", "0.01", "'0.0.0'", "''", "0, NULL")),
     ],
