@@ -168,6 +168,7 @@ def test_comparisons(text: str, accepted: bool | None) -> None:
         ("a:>x", 'for a text that starts with >, write a:">x"'),
         ("a:<", 'for a text that starts with <, write a:"<"'),
         ("a:>1|2", "> needs a number"),
+        ("a:!DOWN|!UP", "write a:!A|B for neither A nor B"),
         ("a:>nan", "> needs a number"),
         ('a:"b', "does not end at its closing quote"),
         ('.a == "b" and .c == "d"', "does not end at its closing quote"),

@@ -50,6 +50,9 @@ class Rule(Frozen):
         if sign[:1] in ("<", ">") and (len(texts) > 1 or _number(texts[0]) is None):
             literal = f'for a text that starts with {sign[0]}, write {path}:"{comparison}"'
             raise ValueError(f"{sign} needs a number; {literal}")
+        if "|!" in comparison and any(one.startswith("!") for one in texts[1:]):
+            right = f"write {path}:!A|B for neither A nor B, or put the text in quotes"
+            raise ValueError(f"only the first text can have a !; {right}")
         self._set(path=path, steps=steps, sign=sign, texts=texts)
 
     def look(self, value: object) -> object:
