@@ -80,6 +80,7 @@ pg_isready -q | postgresql://localhost#unix-socket=PATH
 pg_isready -h localhost | postgresql://localhost
 psql -U app shop | postgresql://localhost/shop#unix-socket=PATH#user=app#password-env=PGPASSWORD
 pg_isready -h db -p 5432 -U app -d shop | postgresql://db:5432
+pg_isready -p 5433 | postgresql://localhost:5433#unix-socket=PATH
 pg_isready -h /run/postgresql | postgresql://localhost#unix-socket=/run/postgresql/.s.PGSQL.5432
 PGPASSWORD=$WORD psql -h db -U app -d shop -c "select 1;" | postgresql://db/shop#user=app#password-env=WORD
 PGPASSWORD=s3cret psql -h db -U app | postgresql://db#user=app#password-file=PATH

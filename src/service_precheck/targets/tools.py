@@ -292,7 +292,9 @@ def _postgresql(line: Line, path: str = "") -> str:
     if host and not host.startswith("/"):
         return f"postgresql://{line.address()}{path}"
     socket = f"{host}/.s.PGSQL.{port}" if host else "PATH"
-    return f"postgresql://localhost{path}#unix-socket={socket}"
+    # If PATH is a folder, the port selects the socket in it.
+    server = "localhost" if host or port == "5432" else f"localhost:{port}"
+    return f"postgresql://{server}{path}#unix-socket={socket}"
 
 
 def _pg_isready(line: Line) -> list[str]:
