@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from ..errors import blocked
 
-# PostgreSQL's false, the same as a text, and MySQL's BIT(1).
+# PostgreSQL's false, the same as a text, MySQL's BIT(1), and the value of a setting.
 _FALSE = ("f", "false", "\0", "off")
 
 
