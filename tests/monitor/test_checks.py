@@ -7,7 +7,7 @@ import json
 import subprocess
 import sys
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 
@@ -77,6 +77,19 @@ def test_what_a_check_returns_and_raises() -> None:
     assert SECRET not in repr(seen)
     assert "raises raised ValueError in monitor/test_checks.py, line" in repr(seen["raises"])
     assert "the model is loading" in repr(seen["explains"])
+
+
+def test_a_check_with_yield() -> None:
+    """Calling such a function runs none of its code. Another iterator, such as a cursor, is a normal result."""
+
+    def generator() -> Iterator[None]:
+        yield
+
+    async def asynchronous() -> AsyncIterator[None]:
+        yield
+
+    with watched(generator, asynchronous, lambda: iter(())) as running:
+        running.wait_for(DOWN, DOWN, UP)
 
 
 @pytest.fixture

@@ -140,6 +140,8 @@ class Checks:
             return Verdict("failed", f"{name} raised {origin(result, _code(function))}")
         if result is False:
             return Verdict("failed", f"{name} returned False")
+        if hasattr(result, "gi_frame") or hasattr(result, "ag_frame"):
+            return Verdict("failed", f"{name} returned a generator, whose code has not run")
         return ready(f"{name} returned")
 
     def _awaited(self, name: str, result: Awaitable[object]) -> object:
