@@ -101,6 +101,9 @@ def test_paths(path: str, found: str | None) -> None:
         ("status:!DOWN", True),
         ('.status != "DOWN"', True),
         ("status:!UP|WARN", False),
+        ("status:!UP | WARN", False),
+        ("status:!WARN | UP", False),
+        ("status:'WARN' | 'UP'", True),
         ("other:!UP", None),
         ("none:null", True),
         ("none:!starting", False),
@@ -168,7 +171,11 @@ def test_comparisons(text: str, accepted: bool | None) -> None:
         ("a:>x", 'for a text that starts with >, write a:">x"'),
         ("a:<", 'for a text that starts with <, write a:"<"'),
         ("a:>1|2", "> needs a number"),
-        ("a:!DOWN|!UP", "write a:!A|B for neither A nor B"),
+        ("a:!DOWN|!UP", "!A|B for neither"),
+        *(
+            (text, "contains an operator that is not supported")
+            for text in ('.a !== "B"', ".a != B && .c", ".a != B or .c != D", "a:!(B|C)", "a:!~B")
+        ),
         ("a:>nan", "> needs a number"),
         ('a:"b', "does not end at its closing quote"),
         ('.a == "b" and .c == "d"', "does not end at its closing quote"),

@@ -11,6 +11,8 @@ from . import Lock
 _QUOTES = ("'", '"')
 # Longer signs come first, because the first one that matches counts.
 _SIGNS = ("==", "!=", "<=", ">=", "=", "!", "<", ">")
+# Operators of other languages, which can be in a text only if it has quotes. Base64 may end with `==`.
+_OPERATORS = ("&&", " ==", " !=")
 _ENDS_NAME = frozenset("[.:=!<>")
 # Characters that other tools use for wildcards, filters and pipes. In quotes, they are part of a name.
 _SPECIAL = "|*?(){},'\" "
@@ -50,9 +52,6 @@ class Rule(Frozen):
         if sign[:1] in ("<", ">") and (len(texts) > 1 or _number(texts[0]) is None):
             literal = f'for a text that starts with {sign[0]}, write {path}:"{comparison}"'
             raise ValueError(f"{sign} needs a number; {literal}")
-        if "|!" in comparison and any(one.startswith("!") for one in texts[1:]):
-            right = f"write {path}:!A|B for neither A nor B, or put the text in quotes"
-            raise ValueError(f"only the first text can have a !; {right}")
         self._set(path=path, steps=steps, sign=sign, texts=texts)
 
     def look(self, value: object) -> object:
@@ -191,12 +190,19 @@ def _read_texts(text: str) -> tuple[str, ...]:
     while True:
         if text.startswith(_QUOTES):
             literal, quote, rest = text[1:].partition(text[0])
+            rest = rest.lstrip()
             if not quote or (rest and rest[0] != "|"):
                 raise ValueError(f"the text {text!r} does not end at its closing quote")
             more, text = rest[:1], rest[1:]
         else:
             literal, more, text = text.partition("|")
+            literal = literal.rstrip()
+            # As a text, such an operator would differ from every value. A rule with `!` would then always be met.
+            if literal.startswith(tuple("=~!(")) or any(map(literal.__contains__, _OPERATORS)):
+                right = "write A|B for A or B, !A|B for neither, or put the text in quotes"
+                raise ValueError(f"{literal!r} contains an operator that is not supported; {right}")
         texts.append(literal)
+        text = text.lstrip()
         if not more:
             return tuple(texts)
 
