@@ -480,6 +480,16 @@ def test_a_name_that_misses_its_service(spec: Json, line: str, answer: str) -> N
     assert first_line(snapshot, "web").startswith(f"web is not up: {answer}")
 
 
+@pytest.mark.parametrize("refused", [True, False])
+def test_a_closed_port_may_open_soon(refused: bool) -> None:
+    """After a fix elsewhere, an application needs a moment to listen. Waiting does not fix a 404."""
+    snapshot = Snapshot.of("65")
+    for event in snapshot.objects:
+        if refused and event.get("reason") == "Unhealthy":
+            event["message"] = "Readiness probe failed: 10.0.0.1:80: connect: connection refused"
+    assert ("if you have just fixed something, ask again" in snapshot.text("web")) == refused
+
+
 def test_an_old_refusal() -> None:
     """A refusal stays long after its fix. `why` shows its age, and how to retry."""
     snapshot = Snapshot.of("59")

@@ -171,6 +171,9 @@ class Problems(Explainer):
                 f"{self._name} runs, but its {probe} probe finds nothing on port {refused[1]}"
             )
         advice = f"then correct the application, or the probe in {self._workload}"
+        if refused:
+            # The application may be in a pause between two attempts to reach a dependency.
+            advice += f"; {ASK_AGAIN}"
         words = f"has run for {duration(runs)}, but is not ready{which}"
         cause = self._cause("probe", sentence, advice, logs)
         lines = container.quoted(last_words(self._cluster.requests.log(container)))
