@@ -490,6 +490,18 @@ def test_a_closed_port_may_open_soon(refused: bool) -> None:
     assert ("if you have just fixed something, ask again" in snapshot.text("web")) == refused
 
 
+@pytest.mark.parametrize("is_set", [True, False])
+@pytest.mark.parametrize("error", ["Read-only file system", "Permission denied"])
+def test_a_read_only_root(is_set: bool, error: str) -> None:
+    """The advice names `readOnlyRootFilesystem` only if both the spec and the log point to it."""
+    snapshot = Snapshot.of("09")
+    (container,) = snapshot.one("Pod", "search")["spec"]["containers"]
+    container["securityContext"] = {"readOnlyRootFilesystem": is_set}
+    snapshot.logs |= {key: f"mkdir: /data: {error}\n" for key in snapshot.logs if "/search" in key}
+    is_named = "readOnlyRootFilesystem: true" in snapshot.text("web")
+    assert is_named == (is_set and error.startswith("Read-only"))
+
+
 def test_an_old_refusal() -> None:
     """A refusal stays long after its fix. `why` shows its age, and how to retry."""
     snapshot = Snapshot.of("59")

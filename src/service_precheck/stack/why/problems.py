@@ -81,7 +81,7 @@ class Problems(Explainer):
         # Different programs, and programs that report no error, may end with the same words by chance.
         errors = errors_in(quotes)
         evidence = (self._pod.namespace, image, how, *errors) if errors else ()
-        advice = self._service_link(container, quotes)
+        advice = self._service_link(container, quotes) or self._read_only(container, quotes)
         cause = self._cause("crash", sentence, advice, logs, evidence)
         return self._step(words, cause, *quotes, *self._addresses(quotes))
 
@@ -107,6 +107,16 @@ class Problems(Explainer):
         return (
             f"Kubernetes sets {name} to this tcp:// address; "
             f"if the application expects a number, set enableServiceLinks: false in {self._workload}"
+        )
+
+    def _read_only(self, container: Container, quotes: tuple[str, ...]) -> str:
+        """Return advice if a container with a read-only root has failed to write, or ""."""
+        is_set = part(container.spec, "securityContext").get("readOnlyRootFilesystem")
+        if not is_set or "read-only file system" not in " ".join(quotes).lower():
+            return ""
+        return (
+            "the container has readOnlyRootFilesystem: true; "
+            f"if the path is not on a volume, mount an emptyDir there in {self._workload}"
         )
 
     def back_off(self, container: Container, dependency: str, advice: str) -> Step:
