@@ -456,7 +456,7 @@ READY = "the service api is ready at ADDRESS, but web"
     [
         (ALIAS, SILENT, f"{READY} maps api to 10.96.250.17 in its hostAliases"),
         ({}, SILENT, f"{READY} resolves api to 10.96.250.17"),
-        ({"dnsPolicy": "Default"}, UNKNOWN, f"{READY} has dnsPolicy: Default"),
+        ({"dnsPolicy": "Default"}, UNKNOWN, f"{READY} has dnsPolicy: Default, so it uses the node"),
         ({"dnsPolicy": "None"}, "api:80: no [resolver-timeout]", f"{READY} has dnsPolicy: None"),
         ({"hostNetwork": True}, UNKNOWN, f"{READY} has hostNetwork without dnsPolicy"),
         ({"dnsConfig": {"searches": ["x"]}}, UNKNOWN, f"{READY} has its own dnsConfig"),
@@ -500,6 +500,23 @@ def test_a_read_only_root(is_set: bool, error: str) -> None:
     snapshot.logs |= {key: f"mkdir: /data: {error}\n" for key in snapshot.logs if "/search" in key}
     is_named = "readOnlyRootFilesystem: true" in snapshot.text("web")
     assert is_named == (is_set and error.startswith("Read-only"))
+
+
+@pytest.mark.parametrize(
+    ("spec", "advice"),
+    [
+        (ALIAS, "correct hostAliases"),
+        ({"dnsPolicy": "Default"}, "set dnsPolicy: ClusterFirst"),
+        ({"dnsPolicy": "Default", "hostNetwork": True}, "set dnsPolicy: ClusterFirstWithHostNet"),
+        ({"hostNetwork": True}, "set dnsPolicy: ClusterFirstWithHostNet"),
+        ({"dnsPolicy": "None"}, "correct the DNS settings"),
+    ],
+)
+def test_the_advice_for_a_lookup(spec: Json, advice: str) -> None:
+    """The advice is about the setting that the pod has."""
+    snapshot = waiting_for_api(UNKNOWN)
+    snapshot.one("Pod", "web")["spec"].update(spec)
+    assert f"# then {advice} in deployment/web" in snapshot.text("web")
 
 
 def test_an_old_refusal() -> None:

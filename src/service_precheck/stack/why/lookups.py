@@ -38,7 +38,18 @@ def difference(pod: Pod, target: Target, service: Service, cause: str, words: st
         setting = "its own dnsConfig"
     if address := _other_address(target, service, words):
         return f"resolves {host} to {address}{setting and f' and has {setting}'}"
+    if setting == "dnsPolicy: Default":
+        setting += f", so it uses the node's DNS, which normally cannot resolve {host}"
     return f"has {setting}" if setting and cause in ("", *NO_NAME) else ""
+
+
+def remedy(pod: Pod, how: str) -> str:
+    """Return the change that removes a result of `difference`."""
+    if "hostAliases" in how:
+        return "correct hostAliases"
+    if "dnsPolicy: Default" in how or "hostNetwork" in how:
+        return f"set dnsPolicy: ClusterFirst{'WithHostNet' if pod.pod.get('hostNetwork') else ''}"
+    return "correct the DNS settings"
 
 
 def _other_address(target: Target, service: Service, words: str) -> str:

@@ -18,7 +18,7 @@ from . import kube_targets, services
 from .answer import STARTING, Cause, listed, named
 from .cluster import namespace_in
 from .explainer import ASK_AGAIN, STUCK
-from .lookups import NO_DNS, difference
+from .lookups import NO_DNS, difference, remedy
 from .obstacles import missing
 from .pods import time_of
 from .quotes import fails_to_connect
@@ -146,7 +146,7 @@ class Symptoms:
             sentence,
             (waiter,),
             command,
-            f"then correct the DNS settings or hostAliases in {waiter}",
+            f"then {remedy(self._container.pod, how)} in {waiter}",
         )
 
     def _server(
