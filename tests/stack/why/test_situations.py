@@ -519,6 +519,18 @@ def test_the_advice_for_a_lookup(spec: Json, advice: str) -> None:
     assert f"# then {advice} in deployment/web" in snapshot.text("web")
 
 
+@pytest.mark.parametrize("error", ["dial tcp: i/o timeout", "401 Unauthorized"])
+def test_the_advice_for_an_image(error: str) -> None:
+    """Pull secrets cannot help if the node does not reach the registry."""
+    snapshot = Snapshot.of("07")
+    for event in snapshot.objects:
+        if event.get("message", "").startswith("Failed to pull"):
+            event["message"] = f'Failed to pull image "registry.invalid/pricing:2.7.1": {error}'
+    text = snapshot.text("checkout")
+    assert ("the node's access to the registry" in text) == error.startswith("dial")
+    assert ("imagePullSecrets" in text) == error.startswith("401")
+
+
 def test_an_old_refusal() -> None:
     """A refusal stays long after its fix. `why` shows its age, and how to retry."""
     snapshot = Snapshot.of("59")

@@ -289,6 +289,8 @@ class Obstacles(Explainer):
         if reason in _IMAGE_REASONS:
             message = self._event("Failed", start=f'Failed to pull image "{image}"') or message
             advice = f"then correct the image or imagePullSecrets in {self._workload}"
+            if "dial tcp" in message:
+                advice = f"then check the node's access to the registry, or correct the image in {self._workload}"
             cause = self._cause("image", f"the image {image} cannot be pulled", advice)
             # Each layer of the container runtime repeats the image before it adds its own words.
             return self._step(words, cause, message.rpartition('": ')[2])
