@@ -712,7 +712,7 @@ def test_the_time_in_the_gate_does_not_count_as_stuck() -> None:
     snapshot.now += 3600
     (gate,) = snapshot.one("Pod", "web")["status"]["initContainerStatuses"]
     gate["state"] = {"terminated": {"exitCode": 0, "finishedAt": ago(snapshot, 3)}}
-    assert "has been getting its image and its volumes for 3 s" in snapshot.text("web")
+    assert "has been waiting for its next container to start for 3 s" in snapshot.text("web")
 
 
 def test_a_running_migration_explains_a_missing_table() -> None:

@@ -321,7 +321,10 @@ class Obstacles(Explainer):
         cause = self._cause(STARTING, f"{self._starter} is starting")
         if self._cluster.now - begun > 5 * STUCK:
             cause = self._cause("unknown", f"the kubelet has still not started {self._name}")
-        return [self._step(f"has been getting its image and its volumes for {age}", cause)]
+        doing = "getting its image and its volumes"
+        if begun > self._pod.created:
+            doing = "waiting for its next container to start"
+        return [self._step(f"has been {doing} for {age}", cause)]
 
     def _volumes(self) -> list[Step]:
         """Return a step for each object that a volume lacks, or one for another problem with a volume."""
