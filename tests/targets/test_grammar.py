@@ -629,6 +629,7 @@ def test_no_secret_is_shown(place: str) -> None:
 @settings(relaxed, max_examples=400)
 @given(st.sampled_from(PLACES), MUTATIONS, st.sampled_from([CANARY, CHOPPED]))
 @example("http://{}@host/", [(0.0, "/"), (0.625, "?"), (0.625, ":")], CANARY)
+@example("host=host user=u password='{}' dbname=db", [(0.0, "?"), (0.6875, "&")], CANARY)
 def test_no_mutation_shows_a_secret(
     place: str, mutations: list[tuple[float, str]], canary: str
 ) -> None:
