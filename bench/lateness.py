@@ -102,7 +102,10 @@ def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
             drawn = [moment for moment in moments if low <= moment.after < high]
             chosen = [moment for moment in drawn if moment.was_waited_for()]
             late = len(drawn) - len(chosen)
-            note = f"{late} of {len(drawn)} runs do not count: the machine was too busy to start them on time."
+            note = (
+                f"In the row for a {kind} and a wait of {text}, {late} of {len(drawn)} runs do not count: "
+                "the machine was too busy to start them on time."
+            )
             if chosen:
                 goals = [early] if low == 2 else []
                 goals.append(Goal(most, subject=GATE, figure="max"))
