@@ -137,10 +137,11 @@ def header(machine: Machine) -> str:
     rivals = machine["rivals"]
     assert isinstance(rivals, dict)
     lines = [
-        f"{machine['date']}, {machine['cpu']}, {machine['memory']}, Linux {machine['kernel']},"
+        f"Latest run: {machine['date']}, {machine['cpu']}, {machine['memory']}, Linux {machine['kernel']},"
     ]
     lines += [
-        f"{machine['system']}. [How we measure](README.md) explains the rows and columns.\n",
+        f"{machine['system']}. [How we measure](README.md) explains the rows and columns.",
+        "A table may come from an earlier run. Its commit and date follow it.\n",
         "Each cell shows the median of all runs, with the minimum and the maximum in parentheses. The last",
         "column shows the goal for service-precheck, and whether it is met. If there is no goal, the column",
         "compares service-precheck with wait4x, if that took part.\n",
