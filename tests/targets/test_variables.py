@@ -115,6 +115,15 @@ def test_commands_keep_the_syntax_of_their_shell() -> None:
     assert target.texts("arg") == ("-c", "echo $(hostname) db $(ls -A /x) $$(HOST)")
 
 
+def test_an_unset_variable_in_an_argument_is_a_mistake() -> None:
+    """Otherwise, `test ! -e` would get the name of the variable, and the gate would open."""
+    with pytest.raises(OperatorError, match=r"variable LOCK_1 is not set.*write %24\(LOCK_1\)"):
+        read("exec:///usr/bin/test#arg=!#arg=-e#arg=$(LOCK_1)")
+    target = read("exec:///usr/bin/awk#arg=%24(NF) $$(NF) $(Get-Date)")
+    assert isinstance(target, Target)
+    assert target.texts("arg") == ("$(NF) $$(NF) $(Get-Date)",)
+
+
 @pytest.mark.parametrize(
     ("text", "message"),
     [

@@ -35,9 +35,10 @@ _STAND_IN = "qzstandinzq"
 def replaced(text: str, environment: Mapping[str, str], findings: Findings) -> str:
     """Return the text of a target or group, with values in place of its variables.
 
-    If a variable is not set, this adds a mistake to `findings`. But the arguments of an `exec:` target keep its
-    name, because `$(hostname)` is also the syntax of a shell. An empty variable is a mistake, too, because the
-    target would check something else. Only such an argument and the password of a URL may be empty.
+    If a variable is not set, this adds a mistake to `findings`. But the arguments of an `exec:` target keep a
+    name with a lower-case letter, because `$(hostname)` is also the syntax of a shell. An empty variable is a
+    mistake, too, because the target would check something else. Only such an argument and the password of a URL
+    may be empty.
     """
     done, at = "", 0
     for start, end, name in _variables(text):
@@ -49,7 +50,7 @@ def replaced(text: str, environment: Mapping[str, str], findings: Findings) -> s
         member, in_group = _last_member(done)
         escaped = done.endswith("$")
         in_argument = member.rpartition("#")[2].startswith("arg=")
-        if in_argument and (escaped or name not in environment):
+        if in_argument and (escaped or (name not in environment and name != name.upper())):
             # `%28` is the encoded form of `(`.
             done += f"$%28{name}%29"
             continue
@@ -67,6 +68,8 @@ def replaced(text: str, environment: Mapping[str, str], findings: Findings) -> s
             shown = name if special is None or name.isupper() else "***"
             wrong = f"the environment variable {shown} is not set"
             right = _for_missing(name, environment, is_secret=shown != name)
+            if in_argument:
+                right += f" (if it is not a variable, write %24({shown}))"
             findings.add(text, wrong, right, is_unset=True)
         elif (value or not may_be_empty) and (why := secret_problem(value.strip())):
             right = "set it to a host or a URL" if special is None else "set it to a value"
