@@ -167,6 +167,9 @@ class Explainer:
         if name.startswith("exec:"):
             self._missing_slashes("exec")
             return
+        if " " in name.strip():
+            self._several_words()
+            return
         wrong = f"there is no scheme {name!r}"
         plain = name.lower().removeprefix(_JDBC)
         rest = self._text.partition("://")[2]
