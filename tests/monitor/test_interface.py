@@ -27,6 +27,7 @@ from tests.bed.fixtures import Enter
 from tests.bed.ports import free_port
 from tests.bed.process import SOURCE, Gate
 from tests.bed.sockets import Server as Occupant
+from tests.bed.sockets import answer
 from tests.monitor.running import until
 from tests.protocols.redis.server import Redis
 
@@ -105,6 +106,31 @@ def test_log(caplog: pytest.LogCaptureFixture, tmp_path: Path) -> None:
     assert {(name, level) for name, level, _ in caplog.record_tuples} == {
         ("service_precheck", logging.WARNING)
     }
+
+
+def test_missing_secret(caplog: pytest.LogCaptureFixture, tmp_path: Path, enter: Enter) -> None:
+    """If the monitor cannot probe, the log and the pages show why. The replica stays in service."""
+    server = enter(Occupant(answer(b"\r\n\r\n", b"HTTP/1.1 204 No Content\r\n\r\n")))
+    token, port = tmp_path / "token", free_port()
+    token.write_text("a-secret")
+    target = f"http://127.0.0.1:{server.port}/#token-file={token}#name=db#on-lost=leave"
+
+    def page(path: str) -> str:
+        with urlopen(f"http://127.0.0.1:{port}{path}") as reply:
+            return str(reply.read().decode())
+
+    with closing(Monitor(target, every=0.2)) as health:
+        health.serve(port, host="127.0.0.1")
+        until(lambda: health.status() == "pass")
+        token.rename(tmp_path / "away")
+        until(lambda: "because the monitor cannot probe it" in page("/"))
+        assert (health["db"], page("/readyz")) == (None, "warn\n")
+        assert '"cause":"local","condition":"unknown"' in page("/healthz")
+        assert 'precheck_dependency_up{dependency="db"} 0' in page("/metrics")
+        (tmp_path / "away").rename(token)
+        wait_for_text(caplog, "up: db: ")
+    assert [line.partition(":")[0] for line in caplog.messages] == ["unknown", "up"]
+    assert caplog.messages[0].endswith("[local]")
 
 
 def test_a_disabled_logger(caplog: pytest.LogCaptureFixture, tmp_path: Path) -> None:

@@ -11,7 +11,6 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import pytest
 
@@ -19,7 +18,16 @@ from service_precheck import net
 from service_precheck.engine import State, prober
 from service_precheck.model import Verdict, ready
 from service_precheck.monitor import watcher
-from service_precheck.monitor.health import DOUBTFUL, DOWN, FAIL, PASS, UNKNOWN, UP, Health
+from service_precheck.monitor.health import (
+    DOUBTFUL,
+    DOWN,
+    FAIL,
+    PASS,
+    UNKNOWN,
+    UP,
+    Dependency,
+    Health,
+)
 from service_precheck.monitor.watcher import Listener, Watcher
 from service_precheck.targets import Scheme, schemes
 from service_precheck.targets.grammar import parse_all
@@ -28,9 +36,6 @@ from tests.engine.simulated import DOWN as REFUSED
 from tests.engine.simulated import UP as ACCEPTED
 from tests.engine.simulated import Simulation
 from tests.monitor.running import Running, until
-
-if TYPE_CHECKING:
-    from service_precheck.monitor.health import Dependency
 
 HOUR = 3600.0
 COMPLETE = Verdict(None, "is complete", final=True)
@@ -189,10 +194,22 @@ def test_problem_of_this_process(sim: Simulation) -> None:
     """If this process has no free descriptor, it cannot know whether a dependency is down."""
     full = Verdict("local", "there is no free file descriptor for an attempt")
     sim.script("a", lambda t: full if 15.0 < t < 600.0 else ACCEPTED)
-    watched = Watched(sim, "x://a")
+    watched = Watched(sim, "x://a#on-lost=leave")
     watched.run(700.0)
-    assert [condition for _, condition in watched.conditions] == [UP, DOUBTFUL, UP]
-    assert watched.changes == []
+    assert [condition for _, condition in watched.conditions] == [UP, DOUBTFUL, UNKNOWN, UP]
+    assert watched.changes == [(22, None), (602, True)]
+
+
+@pytest.mark.parametrize(("then", "changes"), [("local", []), ("refused", [False])])
+def test_next_watcher_cannot_probe(sim: Simulation, then: str, changes: list[bool]) -> None:
+    """After a restart, the dependency stays unknown without a second report, until it is really down."""
+    sim.returns("a", ACCEPTED, *[Verdict("local", "no descriptor")] * 3, Verdict(then, "fails"))
+    before = Watched(sim, "x://a").run(15.0)
+    assert before.dependencies[0].condition == UNKNOWN
+    watched = Watched(sim, "x://a", before=before)
+    watched.run(100.0)
+    assert DOUBTFUL not in [condition for _, condition in watched.conditions]
+    assert [usable for _, usable in watched.changes] == changes
 
 
 def test_application_with_a_full_queue() -> None:
@@ -478,21 +495,21 @@ def test_no_threads(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_listener_that_blocks_and_raises(capsys: pytest.CaptureFixture[str]) -> None:
     """The function for changes may block or raise anything. It gets all changes in their order, one at a time."""
     go_on, ended = threading.Event(), threading.Event()
-    got: list[State] = []
+    got: list[Dependency] = []
 
-    def changed(state: State) -> None:
+    def changed(one: Dependency) -> None:
         go_on.wait(30)
-        got.append(state)
-        if state is states[-1]:
+        got.append(one)
+        if one is changes[-1]:
             ended.set()
-        raise SystemExit(state.name)
+        raise SystemExit(one.state.name)
 
     listener = Listener(changed)
-    states = [State(f"x{number}", "", ready=True) for number in range(10)]
-    for state in states:
-        listener.tell(state)
+    changes = [Dependency(State(f"x{number}", "", ready=True)) for number in range(10)]
+    for one in changes:
+        listener.tell(one)
     go_on.set()
     assert ended.wait(30)
     with listener._calling:
-        assert got == states
+        assert got == changes
     assert "x9" in capsys.readouterr().err

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from ..targets import Kind
     from ..targets.groups import Group
     from .board import Board
+    from .health import Dependency
 
     Function = TypeVar("Function", bound=Callable[[], object])
     Application = TypeVar("Application", bound=Callable[..., Any])
@@ -50,9 +51,9 @@ class Monitor:
     """Watches dependencies while the application runs.
 
     `every` is the time between two probes of a dependency, in seconds. `changed` is a function that receives the
-    state of each dependency that is lost, fails with a new cause, or comes back. One process of the application calls
-    it. By default, it logs a warning. Without targets, the monitor reads them from the variable `PRECHECK_TARGETS`,
-    one per line.
+    state of each dependency that is lost, fails with a new cause, cannot be probed, or comes back. One process of the
+    application calls it. By default, it logs a warning. Without targets, the monitor reads them from the variable
+    `PRECHECK_TARGETS`, one per line.
 
     The monitor probes nothing until you call `serve` or `wait`, start an application that `wrap` returned, or read
     a result: `monitor[name]`, `status` or `states`.
@@ -73,13 +74,18 @@ class Monitor:
                 "changed must not be an async function, because it runs in a thread; "
                 "pass a plain function that calls asyncio.run or asyncio.run_coroutine_threadsafe"
             )
-        if changed is None:
-            # If one of our threads loaded this module first, `threading` would take it for the main thread.
-            import logging  # noqa: F401
-        self._runner = Runner(_parsed(targets), every, changed or _log_change)
+        report = self._logger() if changed is None else lambda one: changed(one.state)
+        self._runner = Runner(_parsed(targets), every, report)
         self._has_wrapped = False
         # The board at the last call of `wait`. Each process has its own.
         self._waited_with: Board | None = None
+
+    def _logger(self) -> Callable[[Dependency], None]:
+        """Return the function that logs each change."""
+        # If one of our threads loaded this module first, `threading` would take it for the main thread.
+        import logging  # noqa: F401
+
+        return _log_change
 
     # What the application asks.
 
@@ -384,16 +390,17 @@ def _parsed_app(app: str, taken: list[str]) -> Group:
     raise _mistake(f"app={mask(app)!r}", wrong, "write app='127.0.0.1:8000'")
 
 
-def described(state: State) -> list[str]:
-    """Return lines that say that a dependency went down, why, and what to do. Or that it is up again."""
+def described(dependency: Dependency) -> list[str]:
+    """Return lines with the new condition of a dependency, the reason, and what to do."""
+    state = dependency.state
     verdicts = (leaf.verdict for leaf in words.leaves((state,)))
     hints = (f"  hint: {verdict.hint}" for verdict in verdicts if verdict and verdict.hint)
-    return [f"{'up' if state.ready else 'down'}: {words.line(state)}", *hints]
+    return [f"{dependency.condition}: {words.line(state)}", *hints]
 
 
-def _log_change(state: State) -> None:
+def _log_change(dependency: Dependency) -> None:
     # By default, Python shows warnings, but not what is less urgent. People must also see that a dependency is up again.
-    for line in described(state):
+    for line in described(dependency):
         _warn(line)
 
 

@@ -19,7 +19,7 @@ PASS, WARN, FAIL = "pass", "warn", "fail"
 
 
 class Change(Frozen):
-    """A dependency went down, had a new cause, or came back. `at` is the time in seconds since 1970."""
+    """A dependency went down, had a new cause, could not be probed, or came back. `at` is in seconds since 1970."""
 
     __slots__ = ("at", "cause", "condition", "seen")
     at: float
@@ -36,9 +36,9 @@ class Dependency(Frozen):
 
     `leaves` is True if the replica becomes unready without this dependency. Times are in seconds since 1970, or None:
     `checked` is the time of the last probe, `last_good` that of the last success, and `since` is when the dependency
-    last went down or came back. `probes` is the number of probes so far, and `seconds` is the time that they took
-    together. `failures` contains each cause of a failure with its number of probes. `changes` is the history, with the
-    newest change last.
+    last went down, could no longer be probed, or came back. `probes` is the number of probes so far, and `seconds` is
+    the time that they took together. `failures` contains each cause of a failure with its number of probes. `changes`
+    is the history, with the newest change last.
     """
 
     __slots__ = (
@@ -99,6 +99,11 @@ class Dependency(Frozen):
     def keeps_out(self) -> bool:
         """True if the replica has left because of this dependency."""
         return self.leaves and self.condition == DOWN
+
+    @property
+    def cannot_probe(self) -> bool:
+        """True if the condition is unknown because the monitor has a problem of its own."""
+        return bool(self.changes) and self.changes[-1].condition == UNKNOWN
 
     def expired(self) -> Dependency:
         """Return what remains when the last result is too old. Only a success brings back a replica that has left."""

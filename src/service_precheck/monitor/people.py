@@ -183,6 +183,8 @@ def _urgency(one: Dependency, health: Health) -> tuple[bool, bool, int]:
 
 def _since(one: Dependency) -> float | None:
     """Return when the condition of a dependency began."""
+    if one.cannot_probe:
+        return one.since
     return {UNKNOWN: one.checked, DOUBTFUL: one.last_good}.get(one.condition, one.since)
 
 
@@ -226,7 +228,9 @@ def _row(one: Dependency, now: float) -> str:
     facts = f"<b>{one.condition}</b>"
     if since is not None:
         facts += f" for {_length(now - since)}, since {_time(since)}"
-    if one.condition == UNKNOWN and state.verdict is not None:
+    if one.cannot_probe:
+        facts += ", because the monitor cannot probe it:"
+    elif one.condition == UNKNOWN and state.verdict is not None:
         facts += ", and before that:"
     facts += "".join(_reason(state))
     probe = "No probe yet" if one.checked is None else f"Last probe {_time(one.checked)}"

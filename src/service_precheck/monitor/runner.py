@@ -26,7 +26,6 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ..engine import State
     from ..targets.groups import Group
     from .app import App
     from .board import Role
@@ -60,7 +59,7 @@ class Site:
 class Runner:
     """Watches the targets in `root`, together with the other processes that do so. Set `checks` before it starts."""
 
-    def __init__(self, root: Group, every: float, changed: Callable[[State], None]) -> None:
+    def __init__(self, root: Group, every: float, changed: Callable[[Dependency], None]) -> None:
         self.root = root
         self.checks: Checks | None = None
         self.site: Site | None = None
@@ -270,7 +269,7 @@ class Runner:
         return watcher
 
     def _report(self, dependency: Dependency) -> None:
-        self._listener.tell(dependency.state)
+        self._listener.tell(dependency)
 
     def _run_watcher(self, watcher: Watcher, name: str) -> None:
         self._watchers.append(watcher)

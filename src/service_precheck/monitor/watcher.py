@@ -47,9 +47,9 @@ class Watcher:
     """Watches the dependencies in a group. Call `run` in a thread of its own.
 
     `post` receives everything that is known, soon after each probe and after each interval. `changed` receives each
-    dependency that is down, has a new cause, or came back. Neither may block or raise an exception. `before` is what an
-    earlier watcher of the same dependencies knew. At the start, a failure reaches neither `changed` nor the history
-    while `is_early` returns True.
+    dependency that is down, has a new cause, cannot be probed, or came back. Neither may block or raise an exception.
+    `before` is what an earlier watcher of the same dependencies knew. At the start, a failure reaches neither `changed`
+    nor the history while `is_early` returns True.
     """
 
     def __init__(
@@ -181,9 +181,9 @@ class Watcher:
     def _update(self, node: Node, took: float) -> None:
         """Find out what a verdict means for the dependency, and report it."""
         before = self._dependencies[node]
-        was_down = before.changes[-1].condition == DOWN if before.changes else None
+        last = before.changes[-1].condition if before.changes else None
         state = self._tree.state(node)
-        condition = self._condition(node, before, was_down)
+        condition = self._condition(node, before, last)
         now = time.time()
         after = before.replace(
             state=state,
@@ -196,12 +196,13 @@ class Watcher:
             ),
             seconds=before.seconds + took,
         )
-        turned = condition != UNKNOWN and (condition == DOWN) is not was_down
+        lacks_result = condition == UNKNOWN and _is_undecided(node)
+        turned = condition not in (last, DOUBTFUL) and not lacks_result
         if turned and condition == DOWN and not self._was_ready and self._is_early():
             turned, after = False, after.replace(since=None)
         elif condition == UP and after.since is None:
             after = after.replace(since=now)
-        has_new_cause = condition == DOWN and was_down and _has_new_cause(node, after)
+        has_new_cause = condition == last == DOWN and _has_new_cause(node, after)
         if (turned or has_new_cause) and state.verdict is not None:
             change = Change(now, condition, state.cause, state.verdict.seen)
             changes = (*before.changes, change)[-MOST_CHANGES:]
@@ -209,19 +210,21 @@ class Watcher:
         self._dependencies[node] = after
         is_news = condition != before.condition or state.cause != before.state.cause
         self._next_post = min(self._next_post, net.monotonic() + (0 if is_news else TOGETHER))
-        if has_new_cause or (turned and (was_down or condition == DOWN)):
+        if has_new_cause or (turned and (last is not None or condition == DOWN)):
             self._changed(after)
 
-    def _condition(self, node: Node, before: Dependency, was_down: bool | None) -> str:
+    def _condition(self, node: Node, before: Dependency, last: str | None) -> str:
+        """Return the condition of a dependency. `last` is the newest condition in its history."""
         if node.value is True:
             return UP
         if _is_undecided(node):
             return before.condition
-        doubtful = any(
-            not leaf.settled and (self._failures[leaf] < FAILURES or _is_own_problem(leaf))
-            for leaf in _leaves(node)
-        )
-        return DOUBTFUL if doubtful and was_down is False else DOWN
+        if last in (None, DOWN):
+            return DOWN
+        failing = [leaf for leaf in _leaves(node) if not leaf.settled]
+        if any(self._failures[leaf] < FAILURES for leaf in failing):
+            return UNKNOWN if last == UNKNOWN else DOUBTFUL
+        return UNKNOWN if any(map(_is_own_problem, failing)) else DOWN
 
 
 def read_until(
@@ -295,15 +298,15 @@ class Listener:
     The function may block or raise an exception, so it runs in a thread of its own.
     """
 
-    def __init__(self, function: Callable[[State], None]) -> None:
+    def __init__(self, function: Callable[[Dependency], None]) -> None:
         self._function = function
         # If the function never returns, forget the oldest changes.
-        self._waiting: net.deque[State] = net.deque(maxlen=MOST_CHANGES)
+        self._waiting: net.deque[Dependency] = net.deque(maxlen=MOST_CHANGES)
         self._calling = net.Lock()
 
-    def tell(self, state: State) -> None:
+    def tell(self, dependency: Dependency) -> None:
         """Call the function soon. Any thread may call this."""
-        self._waiting.append(state)
+        self._waiting.append(dependency)
         net.background(self._call, "changed")
 
     def _call(self) -> None:

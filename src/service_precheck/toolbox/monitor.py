@@ -19,9 +19,9 @@ from .targets import FROM, MISTAKE, understood
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
-    from ..engine import State
+    from ..monitor.health import Dependency
 
 
 def _address_and_port(text: str) -> tuple[str, object]:
@@ -74,7 +74,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     output.find_closed_descriptors()
     net.tune_interpreter()
     targets = [member.spelled() for member in command.root.members]
-    monitor = Monitor(*targets, every=every, changed=_log_change)
+    monitor = _Monitor(*targets, every=every)
     try:
         monitor.serve(port, host=host)
     except OSError as error:
@@ -93,15 +93,26 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     _log(f"watching {count}; see http://{net.host_port(host or 'localhost', port)}/")
     for one in monitor.health().dependencies:
         # After a restart of the container, nothing else would mention what went down before.
-        if one.condition == DOWN and one.since is not None and one.since < began:
-            _log_change(one.state)
+        if (
+            (one.condition == DOWN or one.cannot_probe)
+            and one.since is not None
+            and one.since < began
+        ):
+            _log_change(one)
     alarm = _alarm()
     while True:
         os.read(alarm, 4096)
 
 
-def _log_change(state: State) -> None:
-    _log(*described(state))
+class _Monitor(Monitor):
+    """A monitor that writes its log to standard error, without the module `logging`."""
+
+    def _logger(self) -> Callable[[Dependency], None]:
+        return _log_change
+
+
+def _log_change(dependency: Dependency) -> None:
+    _log(*described(dependency))
 
 
 def _log(*lines: str) -> None:
