@@ -1,7 +1,7 @@
 """The monitor: watches dependencies while the application runs, and answers from memory.
 
-`Monitor` is the interface for Python applications. `precheck monitor` uses it, too. It checks the arguments, and leaves
-the work to a `Runner`.
+`Monitor` is the interface for Python applications. It checks the arguments, and leaves the work to a `Runner`.
+`precheck monitor` has its own arguments, and uses a `Runner` directly.
 """
 
 from __future__ import annotations
@@ -45,6 +45,10 @@ CATCH_UP = 5.0
 WEB_SERVERS = ("gunicorn.arbiter", "uvicorn.server")
 # The flag of an `async def` in its code object.
 CO_COROUTINE = 0x80
+OLD_TARGETS = (
+    "an older process serves port {port} with other targets; this process takes over "
+    "when it ends; if it does not end, as under a reloader, restart the server"
+)
 
 
 class Monitor:
@@ -74,18 +78,14 @@ class Monitor:
                 "changed must not be an async function, because it runs in a thread; "
                 "pass a plain function that calls asyncio.run or asyncio.run_coroutine_threadsafe"
             )
-        report = self._logger() if changed is None else lambda one: changed(one.state)
+        if changed is None:
+            # If one of our threads loaded this module first, `threading` would take it for the main thread.
+            import logging  # noqa: F401
+        report = _log_change if changed is None else lambda one: changed(one.state)
         self._runner = Runner(_parsed(targets), every, report)
         self._has_wrapped = False
         # The board at the last call of `wait`. Each process has its own.
         self._waited_with: Board | None = None
-
-    def _logger(self) -> Callable[[Dependency], None]:
-        """Return the function that logs each change."""
-        # If one of our threads loaded this module first, `threading` would take it for the main thread.
-        import logging  # noqa: F401
-
-        return _log_change
 
     # What the application asks.
 
@@ -271,10 +271,7 @@ class Monitor:
         if serving is None:
             board = self._runner.serve(self._site(port, host, app))
             if board.waits_for_old_targets:
-                _warn(
-                    f"an older process serves port {port} with other targets; this process takes over "
-                    "when it ends; if it does not end, as under a reloader, restart the server"
-                )
+                _warn(OLD_TARGETS.format(port=port))
         elif serving.given == (port, host, app):
             # A child process inherits the pages, but may have found its event loop only now.
             self._runner.start()

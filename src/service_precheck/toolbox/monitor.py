@@ -10,8 +10,9 @@ import time
 from errno import EADDRNOTAVAIL
 
 from .. import net, signals
-from ..monitor import Monitor, described
+from ..monitor import OLD_TARGETS, described
 from ..monitor.health import DOWN
+from ..monitor.runner import Runner, Site
 from ..net import os
 from ..report import output
 from ..targets import DURATION, PORT, Kind, Option, Wrong
@@ -19,7 +20,7 @@ from .targets import FROM, MISTAKE, understood
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Mapping
 
     from ..monitor.health import Dependency
 
@@ -73,10 +74,9 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     began = time.time()
     output.find_closed_descriptors()
     net.tune_interpreter()
-    targets = [member.spelled() for member in command.root.members]
-    monitor = _Monitor(*targets, every=every)
+    runner = Runner(command.root, every, _log_change)
     try:
-        monitor.serve(port, host=host)
+        board = runner.serve(Site(port, host, app=""))
     except OSError as error:
         why = os.strerror(error.errno or 0)
         where = net.host_port(host, port) if host else f"port {port}"
@@ -89,26 +89,19 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
         text = "precheck monitor: cannot start a thread; raise the limit on processes (pids) to 20 or more\n"
         output.write(output.STDERR, text)
         return MISTAKE
+    if board.waits_for_old_targets:
+        _log(OLD_TARGETS.format(port=port))
+    targets = command.root.members
     count = "1 target" if len(targets) == 1 else f"{len(targets)} targets"
     _log(f"watching {count}; see http://{net.host_port(host or 'localhost', port)}/")
-    for one in monitor.health().dependencies:
+    for one in runner.health().dependencies:
         # After a restart of the container, nothing else would mention what went down before.
-        if (
-            (one.condition == DOWN or one.cannot_probe)
-            and one.since is not None
-            and one.since < began
-        ):
+        is_old = one.since is not None and one.since < began
+        if is_old and (one.condition == DOWN or one.cannot_probe):
             _log_change(one)
     alarm = _alarm()
     while True:
         os.read(alarm, 4096)
-
-
-class _Monitor(Monitor):
-    """A monitor that writes its log to standard error, without the module `logging`."""
-
-    def _logger(self) -> Callable[[Dependency], None]:
-        return _log_change
 
 
 def _log_change(dependency: Dependency) -> None:
