@@ -258,6 +258,9 @@ def test_chart_renders(charts: Path) -> None:
     }
     error = program("helm", *words, "--set-json", "gate.targets=[]", fails=True)
     assert "targets is empty" in error
+    assert gate('gate.targets=["a:1", "{{ if .Values.no }}b:1{{ end }}"]')["args"] == ["a:1"]
+    unset = 'gate.targets=["a:1", "{{ .Values.no }}"]'
+    assert "set its value" in program("helm", *words, "--set-json", unset, fails=True)
     assert "Error" not in program("helm", "lint", str(charts))
 
 

@@ -4,7 +4,16 @@ The gate's init container. Takes a list of two: the chart's scope, and the value
 {{- define "precheck.container" -}}
 {{- $scope := index . 0 -}}
 {{- $gate := index . 1 | default dict -}}
-{{- if not $gate.targets -}}
+{{- $targets := list -}}
+{{- range $gate.targets -}}
+{{- $target := tpl . $scope | trim -}}
+{{- if $target -}}
+{{- $targets = append $targets $target -}}
+{{- else if not (regexMatch "^\\s*{{-?\\s*if " .) -}}
+{{- fail (printf "precheck: the target %q is empty; set its value, or put the target into an if" .) -}}
+{{- end -}}
+{{- end -}}
+{{- if not $targets -}}
 {{- fail "precheck: targets is empty; list at least one target, or remove the gate" -}}
 {{- end -}}
 - name: {{ $gate.name | default "precheck" }}
@@ -14,8 +23,8 @@ The gate's init container. Takes a list of two: the chart's scope, and the value
     {{- range $gate.args }}
     - {{ . | quote }}
     {{- end }}
-    {{- range $gate.targets }}
-    - {{ tpl . $scope | quote }}
+    {{- range $targets }}
+    - {{ . | quote }}
     {{- end }}
   {{- with $gate.env }}
   env:
