@@ -115,6 +115,12 @@ def test_commands_keep_the_syntax_of_their_shell() -> None:
     assert target.texts("arg") == ("-c", "echo $(hostname) db $(ls -A /x) $$(HOST)")
 
 
+def test_an_empty_variable_as_a_whole_argument() -> None:
+    """`test ! -e ""` would succeed. The message names the variable."""
+    with pytest.raises(OperatorError, match="the environment variable EMPTY is not set, or empty"):
+        read("exec:///usr/bin/test#arg=!#arg=-e#arg=$(EMPTY)")
+
+
 def test_an_unset_variable_in_an_argument_is_a_mistake() -> None:
     """Otherwise, `test ! -e` would get the name of the variable, and the gate would open."""
     with pytest.raises(OperatorError, match=r"variable LOCK_1 is not set.*write %24\(LOCK_1\)"):

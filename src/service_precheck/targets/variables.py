@@ -37,8 +37,8 @@ def replaced(text: str, environment: Mapping[str, str], findings: Findings) -> s
 
     If a variable is not set, this adds a mistake to `findings`. But the arguments of an `exec:` target keep a
     name with a lower-case letter, because `$(hostname)` is also the syntax of a shell. An empty variable is a
-    mistake, too, because the target would check something else. Only such an argument and the password of a URL
-    may be empty.
+    mistake, too, because the target would check something else. Only a part of such an argument and the password of
+    a URL may be empty.
     """
     done, at = "", 0
     for start, end, name in _variables(text):
@@ -56,7 +56,7 @@ def replaced(text: str, environment: Mapping[str, str], findings: Findings) -> s
             continue
         value = environment.get(name, "")
         special = _special_characters(member, text[end:])
-        may_be_empty = special is not None and (in_argument or _is_password(member, text[end:]))
+        may_be_empty = special is not None and _may_be_empty(member, text[end:])
         if escaped:
             wrong = f"$$({name}) is for Kubernetes manifests, which turn it into $({name})"
             findings.add(text, wrong, f"write $({name}) here")
@@ -191,8 +191,10 @@ def _special_characters(before: str, after: str) -> bytes | None:
     return IN_PATH + b"$" if is_path or "/" in rest else None
 
 
-def _is_password(before: str, after: str) -> bool:
-    """Return True if a value between these parts of a URL is its whole password."""
+def _may_be_empty(before: str, after: str) -> bool:
+    """Return True if a value between these parts of a target is a whole password, or only a part of an argument."""
+    if before.rpartition("#")[2].startswith("arg="):
+        return not (before.endswith("#arg=") and after[:1] in ("", "#"))
     in_login = before.endswith(":") and after.startswith("@")
     return "#" not in before and (in_login or before.endswith(("?password=", "&password=")))
 
