@@ -254,8 +254,8 @@ CAUSES = {
     "lost": Advice(
         "The dependency was ready, but not when the gate checked it again before opening.",
         "The service probably restarts or fails now and then: look at its restarts and its log. The gate opens only "
-        "when everything is ready at the same time. `#successes=3` requires three successful attempts in a "
-        "row.",
+        "when its last round finds everything ready. `#successes=3` requires three successful attempts in "
+        "a row.",
     ),
     "unsupported": Advice(
         "The gate does not support the login method or the protocol version that the service requires.",
