@@ -619,6 +619,12 @@ def test_variables_of_other_tools(variables: dict[str, str], right: str) -> None
         assert right.partition("; ")[2] in told(assignment)
 
 
+@pytest.mark.parametrize("line", ["WAIT_HOSTS: a:1,b:2", 'WAIT_HOSTS: "a:1, b:2"'])
+def test_a_variable_in_the_spelling_of_compose(line: str) -> None:
+    """The other tool needs all of these hosts, so the message must not suggest `any`."""
+    assert "; write a:1 b:2" in told(line)
+
+
 def test_a_command_after_two_hyphens() -> None:
     """Without the application's command, the gate would end instead of starting it."""
     message = told("./wait-for-it.sh", "db:5432", "--", "./start", "secret99")

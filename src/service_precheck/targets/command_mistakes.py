@@ -70,10 +70,10 @@ def explain_arguments(arguments: Sequence[str], options: Mapping[str, Option]) -
         if name not in options:
             break
         start += 1 if equals or options[name].kind is FLAG else 2
-    # A shell splits `WAIT_HOSTS=a:1, b:2` into two arguments.
-    split = re.match(r"(\w+)=([^ ,]*(?: *, *[^ ,]*)+)", " ".join(arguments[start:]))
-    if split and split[1] in _VARIABLES and len(split[0]) > len(arguments[start]):
-        return explain_variables({split[1]: split[2]})
+    # A shell splits `WAIT_HOSTS=a:1, b:2` into two arguments. Compose files have `WAIT_HOSTS: a:1`.
+    split = re.match(r"(\w+)(?:=|: )([^ ,]*(?: *, *[^ ,]*)*)", " ".join(arguments[start:]))
+    if split and split[1] in _VARIABLES and " " in split[0] and "JSON" not in split[1]:
+        return explain_variables({split[1]: split[2].strip("\"'")})
     tool, translation = recognized(arguments[start:])
     if not tool:
         return None
