@@ -99,6 +99,21 @@ def test_type_selects_the_record(names: ScriptedDNS, rtype: str, value: str, see
     assert {query.rdtype for query in names.queries} == {rtype}
 
 
+def test_an_srv_record_without_a_target_does_not_count(names: ScriptedDNS) -> None:
+    """The target "." means that the service is not available (RFC 2782). A text may end in the same way."""
+    names.add(DB, "SRV", "0 0 1 .")
+    verdict = probe("dns://db.shop#type=SRV", names)
+    assert (verdict.cause, verdict.seen) == (
+        "no-addresses",
+        f"{DB} has only the SRV target '.', which means that the service is not available",
+    )
+    names.add(DB, "SRV", "0 0 1 .", "0 0 5432 db-0.example.")
+    assert probe("dns://db.shop#type=SRV", names).seen == "has SRV 0 0 5432 db-0.example"
+    assert probe("dns://db.shop#type=SRV#min=2", names).cause == "too-few"
+    names.add(DB, "TXT", '"0 0 1 ."')
+    assert probe("dns://db.shop#type=TXT", names).ready
+
+
 def test_expect_requires_each_value(names: ScriptedDNS) -> None:
     """Each value in `expect` must be in the DNS reply.
 

@@ -69,6 +69,13 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     rtypes = (message.TYPES[record],) if record else (message.A, message.AAAA)
     found = _find(target, attempt, rtypes)
     values = sorted(set(found.values))
+    if record == "SRV":
+        values = [value for value in values if not value.endswith(" .")]
+        if not values:
+            raise blocked(
+                "no-addresses",
+                f"{found.name} has only the SRV target '.', which means that the service is not available",
+            )
     least = int(target.number("min") or 1)
     if len(values) < least:
         raise blocked(
