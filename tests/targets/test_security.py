@@ -214,7 +214,7 @@ def test_a_login_without_a_password(text: str) -> None:
 def test_a_file_as_a_key_in_the_data(name: str) -> None:
     """In some schemes, the option `key` names a key in the stored data. If its value looks like the file
     with the certificate's key, the message suggests the option `cert-key`."""
-    with pytest.raises(OperatorError, match="add #cert-key=PATH"):
+    with pytest.raises(OperatorError, match="write #cert-key= instead of #key="):
         parse(f"{name}://a#cert=/tls/tls.crt#key=/tls/tls.key")
     parse(f"{name}://a#cert=/tls/both.pem#key=/config/app")
     parse(f"{name}://a#cert=/tls/tls.crt#cert-key=/tls/tls.key#key=/certs/a.pem")

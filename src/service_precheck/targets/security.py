@@ -164,7 +164,7 @@ def check_data_key(target: Target) -> tuple[str, ...]:
         and key.startswith("/")
         and key.endswith((".key", ".pem"))
     ):
-        right = "add #cert-key=PATH with the certificate's key, even if #cert= names the same file"
+        right = "write #cert-key= instead of #key=, or write both if you do mean the data"
         return (f"#key= names a key in the data, not the certificate's key; {right}",)
     return ()
 
