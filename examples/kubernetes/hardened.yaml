@@ -10,7 +10,7 @@ data:
     # One target per line. This is a comment.
     mysql-read.shop.svc:3306
     quorum(zk-0.zk.shop.svc:2181, zk-1.zk.shop.svc:2181, zk-2.zk.shop.svc:2181)#name=zookeeper
-    https://api.shop.svc/healthz#json=status:UP#token-file=/run/secrets/api/token
+    https://api.shop.svc/healthz#json=status:UP#token-file=/run/secrets/api/token#ca=/run/secrets/api/ca.crt
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -54,5 +54,5 @@ spec:
       volumes:
         - name: needs
           configMap: {name: shop-targets}
-        - name: api-token
+        - name: api-token # with the keys token and ca.crt
           secret: {secretName: api-token}

@@ -224,7 +224,7 @@ SCHEMES = (
     _AMQP,
     _AMQP.over_tls(
         "amqps",
-        "amqps://rabbitmq.shop.svc#mechanism=external#cert=/tls/tls.crt#key=/tls/tls.key",
+        "amqps://rabbitmq.shop.svc#ca=/tls/ca.crt#mechanism=external#cert=/tls/tls.crt#key=/tls/tls.key",
         TLS_ONLY,
         logins=("PLAIN", "EXTERNAL"),
         port=5671,

@@ -213,7 +213,7 @@ SCHEMES = (
     _REDIS,
     _REDIS.over_tls(
         "rediss",
-        "rediss://cache.shop.svc/3#user=app#password-file=/run/secrets/redis",
+        "rediss://cache.shop.svc/3#ca=/tls/ca.crt#user=app#password-file=/run/secrets/redis",
         TLS_OPTIONS_BESIDE_KEY,
     ),
 )
