@@ -213,10 +213,10 @@ CAUSES = {
     "auth-refused": Advice(
         "The service runs, but refuses the login.",
         "Compare the user and the password with those of the service. Often somebody changed the "
-        "password on only one side, or the Secret ends with a line break. The user may also not exist "
-        "yet. The gate retries after 1 s, then after longer and longer delays of up to 30 s, because many "
-        "logins can lock an account. The option --interval limits these delays. The gate retries at once when the "
-        "password file changes.",
+        "password on only one side, or the variable with the password ends with a line break. "
+        "The user may also not exist yet. The gate retries after 1 s, then after longer and longer "
+        "delays of up to 30 s, because many logins can lock an account. The option --interval limits "
+        "these delays. The gate retries at once when the password file changes.",
     ),
     "no-such-database": Advice(
         "The service accepts the login, but the database does not exist.",
