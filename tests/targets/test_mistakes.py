@@ -484,3 +484,26 @@ def test_successes_in_not_is_a_mistake(text: str) -> None:
     """The gate would ignore the option, and open after the first proof."""
     (message,) = told(text)
     assert message.endswith("remove #successes")
+
+
+@pytest.mark.parametrize(
+    ("text", "advice"),
+    [
+        ("https://a#cert=c.pem#cert-key=k.pem", "write #key=PATH"),
+        ("kafka://a#cert=c.pem#cert-key=k.pem", "write #key=PATH"),
+        ("https://a#cert-key=k.pem", "write #key=PATH"),
+        ("https://a#cert=c.pem#key-file=k.pem", "write #key=PATH"),
+        ("mysql://a#cert=c.pem#tls-key=k.pem", "write #key=PATH"),
+        ("rediss://a#cert=c.pem#keyfile=k.pem", "write #cert-key=PATH"),
+        ("etcd://a#cert=c.pem#ssl-key=k.pem", "write #cert-key=PATH"),
+        ("https://a#cert-file=c.pem", "write https://a#cert=c.pem"),
+        ("rediss://a#cert-file=c.pem", "write rediss://a#cert=c.pem"),
+        ("mysql://a#cluster=main", "use one of"),
+        ("https://a#cert=c.pem#cert-dir=d", "use one of"),
+    ],
+)
+def test_no_advice_for_an_option_that_only_looks_similar(text: str, advice: str) -> None:
+    """The advice names the option with the same meaning, or lists all options. It never shows a key."""
+    with pytest.raises(OperatorError, match=advice) as caught:
+        parse(text)
+    assert "k.pem" not in str(caught.value)

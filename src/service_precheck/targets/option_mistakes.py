@@ -31,6 +31,9 @@ _SYNONYMS = {
     "bodyregex": "contains",
     "cacert": "ca",
     "cafile": "ca",
+    "certfile": "cert",
+    "certkey": "cert-key",
+    "clientcert": "cert",
     "code": "status",
     "connecttimeout": "attempt-timeout",
     "contains": "expect",
@@ -52,6 +55,7 @@ _SYNONYMS = {
     "jsonpath": "json",
     "bodyjson": "json",
     "k": "insecure",
+    "keyfile": "cert-key",
     "location": "redirects=any",
     "match": "contains",
     "maxtime": "attempt-timeout",
@@ -70,10 +74,15 @@ _SYNONYMS = {
     "sni": "server-name",
     "socket": "unix-socket",
     "ssl": "tls",
+    "sslcert": "cert",
+    "sslkey": "cert-key",
     "sslmode": "tls",
+    "sslrootcert": "ca",
     "statuscode": "status",
     "statuscodes": "status",
     "text": "contains",
+    "tlscert": "cert",
+    "tlskey": "cert-key",
     "token": "token-file",
     "username": "user",
     "wait": "timeout",
@@ -127,7 +136,7 @@ class OptionExplainer(Explainer):
                 example = f"{scheme.name}://HOST/{name.upper()}"
                 self._findings.add(f"#{text}", wrong, f"write it after the host, as in {example}")
                 return
-        near = name if name in names else closest(given, names)
+        near = name if name in names else self._guess(given, names)
         option = next((option for option in table if option.name == near), None)
         if option is None:
             self._findings.add(f"#{text}", wrong, f"use one of {', '.join(names)}")
@@ -162,6 +171,16 @@ class OptionExplainer(Explainer):
             self._replace(text, wrong, f"write #{meant}", meant)
             return
         self._findings.add(f"#{text}", wrong, right or shape)
+
+    def _guess(self, given: str, names: Sequence[str]) -> str:
+        """Return the option that `given` probably misspells, or "".
+
+        A slight likeness is often chance, as between `cluster` and `user`. It counts only for an option that starts
+        with the same letter and that the target does not have yet.
+        """
+        used = {text.partition("=")[0] for text in self._text.split("#")[1:]}
+        likely = [name for name in names if name[0] == given[:1].lower() and name not in used]
+        return closest(given, names, 0.75) or closest(given, likely)
 
     def _replace(self, option: str, wrong: str, right: str, fixed: str) -> None:
         """Add a mistake in an option. `fixed` is the text to write instead, or "" if it is unknown."""
@@ -212,7 +231,9 @@ def _usual_name(given: str, names: Sequence[str]) -> str:
         # In `tcp:`, `body` means `contains`, which means `expect`.
         if name not in names:
             name = _SYNONYMS.get(name.replace("-", ""), name)
-    return name
+    # The certificate's key is `cert-key` only in schemes where `key` is a key in the data.
+    has_data_key = "cert-key" in names or ("key" in names and "cert" not in names)
+    return "key" if name == "cert-key" and not has_data_key else name
 
 
 def _is_harmless(option: Option, same: bool, given: str, value: str) -> bool:
@@ -225,7 +246,7 @@ def _is_harmless(option: Option, same: bool, given: str, value: str) -> bool:
         harmless = same or bool(closest(given, [option.name], 0.75))
     else:
         # Somebody who writes `#token=` instead of `#token-file=` may have written the token.
-        is_file = option.name.endswith(("-file", "-env"))
+        is_file = option.name.endswith(("-file", "-env", "key"))
         may_be_secret = is_file and given.lower().replace("_", "-") != option.name
         marks = _IN_RULES if option.kind.shape == JSON.shape else _IN_WORDS
         plain = all(c.isalnum() or c in marks for c in value)
