@@ -1273,3 +1273,8 @@ def test_a_job_that_was_deleted_after_its_success() -> None:
     # Nobody should run the migration of an old release again.
     snapshot.objects.append(newer)
     assert "but there is migrate-v42" in first_line(snapshot, "shop")
+
+
+def test_a_binding_may_name_the_wrong_account() -> None:
+    """A second role would work, but it would leave the mistake in the first binding."""
+    assert "unless kubectl get rolebindings -o wide" in Snapshot.of("67").text()
