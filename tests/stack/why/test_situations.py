@@ -1278,3 +1278,15 @@ def test_a_job_that_was_deleted_after_its_success() -> None:
 def test_a_binding_may_name_the_wrong_account() -> None:
     """A second role would work, but it would leave the mistake in the first binding."""
     assert "unless kubectl get rolebindings -o wide" in Snapshot.of("67").text()
+
+
+@pytest.mark.parametrize("question", ["web", ""])
+def test_an_unknown_cause_and_a_suspended_job(question: str) -> None:
+    """A wait may need the result of a job that it does not name."""
+    snapshot = waiting_for_api("api:80: wrong password [auth-refused]")
+    snapshot.objects.append(Snapshot.of("68").one("Job", "migrate"))
+    assert "migrate" not in snapshot.text(question)
+    snapshot.logs = dict.fromkeys(snapshot.logs, "")
+    assert [one.cause.kind for one in snapshot.answer(question).findings] == ["unknown"]
+    note = "Switched off in this namespace: job/migrate is suspended."
+    assert snapshot.answer(question).notes == (note,)

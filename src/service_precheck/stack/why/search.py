@@ -45,6 +45,8 @@ def why(cluster: Cluster, question: str) -> Answer:
     notes = tuple(cluster.requests.notes())
     if question and any(_is_unexplained(one.cause) for one in findings):
         notes = (*_other_causes(cluster, findings), *notes)
+    if any(one.cause.kind == "unknown" for one in findings):
+        notes = (*_switched_off(cluster, findings), *notes)
     return Answer(cluster.home, name, tuple(workloads), tuple(down), ready, tuple(findings), notes)
 
 
@@ -62,9 +64,27 @@ def _other_causes(cluster: Cluster, findings: list[Finding]) -> list[str]:
         if one.cause.kind != STARTING and explained.isdisjoint(one.workloads)
     ]
     sentences = [one.sentence for one in sorted(others, key=_is_unexplained)]
+    return _note("Also broken in this namespace", sentences)
+
+
+def _switched_off(cluster: Cluster, findings: list[Finding]) -> list[str]:
+    """Return one sentence about the workloads that are switched off and not in the answer, if there are any."""
+    explained = {workload for one in findings for workload in one.workloads}
+    off = [
+        one
+        for one in cluster.stack.workloads
+        if one.is_off and one.namespace == cluster.home and one not in explained
+    ]
+    # A suspended migration is a more likely cause than an unused server.
+    off.sort(key=lambda one: one.kind != "Job")
+    return _note("Switched off in this namespace", [f"{one} {one.is_off}" for one in off])
+
+
+def _note(title: str, sentences: list[str]) -> list[str]:
+    """Return one line with the first few sentences, if there are any."""
     if len(sentences) > MOST_OTHERS:
-        sentences[MOST_OTHERS:] = [f"and {len(sentences) - MOST_OTHERS} more"]
-    return [f"Also broken in this namespace: {'; '.join(sentences)}."] if sentences else []
+        sentences = [*sentences[:MOST_OTHERS], f"and {len(sentences) - MOST_OTHERS} more"]
+    return [f"{title}: {'; '.join(sentences)}."] if sentences else []
 
 
 def _search(cluster: Cluster, found: list[Workload] | Service, name: str = "") -> Steps:
