@@ -395,7 +395,7 @@ def test_a_pod_with_the_old_template() -> None:
     snapshot.one("StatefulSet", "db")["status"]["updateRevision"] = "db-new"
     text = snapshot.text("shop")
     assert text.startswith("shop is not up: db-0 still has the old template of its StatefulSet.\n")
-    assert "\nNext: kubectl delete pod db-0 " in text
+    assert "# then run kubectl delete pod db-0 " in text
 
 
 def kinds(snapshot: Snapshot, question: str) -> list[str]:
@@ -884,7 +884,7 @@ def test_a_pod_with_an_old_subdomain() -> None:
     snapshot.one("StatefulSet", "mysql")["spec"]["serviceName"] = "mysql"
     text = snapshot.text("shop")
     assert "mysql-0 still has the subdomain mysql-headless, although" in text
-    assert "Next: kubectl delete pod mysql-0 " in text
+    assert "# then run kubectl delete pod mysql-0 " in text
 
 
 def test_last_words_with_only_a_cluster_ip() -> None:

@@ -41,6 +41,20 @@ def test_answer(stack: Broken) -> None:
 
 
 @every_stack
+def test_the_next_command_only_reads(stack: Broken) -> None:
+    """People paste this command, so it must not start a job or delete a pod."""
+    for finding in Snapshot.of(str(stack)).answer(stack.question).findings:
+        reads = r"kubectl (get|describe|logs|precheck why) |precheck (causes|check|rbac) "
+        assert re.match(reads, finding.cause.command)
+
+
+def test_the_command_that_resumes_a_job() -> None:
+    """The advice contains the whole command."""
+    patch = """run kubectl patch job migrate -p '{"spec":{"suspend":false}}'\n"""
+    assert Snapshot.of("68").text("shop").endswith(patch)
+
+
+@every_stack
 def test_the_whole_namespace(stack: Broken) -> None:
     """The answer for a whole namespace contains the causes of each of its workloads."""
     snapshot = Snapshot.of(str(stack))

@@ -66,7 +66,7 @@ class Cause:
     kind: one of KINDS.
     sentence: what is wrong. It follows "shop is not up:".
     objects: the objects to create or to correct.
-    command: the next step: a command that only reads, or makes a harmless change.
+    command: the next step: a command that only reads. A command that changes something belongs in the advice.
     advice: the words after this command.
     evidence: what shows that two workloads fail for the same thing, although their sentences name each of them.
     """

@@ -130,7 +130,7 @@ class Problems(Explainer):
         command = self._cluster.command(self._pod.namespace, f"get pod --watch {self._pod.name}")
         remedy = ""
         if is_replaced and container.must_end:
-            command, remedy = delete, "its replacement starts at once"
+            remedy = f"{delete} retries at once"
         elif is_replaced:
             remedy = f"{delete} retries at once, but discards the pod's temporary files"
         advice = "; ".join(filter(None, (remedy, advice)))

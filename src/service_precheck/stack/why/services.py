@@ -229,6 +229,13 @@ def _old_subdomain(cluster: Cluster, service: Service, name: str) -> Cause | Non
         if (old := text(pod.pod, "subdomain")) != service.name:
             has = f"the subdomain {old}" if old else "no subdomain"
             sentence = f"{cluster.called(pod)} still has {has}, although its serviceName is now {service.name}"
-            command = cluster.command(pod.namespace, f"delete pod {pod.name}")
-            return Cause("outdated", sentence, (pod,), command, "its replacement gets the new name")
+            return outdated(cluster, pod, sentence, "name")
     return None
+
+
+def outdated(cluster: Cluster, pod: Pod, sentence: str, what: str) -> Cause:
+    """Return the cause that only a replacement of a pod gets the new `what` of its StatefulSet."""
+    command = cluster.command(pod.namespace, f"describe pod {pod.name}")
+    delete = cluster.command(pod.namespace, f"delete pod {pod.name}")
+    advice = f"then run {delete} so that its replacement gets the new {what}"
+    return Cause("outdated", sentence, (pod,), command, advice)

@@ -14,6 +14,7 @@ from .obstacles import Obstacles, rejected, unlabelled
 from .pods import time_of
 from .problems import WITHOUT_WORDS, Problems
 from .quotes import complaints, fails_to_connect
+from .services import outdated
 from .symptoms import not_listening
 
 TYPE_CHECKING = False
@@ -71,8 +72,7 @@ def _if_outdated(cluster: Cluster, subject: Subject, pod: Pod, found: list[Step]
     ):
         return found
     sentence = f"{cluster.called(pod)} still has the old template of its StatefulSet"
-    command = cluster.command(pod.namespace, f"delete pod {pod.name}")
-    cause = Cause("outdated", sentence, (pod,), command, "its replacement gets the new template")
+    cause = outdated(cluster, pod, sentence, "template")
     has_old_waits = not _awaited(cluster, pod) <= _awaited(cluster, workload)
 
     def may_be_fixed(step: Step) -> bool:
@@ -94,11 +94,12 @@ def _off(cluster: Cluster, subject: Subject, state: str) -> Step:
     workload = subject.workload
     words = {
         "is paused": f"rollout resume {workload}",
-        "is suspended": f"""patch {workload} -p '{{"spec":{{"suspend":false}}}}'""",
+        "is suspended": f"""patch {workload.kind.lower()} {workload.name} -p '{{"spec":{{"suspend":false}}}}'""",
     }.get(state, f"scale {workload} --replicas=1")
-    command = cluster.command(workload.namespace, words)
+    command = cluster.command(workload.namespace, f"describe {workload}")
     sentence = f"{'the job ' * (workload.kind == 'Job')}{cluster.called(workload)} {state}"
-    advice = "unless somebody has stopped it on purpose"
+    start = cluster.command(workload.namespace, words)
+    advice = f"unless somebody has stopped it on purpose, run {start}"
     return Step(subject, "starts no pods", Cause("off", sentence, (workload,), command, advice))
 
 
