@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.stack.snapshot import Snapshot
+from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why.test_situations import ago, condition, crashing_with, first_line, with_log
 
 TRACEBACK = 'Traceback (most recent call last):\n  File "/app/main.py", line 9\n    connect()\n'
@@ -206,3 +206,24 @@ def test_an_application_in_back_off() -> None:
     (finding,) = with_ready_server(NC, 1).answer("worker").findings
     assert finding.cause.command.startswith("kubectl get pod --watch worker-")
     assert finding.cause.advice.startswith("kubectl delete pod worker-")
+
+
+@pytest.mark.parametrize(
+    ("probe", "answer"),
+    [
+        ({"tcpSocket": {"port": 5672}}, CRASH),
+        ({"httpGet": {"port": "main"}}, CRASH),
+        ({"grpc": {"port": 5672}}, CRASH),
+        ({"tcpSocket": {"port": 15672}}, DEAF),
+        ({"tcpSocket": {"port": 5672, "host": "127.0.0.1"}}, DEAF),
+        ({"exec": {"command": ["nc", "127.0.0.1", "5672"]}}, DEAF),
+    ],
+)
+def test_a_refusal_that_a_probe_contradicts(probe: Json, answer: str) -> None:
+    """If the kubelet reaches the same port at the pod's address, something listens there."""
+    snapshot = with_ready_server(NC)
+    ports = [{"name": "main", "containerPort": 5672}]
+    snapshot.one("Pod", "rabbitmq")["spec"]["containers"][0].update(
+        readinessProbe=probe, ports=ports
+    )
+    assert first_line(snapshot, "worker").startswith(answer[:-1])

@@ -133,6 +133,18 @@ class Pod(Workload):
         crashes = any(one.is_crashing(now) for one in self.containers)
         return self.is_active and bool(self.ready_since) and not crashes
 
+    def passes_probe_on(self, port: int | str) -> bool:
+        """Return True if the kubelet reaches this port at the pod's address. `port` is a number or a name."""
+        numbers = {name: one for one, name in self.ports().items() if name}
+        actions = (
+            part(one.spec, "readinessProbe", kind)
+            for one in self.containers
+            if one.is_ready
+            for kind in ("tcpSocket", "httpGet", "grpc")
+        )
+        probed = (text(x, "port") or number(x, "port") for x in actions if x and not x.get("host"))
+        return any(numbers.get(str(one), one) == numbers.get(str(port), port) for one in probed)
+
     def ports(self) -> dict[int, str]:
         """Return the ports that the containers declare or that their readiness probes use, and their names."""
         found: dict[int, str] = {}

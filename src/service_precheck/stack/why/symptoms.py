@@ -167,11 +167,13 @@ class Symptoms:
         server, port = cluster.subject(pod), services.target_port(service, target.port)
         if isinstance(port, int) and pod.ports() and port not in pod.ports():
             return services.wrong_port(cluster, service, target.port, self._waiter)
+        # The kubelet's probe outweighs a client's refusal, which may be old or may come from the network.
+        deaf = [one for one in pods if not one.passes_probe_on(port)]
         if not cause and not self._container.is_gate and self._logs_refusal(target, service, pods):
             cause = "refused"
         # Without a readiness probe, a pod is ready while its command still waits.
         unprobed = [one for one in pod.main if "readinessProbe" not in one.spec]
-        if cause and any(one.is_looping or one.is_gate for one in unprobed):
+        if cause and deaf and any(one.is_looping or one.is_gate for one in unprobed):
             return server
         # A loop that checks only the port would have ended if something listened there.
         is_refused = cause or (len(unprobed) == len(pod.main) and self._container.only_connects)
@@ -180,7 +182,7 @@ class Symptoms:
             log = cluster.requests.log(self._container)
             return None if fails_to_connect(log) else self._unfinished_rollout(service)
         shown = next((f"{one} ({name})" for one, name in pod.ports().items() if name == port), port)
-        return not_listening(cluster, pod, f"its port {shown}") if is_refused else None
+        return not_listening(cluster, deaf[0], f"its port {shown}") if is_refused and deaf else None
 
     def _few_replicas(self, target: Target, service: Service) -> Cause | None:
         """Return the cause if a `dns:` target needs more addresses than its workload has replicas."""
