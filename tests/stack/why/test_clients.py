@@ -227,3 +227,47 @@ def test_a_refusal_that_a_probe_contradicts(probe: Json, answer: str) -> None:
         readinessProbe=probe, ports=ports
     )
     assert first_line(snapshot, "worker").startswith(answer[:-1])
+
+
+@pytest.mark.parametrize(("delay", "kind"), [(6, "back-off"), (30, "port")])
+def test_a_refusal_just_after_the_server_became_ready(delay: int, kind: str) -> None:
+    """A node learns about a new endpoint late. Such a refusal proves nothing, however long the back-off lasts."""
+    snapshot = with_ready_server(NC, 100 + delay)
+    end = {"exitCode": 1, "startedAt": ago(snapshot, 100), "finishedAt": ago(snapshot, 100)}
+    snapshot.one("Pod", "worker")["status"]["containerStatuses"][0].update(
+        state={"waiting": {"reason": "CrashLoopBackOff"}}, lastState={"terminated": end}
+    )
+    assert [one.cause.kind for one in snapshot.answer("worker").findings] == [kind]
+
+
+@pytest.mark.parametrize("is_ready", [False, True])
+def test_a_new_run_after_the_server_became_ready(is_ready: bool) -> None:
+    """The last crash says nothing about a run that can reach the server."""
+    snapshot = with_ready_server(NC, 60)
+    snapshot.logs |= {f"{key} --previous": log for key, log in snapshot.logs.items()}
+    end = {"exitCode": 1, "startedAt": ago(snapshot, 100), "finishedAt": ago(snapshot, 100)}
+    pod = snapshot.one("Pod", "worker")
+    pod["spec"]["containers"][0].pop("readinessProbe", None)
+    pod["status"]["containerStatuses"][0].update(
+        state={"running": {"startedAt": ago(snapshot, 2)}},
+        lastState={"terminated": end},
+        ready=is_ready,
+        restartCount=5,
+    )
+    assert snapshot.answer("worker").verdict == "starting"
+
+
+@pytest.mark.parametrize("log", ["", NC], ids=["in the probe", "in the log"])
+@pytest.mark.parametrize(("seconds", "kind"), [(3, "starting"), (35, "starting"), (60, "probe")])
+def test_a_probe_just_after_the_server_became_ready(log: str, seconds: int, kind: str) -> None:
+    """The application is not at fault before its probe has had another chance."""
+    snapshot = with_ready_server(log, seconds)
+    snapshot.logs |= {f"{key} --since-time": "" for key in snapshot.logs}
+    pod = snapshot.one("Pod", "worker")
+    command = ["true"] if log else ["sh", "-c", "nc -w 2 mq 5672 </dev/null"]
+    probe = {"exec": {"command": command}, "periodSeconds": 30}
+    pod["spec"]["containers"][0]["readinessProbe"] = probe
+    pod["status"]["containerStatuses"][0].update(
+        state={"running": {"startedAt": ago(snapshot, 900)}}, lastState={}, started=True
+    )
+    assert [one.cause.kind for one in snapshot.answer("worker").findings] == [kind]

@@ -126,6 +126,12 @@ class Dependencies:
             return []
         return [Lead(self._name(target), found)]
 
+    def recovered(self, target: Target) -> Lead:
+        """Return the lead that a target has just become ready."""
+        service = self._cluster.service(self._cluster.place(target.host, self._waiter.namespace))
+        name = self._cluster.called(service) if service else target.host
+        return Lead(self._name(target), self._symptoms.recovered(name))
+
     def _name(self, target: Target) -> str:
         # A log may show only the address of a Service.
         place = self._cluster.place(target.host, "") if is_address(target.host) else None

@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 
 # A container that ran for longer than this before it ended is not in a crash loop.
 LONG_RUN = 3600
+# A node may need this many seconds to learn about a new endpoint.
+SPREAD = 10
 
 
 def time_of(thing: Json, *names: str) -> float:
@@ -27,6 +29,14 @@ def time_of(thing: Json, *names: str) -> float:
         return datetime.fromisoformat(text(thing, *names)).timestamp()
     except ValueError:
         return 0.0
+
+
+def reachable_since(pods: Iterable[Pod]) -> float:
+    """Return the time from which clients should reach one of these pods, or 0 if none is ready.
+
+    A connection that has failed before this time is not evidence against the pods.
+    """
+    return min((pod.ready_since + SPREAD for pod in pods if pod.ready_since), default=0)
 
 
 def controller_of(thing: Json) -> tuple[str, str]:

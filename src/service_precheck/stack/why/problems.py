@@ -136,6 +136,13 @@ class Problems(Explainer):
         advice = "; ".join(filter(None, (remedy, advice)))
         return self._step(words, self._cause("back-off", sentence, advice, command))
 
+    def restarted(self, container: Container, dependency: str) -> Step:
+        """Explain that a container runs again after it has given up on a dependency that is ready now."""
+        sentence = f"{self._name} has started again, and {dependency} is ready now"
+        cause = self._cause(STARTING, sentence, command=self._logs(container, "--follow"))
+        runs = self._cluster.since(container.running_since)
+        return self._step(f"has run for {runs}{self._which(container)}", cause)
+
     def _probe_failure(self, container: Container, probe: str) -> str:
         """Return the last message about a `readiness`, `liveness` or `startup` probe that failed, or ""."""
         message = self._event("Unhealthy", start=f"{probe.title()} probe", container=container.name)

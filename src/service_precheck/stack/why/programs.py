@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 
+from ...kubernetes.objects import number, part
 from ...net import is_address
 from ...targets import Target
 from ...targets.groups import leaves
@@ -17,7 +18,7 @@ from ..waits import PROBE, STARTUP
 from . import gate_log, gates
 from .dependencies import Dependencies
 from .lookups import NO_NAME
-from .pods import time_of
+from .pods import reachable_since, time_of
 from .problems import Problems
 from .quotes import complaints, failure, last_words, setbacks
 
@@ -28,7 +29,7 @@ if TYPE_CHECKING:
     from ..names import Place
     from .answer import Step
     from .cluster import Cluster
-    from .pods import Container
+    from .pods import Container, Pod
 
 _LABEL = r"[a-z0-9][a-z0-9-]{0,62}"
 # A name or an address in a log, and its port.
@@ -134,11 +135,7 @@ def in_log(cluster: Cluster, container: Container, log: str, state: str = "") ->
 
 def _is_current(cluster: Cluster, container: Container, target: Target) -> bool:
     """Return True unless a container has complained about a target only before its pods were ready."""
-    place = cluster.place(target.host, container.pod.namespace)
-    service = cluster.service(place)
-    pods = cluster.selected(service, place.pod) if place and service else []
-    # A node needs a moment to learn about a new endpoint.
-    since = min((pod.ready_since for pod in pods if pod.ready_since), default=0) + 5
+    since = reachable_since(_ready_pods(cluster, container, target))
     has_ended = container.is_crashing(cluster.now)
     if since < (time_of(container.end, "startedAt") if has_ended else container.running_since):
         return True
@@ -147,18 +144,42 @@ def _is_current(cluster: Cluster, container: Container, target: Target) -> bool:
     return any(one.host == target.host for one, _ in _complaints(cluster, container, log))
 
 
+def _ready_pods(cluster: Cluster, container: Container, target: Target) -> list[Pod]:
+    """Return the ready pods behind a container's target."""
+    place = cluster.place(target.host, container.pod.namespace)
+    service = cluster.service(place)
+    pods = cluster.selected(service, place.pod) if place and service else []
+    return [pod for pod in pods if pod.ready_since]
+
+
 def recovered(cluster: Cluster, container: Container, log: str) -> str:
-    """Return a host from the log of a crash that has become ready since this crash, or ""."""
-    for target, _ in _complaints(cluster, container, log):
-        service = cluster.service(cluster.place(target.host, container.pod.namespace))
-        times = (
-            [pod.ready_since for pod in cluster.selected(service) if pod.ready_since]
-            if service
-            else []
-        )
-        if times and min(times) > time_of(container.end, "finishedAt") - 2:
+    """Return a host from the log of a crash that has become ready, or reachable, only since this crash, or ""."""
+    for target, line in _complaints(cluster, container, log):
+        pods = _ready_pods(cluster, container, target)
+        ready = min((pod.ready_since for pod in pods), default=0)
+        since = reachable_since(pods) if failure(line, log) else ready
+        if pods and since > time_of(container.end, "finishedAt") - 2:
             return target.host
     return ""
+
+
+def just_ready(cluster: Cluster, container: Container, log: str) -> list[Step]:
+    """Return a step if a host from a container's probe or log is so new that the probe may not have passed yet."""
+    is_started = container.status.get("started")
+    spec = part(container.spec, "readinessProbe" if is_started else "startupProbe")
+    period = number(spec, "periodSeconds", default=10) + number(spec, "timeoutSeconds", default=1)
+    last_probe = cluster.now - period * number(spec, "successThreshold", default=1)
+    probe = PROBE if is_started else STARTUP
+    targets = [
+        x for one in cluster.waits(container) if one.where == probe for x in leaves(one.node)
+    ]
+    targets += [target for target, _ in _complaints(cluster, container, log)]
+    for target in targets:
+        if reachable_since(_ready_pods(cluster, container, target)) > last_probe:
+            dependencies = Dependencies(cluster, container)
+            words = "has not passed its probe since {} became ready"
+            return dependencies.steps([dependencies.recovered(target)], words)
+    return []
 
 
 def _targets(cluster: Cluster, container: Container) -> list[Target]:
@@ -200,16 +221,16 @@ def _complaints(cluster: Cluster, container: Container, log: str) -> Iterator[tu
             is_peer = place.pod and host in unknown and container.must_end and container.is_looping
             if is_peer or (not service.selects(pod) if service else host in unknown):
                 seen.add(place)
-                name, number = host, port
+                name, known = host, port
                 ports = service.ports if service and not service.is_headless else ()
                 if not port and len(ports) == 1 and failure(line, log) not in ("", *NO_NAME):
                     # Some clients do not log the port.
-                    number = str(*ports)
+                    known = str(*ports)
                 if is_address(host) and not port:
                     # An address without a port is not a target, but the name of its Service is.
                     is_near = place.namespace == pod.namespace
                     name = place.service if is_near else f"{place.service}.{place.namespace}.svc"
-                yield from ((target, line) for target in _target(name, number))
+                yield from ((target, line) for target in _target(name, known))
 
 
 def _is_down(cluster: Cluster, place: Place) -> bool:

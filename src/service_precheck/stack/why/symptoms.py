@@ -18,9 +18,9 @@ from . import kube_targets, services
 from .answer import STARTING, Cause, listed, named
 from .cluster import namespace_in
 from .explainer import ASK_AGAIN, STUCK
-from .lookups import NO_DNS, difference, remedy
+from .lookups import NO_DNS, NO_NAME, difference, remedy
 from .obstacles import missing
-from .pods import time_of
+from .pods import reachable_since, time_of
 from .quotes import fails_to_connect
 
 TYPE_CHECKING = False
@@ -106,7 +106,7 @@ class Symptoms:
         if how and is_current and not aliased:
             return self._missed(service, how, is_ready=bool(pods))
         if time_of(service.thing, "metadata", "creationTimestamp") > self._last_attempt():
-            return self._recovered(cluster.called(service))
+            return self.recovered(cluster.called(service))
         if cause in NO_DNS:
             return self._policy("the cluster's DNS server") or self._no_dns()
         if cause == "too-few" and not place.pod and (few := self._few_replicas(target, service)):
@@ -156,8 +156,11 @@ class Symptoms:
         cluster, pod = self._cluster, pods[0]
         if target.port and cause in _NO_CONNECTION and (found := self._only_local(service)):
             return found
-        if min(one.ready_since for one in pods) > self._last_attempt():
-            return self._recovered(cluster.called(service))
+        # An answer shows that the client has reached a server, so it counts at once.
+        is_answer = cause not in (*_NO_CONNECTION, *NO_NAME)
+        since = min(one.ready_since for one in pods) if is_answer else reachable_since(pods)
+        if since > self._last_attempt():
+            return self.recovered(cluster.called(service))
         if cause == "connect-timeout":
             return self._policy(target.where(), pod)
         if cause in WRONG_ANSWERS and target.scheme.name.startswith("http"):
@@ -225,8 +228,7 @@ class Symptoms:
                 for words in (set(re.findall(r"[\w.-]+", one)) for one in refusals)
             )
 
-        # A node needs a moment to learn about a new endpoint.
-        since = min(one.ready_since for one in pods) + 5
+        since = reachable_since(pods)
         log = cluster.requests.log
         return shows_it(log(container)) and shows_it(log(container, since=since))
 
@@ -244,7 +246,7 @@ class Symptoms:
         advice = f"then run one of its pods on {node}, or remove internalTrafficPolicy"
         return Cause("policy", sentence, (service,), command, advice)
 
-    def _recovered(self, name: str) -> Cause:
+    def recovered(self, name: str) -> Cause:
         """Return the cause that the container has not noticed yet that a dependency is ready."""
         command = self._cluster.command(self._waiter.namespace, "get pods --watch")
         return Cause(STARTING, f"{name} has just become ready", (), command)
@@ -324,7 +326,7 @@ class Symptoms:
         if cause in _OF_OBJECTS and kube_targets.has_recovered(
             cluster, spec, self._waiter, self._last_attempt()
         ):
-            return self._recovered(name)
+            return self.recovered(name)
         one = named(spec.kind, namespace, spec.name) if spec.name else self._waiter
         selector = spec.selector and f"-l {for_shell(spec.selector)}"
         command = cluster.command(

@@ -235,6 +235,7 @@ def _container(cluster: Cluster, container: Container) -> list[Step]:
     # An application may serve the probe's page only after it has connected.
     if not wrong or ("statuscode" in wrong and fails_to_connect(log)):
         found = programs.in_log(cluster, container, log, "is not ready")
+        found = found or programs.just_ready(cluster, container, log)
         found = [replace(one, quotes=(*one.quotes, wrong)) if wrong else one for one in found]
     return found or [problems.not_ready(container)]
 
@@ -257,10 +258,10 @@ def _crash(cluster: Cluster, container: Container) -> list[Step]:
     has_waited = container.is_looping and (container.must_end or status in (137, 143))
     if not found and (has_waited or (container.must_end and complaints(log))):
         found = programs.in_command(cluster, container)
-    if (
-        not found
-        and not container.running_since
-        and (host := programs.recovered(cluster, container, log))
-    ):
-        return [problems.back_off(container, host, "a gate would prevent the back-off")]
+    if not found and (host := programs.recovered(cluster, container, log)):
+        if not container.running_since:
+            return [problems.back_off(container, host, "a gate would prevent the back-off")]
+        # The reason for the last crash is gone, so only the present run counts.
+        is_probed = not container.must_end and not container.is_ready
+        return [problems.not_ready(container) if is_probed else problems.restarted(container, host)]
     return found or [problems.crash(container)]
