@@ -233,6 +233,7 @@ def test_a_refusal_that_a_probe_contradicts(probe: Json, answer: str) -> None:
 def test_a_refusal_just_after_the_server_became_ready(delay: int, kind: str) -> None:
     """A node learns about a new endpoint late. Such a refusal proves nothing, however long the back-off lasts."""
     snapshot = with_ready_server(NC, 100 + delay)
+    snapshot.one("Service", "mq")["metadata"]["creationTimestamp"] = ago(snapshot, 900)
     end = {"exitCode": 1, "startedAt": ago(snapshot, 100), "finishedAt": ago(snapshot, 100)}
     snapshot.one("Pod", "worker")["status"]["containerStatuses"][0].update(
         state={"waiting": {"reason": "CrashLoopBackOff"}}, lastState={"terminated": end}
@@ -242,7 +243,7 @@ def test_a_refusal_just_after_the_server_became_ready(delay: int, kind: str) -> 
 
 @pytest.mark.parametrize("is_ready", [False, True])
 def test_a_new_run_after_the_server_became_ready(is_ready: bool) -> None:
-    """The last crash says nothing about a run that can reach the server."""
+    """The last crash does not count against a run that can reach the server."""
     snapshot = with_ready_server(NC, 60)
     snapshot.logs |= {f"{key} --previous": log for key, log in snapshot.logs.items()}
     end = {"exitCode": 1, "startedAt": ago(snapshot, 100), "finishedAt": ago(snapshot, 100)}

@@ -30,6 +30,10 @@ def waiting_for_api(line: str) -> Snapshot:
     """Return a stack in which the gate of `web` has written this line about `api`, whose pod has long been ready."""
     snapshot = Snapshot.of("83")
     snapshot.now += 600
+    # Unlike a TCP probe, this one does not show that the port is open.
+    snapshot.one("Pod", "api")["spec"]["containers"][0]["readinessProbe"] = {
+        "exec": {"command": ["true"]}
+    }
     snapshot.one("Pod", "web")["spec"]["initContainers"][0]["args"] = [line.partition(": ")[0]]
     (key,) = (key for key in snapshot.logs if key.endswith("/precheck"))
     snapshot.logs[key] = f"2026-12-25T03:00:00Z waiting: {line}\n"
@@ -1290,3 +1294,12 @@ def test_an_unknown_cause_and_a_suspended_job(question: str) -> None:
     assert [one.cause.kind for one in snapshot.answer(question).findings] == ["unknown"]
     note = "Switched off in this namespace: job/migrate is suspended."
     assert snapshot.answer(question).notes == (note,)
+
+
+def test_a_refusal_of_a_gate_that_a_probe_contradicts() -> None:
+    """The server listens. The gate's line may be from before somebody corrected the Service."""
+    snapshot = waiting_for_api("api:80: refused the connection [refused]")
+    probe = {"tcpSocket": {"port": "main"}}
+    snapshot.one("Pod", "api")["spec"]["containers"][0]["readinessProbe"] = probe
+    answer = "web is not up: api:80 passes its readiness probe, but web has not reached it."
+    assert first_line(snapshot, "web") == answer

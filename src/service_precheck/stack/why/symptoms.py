@@ -174,9 +174,11 @@ class Symptoms:
         deaf = [one for one in pods if not one.passes_probe_on(port)]
         if not cause and not self._container.is_gate and self._logs_refusal(target, service, pods):
             cause = "refused"
+        if cause and not deaf:
+            return self._contradicted(target, service)
         # Without a readiness probe, a pod is ready while its command still waits.
         unprobed = [one for one in pod.main if "readinessProbe" not in one.spec]
-        if cause and deaf and any(one.is_looping or one.is_gate for one in unprobed):
+        if cause and any(one.is_looping or one.is_gate for one in unprobed):
             return server
         # A loop that checks only the port would have ended if something listened there.
         is_refused = cause or (len(unprobed) == len(pod.main) and self._container.only_connects)
@@ -186,6 +188,14 @@ class Symptoms:
             return None if fails_to_connect(log) else self._unfinished_rollout(service)
         shown = next((f"{one} ({name})" for one, name in pod.ports().items() if name == port), port)
         return not_listening(cluster, deaf[0], f"its port {shown}") if is_refused and deaf else None
+
+    def _contradicted(self, target: Target, service: Service) -> Cause:
+        """Return the cause that the container reports a refusal on a port that the kubelet reaches."""
+        cluster, waiter = self._cluster, self._waiter
+        sentence = f"{target.where()} passes its readiness probe, but {cluster.called(waiter)} has not reached it"
+        command = cluster.command(service.namespace, f"describe service {service.name}")
+        advice = f"{ASK_AGAIN}; otherwise check the network policies and kube-proxy"
+        return Cause("unknown", sentence, (waiter,), command, advice)
 
     def _few_replicas(self, target: Target, service: Service) -> Cause | None:
         """Return the cause if a `dns:` target needs more addresses than its workload has replicas."""
