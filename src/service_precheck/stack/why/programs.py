@@ -139,6 +139,8 @@ def _is_current(cluster: Cluster, container: Container, target: Target) -> bool:
     has_ended = container.is_crashing(cluster.now)
     if since < (time_of(container.end, "startedAt") if has_ended else container.running_since):
         return True
+    if has_ended and time_of(container.end, "finishedAt") < since:
+        return False
     previous = has_ended and bool(container.running_since)
     log = cluster.requests.log(container, previous=previous, since=since)
     return any(one.host == target.host for one, _ in _complaints(cluster, container, log))
