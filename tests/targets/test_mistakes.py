@@ -507,3 +507,29 @@ def test_no_advice_for_an_option_that_only_looks_similar(text: str, advice: str)
     with pytest.raises(OperatorError, match=advice) as caught:
         parse(text)
     assert "k.pem" not in str(caught.value)
+
+
+@pytest.mark.parametrize("mark", [*"&;, /:|+", "%26", "%3F", "&ssl=true&db."])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "postgresql://app@db/shop{}password=hidden#role=primary",
+        "postgresql://app@db{}Password=hidden",
+        "postgresql://db/shop{}password=a@hidden",
+        "jdbc:mysql://db/shop{}password=hidden#user=app",
+        "mongodb://db/shop{}pwd=hidden",
+        "redis://cache/0{}password=a#hidden",
+        "http://api/health{}passwd=hidden",
+        "unix:///run/db.sock{}password=hidden",
+        "any(a:1, amqp://mq/shop{}password=hidden)",
+    ],
+)
+def test_a_password_in_a_path_or_a_host(text: str, mark: str) -> None:
+    """The output shows paths and hosts, so a password in them is a mistake, after any separator."""
+    assert "hidden" not in "".join(told(text.format(mark)))
+
+
+def test_a_login_that_looks_like_a_parameter() -> None:
+    """No part of the password appears, although it contains `password=`."""
+    (message,) = told("redis://app:my-password=x@cache:99999")
+    assert "my-" not in message

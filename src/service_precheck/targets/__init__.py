@@ -572,6 +572,15 @@ def cut_password(authority: str, query: str) -> str:
     return "the password contains a ? that is not encoded; write %3F" if is_cut else ""
 
 
+def password_start(text: str) -> int:
+    """Return the position after the first `password=`, `passwd=` or `pwd=`, or 0 if there is none."""
+    end = 0
+    while end := text.find("=", end) + 1:
+        if text[max(end - 9, 0) : end].lower().endswith(("password=", "passwd=", "pwd=")):
+            break
+    return end
+
+
 def masked_query(query: str, harmless: Collection[str] = ()) -> str:
     """Return a URL's query with its values masked.
 

@@ -22,6 +22,7 @@ from . import (
     Target,
     Wrong,
     cut_password,
+    password_start,
     quoted,
     schemes,
     swallows_target,
@@ -360,6 +361,10 @@ def _target_of(
     """Return the target that `rest` and `options` describe. Code of the scheme's package runs here."""
     before = len(findings.found)
     parts = _Reader(text, scheme, bare, findings).read(rest)
+    if len(findings.found) == before and password_start(str(parts.get("path", ""))):
+        right = "use #password-file=PATH" if scheme.option("password-file") else "remove it"
+        wrong = "the path contains a password, which the output would show"
+        findings.add(text, wrong, f"{right}; only a ? starts the parameters of a URL")
     readable = len(findings.found) == before
     with Secrets() as secrets:
         given = _options(options, (*scheme.options, *COMMON), text, findings, scheme)

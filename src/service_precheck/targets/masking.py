@@ -11,7 +11,7 @@ from itertools import islice
 
 from ..errors import Masked, Mistake, closest
 from ..model import Frozen
-from . import COMMON, masked_query, schemes
+from . import COMMON, masked_query, password_start, schemes
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -129,6 +129,9 @@ def mask(text: str, harmless: Collection[str] = ()) -> Masked:
                 return Masked(f"{mask(text[: pair.start()], harmless)}{pair[0]}***")
     if "://" not in address:
         text = f"{_mask_string(address)}{mark}{after}"
+    elif start := password_start(address.partition("?")[0]):
+        # The password may contain any character. If an @ follows, the name may be part of a login, too.
+        text = text[:start] + ("***@***" if "@" in text[start:] else "***")
     at = _FILTER.sub(r"\1_", text).rfind("@")
     if at >= 0:
         colon = _colon(text)

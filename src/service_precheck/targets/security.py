@@ -126,8 +126,6 @@ def check_login(
     if "@" in target.path and target.scheme.name in ("postgresql", "mongodb"):
         # The names of databases rarely contain an @, and %40 is still possible there.
         wrong.append(CUT_LOGIN)
-    if ";password=" in target.path.lower():
-        wrong.append("a semicolon does not start a parameter; use #password-file=PATH")
     if not user.isprintable():
         wrong.append("the user contains a character that is not printable; remove it")
     if not target.password.isprintable():
