@@ -533,3 +533,26 @@ def test_a_login_that_looks_like_a_parameter() -> None:
     """No part of the password appears, although it contains `password=`."""
     (message,) = told("redis://app:my-password=x@cache:99999")
     assert "my-" not in message
+
+
+@pytest.mark.parametrize("secret", ["Hidden9", "Hidden-9", "Hidden,Hidden", "a%Hidden"])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "mysql://db/shop#password-env={}",
+        "mysql://app@db #password-env={}",
+        "redis://cache:99999#password-env={}",
+        "jdbc:mysql://db/shop#password-env={}",
+        "s3://store/bucket#session-token-env={}",
+        "any(mysql://db/shop#password-env={}, a:1)",
+    ],
+)
+def test_a_secret_instead_of_the_name_of_a_variable(text: str, secret: str) -> None:
+    """A shell turns `#password-env=$DB_PASSWORD` into the password. No message repeats it."""
+    assert "Hidden" not in "".join(told(text.format(secret)))
+
+
+def test_a_valid_target_shows_only_the_name_of_a_variable() -> None:
+    """Tools that probe nothing do not check that the variable is set, and print the target."""
+    assert str(parse("redis://cache#password-env=Hidden9")).endswith("#password-env=***")
+    assert str(parse("redis://cache#password-env=DB_PW")).endswith("#password-env=DB_PW")

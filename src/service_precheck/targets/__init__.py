@@ -109,7 +109,7 @@ class Option(Frozen):
 
     def shown(self, value: object) -> str:
         """Return a value as text, with its secrets masked."""
-        if self.secret:
+        if self.secret or (self.kind is VARIABLE and not is_usual_name(str(value))):
             return "***"
         text = self.kind.write(value)
         if self.name == "user" and ":" in text:
@@ -570,6 +570,11 @@ def cut_password(authority: str, query: str) -> str:
     # The name of a real parameter contains no @.
     is_cut = ":" in authority and "@" in query.partition("=")[0]
     return "the password contains a ? that is not encoded; write %3F" if is_cut else ""
+
+
+def is_usual_name(text: str) -> bool:
+    """Return True if a text looks like the name of a variable. Any other text may be the secret itself."""
+    return text.isidentifier() and (text.isupper() or text.islower())
 
 
 def password_start(text: str) -> int:

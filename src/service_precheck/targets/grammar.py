@@ -22,6 +22,7 @@ from . import (
     Target,
     Wrong,
     cut_password,
+    is_usual_name,
     password_start,
     quoted,
     schemes,
@@ -579,8 +580,7 @@ def _check_variables(target: Target, environment: Mapping[str, str], findings: F
             variable = str(value)
             if why := secret_problem(environment.get(variable, "")):
                 is_unset = variable not in environment
-                if not (variable.isidentifier() and (variable.isupper() or variable.islower())):
-                    # This is hardly the name of a variable. It may be the password itself.
+                if not is_usual_name(variable):
                     wrong, right = f"this variable {why}", f"write #{name}=NAME"
                     findings.add(f"#{name}=***", wrong, right, is_unset=is_unset)
                     continue

@@ -11,7 +11,7 @@ from itertools import islice
 
 from ..errors import Masked, Mistake, closest
 from ..model import Frozen
-from . import COMMON, masked_query, password_start, schemes
+from . import COMMON, is_usual_name, masked_query, password_start, schemes
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -156,6 +156,12 @@ def mask(text: str, harmless: Collection[str] = ()) -> Masked:
         if name == "user" and is_login:
             # Some people write `user:password` as the value.
             shown.append(f"{user}:***")
+        elif (
+            name in harmless
+            and name.endswith("-env")
+            and _may_be_secret(option[len(name) + 1 : end])
+        ):
+            shown.append(f"{name}=***")
         elif name in harmless or option[:end] in harmless:
             # The # may belong to a URL's query or a connection string, and further parameters may follow.
             value = _PARAMETERS.sub(r"\1***", option[:end], count=1)
@@ -170,6 +176,11 @@ def mask(text: str, harmless: Collection[str] = ()) -> Masked:
         else:
             shown.append("***")
     return Masked("#".join(shown))
+
+
+def _may_be_secret(name: str) -> bool:
+    """Return True if the value of an option such as `#password-env=` may be the secret, instead of its name."""
+    return bool(name) and not is_usual_name(name) and not _is_variable(name)
 
 
 def _is_typing_error(name: str, harmless: Collection[str]) -> bool:
