@@ -55,6 +55,23 @@ def test_share(board: Callable[..., Board]) -> None:
     assert other.read() == Health()
 
 
+def test_root_distrusts_its_workers(shared: Path) -> None:
+    """In the folder of another user, root loads no code, and does not write through a link."""
+    need_root("only root can act as another user")
+    with contextlib.closing(Board("targets", user=65534)) as root:
+        known = Health((Dependency(State("dö", "tcp://db:1", ready=False), DOWN, probes=2**40),))
+        root.post(known)
+        assert root.read() == known
+        (posted,) = (path for path in shared.glob("*/probes-*") if "." not in path.name)
+        victim = shared / "victim"
+        victim.write_text("intact")
+        os.link(victim, f"{posted}.new")
+        root.post(KNOWN)
+        assert (root.read(), victim.read_text()) == (KNOWN, "intact")
+        posted.write_bytes(marshal.dumps(("Health", ("",), compile("1", "", "eval"), 5.0), 2))
+        assert root.read() == KNOWN
+
+
 def test_own_checks(board: Callable[..., Board]) -> None:
     """The results of a process disappear when it ends, and so do its files."""
     first, second = board(), board()

@@ -21,6 +21,9 @@ probes reports changes. In a pod, all processes with the same checks count as on
 The locks are those of flock(2). With the locks of fcntl(2), two processes could not wait for each other. A child
 process inherits the locks, so it must close the board of its parent.
 
+The folder belongs to one user, and only its mode keeps other users out. A server that runs as root uses the folder of
+its workers' user. So the files have different owners, and nobody writes to a file that already exists.
+
 Without /dev/shm, each process is on its own. On macOS, the folder is in /tmp.
 """
 
@@ -53,6 +56,8 @@ LOOK = 0.1
 
 # All versions of Python can read this format of `marshal`.
 FORMAT = 2
+# The mode of all files.
+MODE = 0o644
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -68,13 +73,13 @@ class Board:
 
     `checks` identifies the application's own checks. Only processes with the same checks and the same `application`
     share `was_ready` and the results of probes and checks. A fork passes the `application` of its parent. Processes
-    with different `secrets` share nothing. Any thread may use a board.
+    with different `secrets` share nothing. Only root can pass another `user` than its own. Any thread may use a board.
     """
 
     def __init__(
-        self, key: str, checks: str = "", secrets: str = "", application: str = ""
+        self, key: str, checks: str = "", secrets: str = "", application: str = "", user: int = 0
     ) -> None:
-        self.user = os.geteuid()
+        self.user = os.geteuid() or user
         # A suffix for file names. In the folder's name, other users could read it and use it to guess passwords.
         self._login = f"-{_digest(secrets)}" if secrets else ""
         self._was_ready = False
@@ -88,7 +93,7 @@ class Board:
         self.waits_for_old_targets = False
         self._server = family.server()
         try:
-            self._path, self._folder = _shared_folder(key, self._server)
+            self._path, self._folder = _shared_folder(key, self._server, self.user)
         except OSError:
             self._path, self._folder = "", -1
         if self._server:
@@ -202,15 +207,37 @@ class Board:
         if self._folder < 0:
             return True
         if name not in self._locks:
-            self._locks[name] = self._open(f"{name}.lock", os.O_RDWR | os.O_CREAT)
+            self._locks[name] = self._open_lock(f"{name}.lock")
         try:
             fcntl.flock(self._locks[name], fcntl.LOCK_EX | flags)
         except BlockingIOError:
             return False
         return True
 
+    def _open_lock(self, name: str) -> int:
+        while True:
+            try:
+                return self._create(name)
+            except FileExistsError:
+                pass
+            try:
+                return self._open(name, os.O_RDONLY)
+            except FileNotFoundError:
+                # Another process has just removed it.
+                continue
+
     def _open(self, name: str, flags: int) -> int:
-        return os.open(name, flags | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600, dir_fd=self._folder)
+        return os.open(name, flags | os.O_NOFOLLOW | os.O_CLOEXEC, MODE, dir_fd=self._folder)
+
+    def _create(self, name: str) -> int:
+        """Open a new file that the folder's user can read, whatever the umask is."""
+        file = self._open(name, os.O_WRONLY | os.O_CREAT | os.O_EXCL)
+        try:
+            os.fchmod(file, MODE)
+        except OSError:
+            # This process has just changed its user.
+            pass
+        return file
 
     @property
     def is_removed(self) -> bool:
@@ -246,7 +273,7 @@ class Board:
     def _touch(self, name: str) -> None:
         """Create an empty file. This works even if /dev/shm is full."""
         try:
-            os.close(self._open(name, os.O_WRONLY | os.O_CREAT))
+            os.close(self._create(name))
         except OSError:
             return
 
@@ -288,7 +315,11 @@ class Board:
             return
 
     def _replace(self, name: str, new: str, data: bytes) -> None:
-        file = self._open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC)
+        try:
+            file = self._create(new)
+        except FileExistsError:
+            os.unlink(new, dir_fd=self._folder)
+            file = self._create(new)
         try:
             # With little space left, the kernel writes only a part.
             complete = os.write(file, data) == len(data)
@@ -406,40 +437,63 @@ class Board:
                 data = os.read(file, os.fstat(file).st_size)
             finally:
                 os.close(file)
-            health = restored(marshal.loads(data))  # noqa: S302 only this user can write the file
+            if self.user != os.geteuid() and not _is_plain(data):
+                return None
+            health = restored(marshal.loads(data))  # noqa: S302 the data is plain, or from this user
         except (OSError, EOFError, LookupError, TypeError, ValueError):
             return None
         return health if isinstance(health, Health) else None
 
 
-def _shared_folder(key: str, server: str) -> tuple[str, int]:
+def _is_plain(data: bytes) -> bool:
+    """Return True if the data contains only tuples, texts, numbers and constants. Root must not load a worker's code."""
+    at = 0
+    while at < len(data):
+        kind = chr(data[at])
+        count = int.from_bytes(data[at + 1 : at + 5], "little", signed=True)
+        if kind in "NTF":
+            at += 1
+        elif kind in "(i":
+            at += 5
+        elif kind == "g":
+            at += 9
+        elif kind in "ul":
+            at += 5 + abs(count) * (2 if kind == "l" else 1)
+        else:
+            return False
+    return True
+
+
+def _shared_folder(key: str, server: str, user: int) -> tuple[str, int]:
     """Return the path of the folder of all processes with this key, and a file descriptor for it.
 
     Raises OSError if there is none, or if another user can write to it.
     """
     # Each pod has a network of its own. With `hostIPC`, several pods share /dev/shm.
     network = 0 if sys.platform == "darwin" else os.stat("/proc/self/ns/net").st_ino
-    prefix = f"service-precheck-{os.geteuid()}-"
+    prefix = f"service-precheck-{user}-"
     path = f"{FOLDER}/{prefix}{_digest(f'{network} {LAYOUT} {key}')}"
     if not in_pod() and not os.access(path, os.F_OK):
         for name in os.listdir(FOLDER):
             if name.startswith(prefix):
-                _remove_if_abandoned(f"{FOLDER}/{name}")
+                _remove_if_abandoned(f"{FOLDER}/{name}", user)
     while True:
         try:
             os.mkdir(path, 0o700)
+            if user != os.geteuid():
+                os.chown(path, user, -1, follow_symlinks=False)
         except FileExistsError:
             pass
         try:
-            return path, _join(path, server)
+            return path, _join(path, server, user)
         except FileNotFoundError:
             # The last process of an earlier program has just removed the folder.
             continue
 
 
-def _join(path: str, server: str) -> int:
+def _join(path: str, server: str, user: int) -> int:
     """Open the folder, and show the other processes that this one uses it."""
-    folder = _open_folder(path)
+    folder = _open_folder(path, user)
     try:
         if not in_pod() and SERVER + server not in os.listdir(folder):
             _empty_if_unused(folder)
@@ -452,19 +506,19 @@ def _join(path: str, server: str) -> int:
     return folder
 
 
-def _open_folder(path: str) -> int:
+def _open_folder(path: str, user: int) -> int:
     folder = os.open(path, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC)
     status = os.fstat(folder)
-    if status.st_uid != os.geteuid() or status.st_mode & 0o077:
+    if status.st_uid != user or status.st_mode & 0o077:
         os.close(folder)
         raise PermissionError(path)
     return folder
 
 
-def _remove_if_abandoned(path: str) -> None:
+def _remove_if_abandoned(path: str, user: int) -> None:
     """Remove the folder of an application that has ended. Workers and killed processes leave theirs behind."""
     try:
-        folder = _open_folder(path)
+        folder = _open_folder(path, user)
         try:
             servers = (name for name in os.listdir(folder) if name.startswith(SERVER))
             is_needed = any(family.runs(name.removeprefix(SERVER)) for name in servers)

@@ -16,6 +16,7 @@ import sys
 from .. import net
 from ..errors import NotReady, blocked, origin
 from ..model import Verdict, ready, seconds
+from ..net import os
 from ..targets import Scheme, Target
 from ..targets.groups import Group
 from . import helpers
@@ -48,6 +49,8 @@ class Checks:
         self.loop: asyncio.AbstractEventLoop | None = None
         # The name of an asynchronous check, if there is one.
         self.needs_loop = ""
+        # True in a worker that gives up root soon after its fork.
+        self.leaves_root = False
         # With gevent, the hub that runs the application's greenlets.
         self._hub: Any = None
         self._scheme = Scheme(
@@ -104,6 +107,9 @@ class Checks:
         return Group("all", len(self._targets), tuple(self._targets))
 
     def _probe(self, target: Target, attempt: Attempt) -> Verdict:
+        # As root, a check could pass although it fails for the application, or put root's connection into a pool.
+        while self.leaves_root and not os.geteuid():
+            net.sleep(0.01)
         name = target.path
         patience = 0.0
         if name not in self._calls:

@@ -46,6 +46,13 @@ def is_preloading() -> bool:
     return frame is not None and _celery_forks(frame.f_locals["self"])
 
 
+def workers_user() -> int:
+    """Return the user of gunicorn's workers, or 0 unless this is a worker or a master that preloads."""
+    callers = (helpers.caller("gunicorn.arbiter", name) for name in ("setup", "spawn_worker"))
+    frame = next(filter(None, callers), None)
+    return 0 if frame is None else int(frame.f_locals["self"].cfg.uid)
+
+
 def _celery_forks(worker: Any) -> bool:  # noqa: ANN401 Celery has no types
     """Return True if this worker of Celery runs its tasks in forks. Other children do not inherit the monitor."""
     pool = sys.modules["celery.concurrency"].get_implementation(worker.pool_cls)

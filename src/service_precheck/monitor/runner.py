@@ -69,6 +69,8 @@ class Runner:
         self._closed = False
         # A fork inherits this name, even if its parent ends at once. See `Board`.
         self._application = ""
+        # Root uses the board of this user. So a server shares one board with its workers, which change their user.
+        self._workers_user = 0
         # While the runner is suspended: the user of its last board, and whether the replica was in service.
         self._suspended: tuple[int, bool] | None = None
         # The last result of `without_app`.
@@ -186,11 +188,16 @@ class Runner:
         forks.running.add(self)
         checks = "" if self.checks is None else str(self.checks.root())
         key = f"{float(self._every)} {self.root}"
-        board = self._board = Board(key, checks, _secrets(self.root), self._application)
+        workers_user = forks.workers_user()
+        self._workers_user = workers_user or self._workers_user
+        board = Board(key, checks, _secrets(self.root), self._application, self._workers_user)
+        self._board = board
         self._application = board.application
         self._suspended = None
         # A check may open a connection in the application's pool. All workers would inherit and share it.
         self._must_check = self.checks is not None and not forks.is_preloading()
+        if self.checks is not None:
+            self.checks.leaves_root = bool(workers_user)
         return board
 
     def _inherit(self, board: Board, user: int, in_service: bool) -> tuple[Role, ...]:
@@ -288,7 +295,7 @@ class Runner:
         if board is None:
             return bool(self._suspended)
         # In both cases, the process can no longer open the files of its board.
-        return board.user != os.geteuid() or board.is_removed
+        return board.user != (os.geteuid() or self._workers_user) or board.is_removed
 
     def _suspend(self, board: Board) -> None:
         """Forget the board and the watchers, but remember what `start` must continue."""

@@ -8,10 +8,12 @@ import sqlite3
 import sys
 from contextlib import closing
 from pathlib import Path
+from tempfile import NamedTemporaryFile
 
 import pytest
 
 from tests.bed.ports import free_port
+from tests.bed.process import need_root
 from tests.monitor.replicas import Replica, ready_all_the_time
 from tests.protocols.redis.server import Redis
 
@@ -50,6 +52,13 @@ main = get_ident()
 def pool():
     with open("calls", "a") as calls:
         print(os.getpid(), get_ident() == main, monkey.is_module_patched("socket"), file=calls)
+"""
+# This check fails while the file in BROKEN exists. Each call logs its user.
+AS_USER = """
+@health.check
+def pool():
+    os.write(2, b"called by %d.\\n" % os.geteuid())
+    return not os.path.exists(os.environ["BROKEN"])
 """
 # Like psycopg2, SQLite waits without letting other greenlets run.
 BLOCKING = """
@@ -155,6 +164,42 @@ def test_the_master_runs_no_checks(tmp_path: Path) -> None:
         (tmp_path / "connected").touch()
         server.wait_for("/readyz", "pass")
         assert str(server.pid) not in (tmp_path / "callers").read_text().split()
+
+
+@pytest.mark.parametrize("in_pod", [True, False])
+def test_workers_with_another_user(tmp_path: Path, in_pod: bool) -> None:
+    """The master stays root, and still shows the checks of its workers, also of new ones. No check runs as root."""
+    need_root("only root can act as another user")
+    # This hook leaves time for a call between the fork and the change of the user.
+    config = tmp_path / "slow.py"
+    config.write_text(
+        "import os, time\nos.umask(0o77)\ndef post_fork(server, worker): time.sleep(0.5)"
+    )
+    options: tuple[str, ...] = (
+        "--preload",
+        "--user",
+        "65534",
+        "--group",
+        "65534",
+        "--config",
+        str(config),
+    )
+    # The workers cannot enter `tmp_path`.
+    with NamedTemporaryFile(dir="/tmp") as broken:
+        options += ("--env", f"BROKEN={broken.name}")
+        target = "file:///etc#name=cache"
+        with Gunicorn(tmp_path, target, *options, in_pod=in_pod, check=AS_USER) as server:
+            server.wait_for("/healthz", "pool returned False")
+            assert server.ask("/readyz") == (503, "fail\n")
+            broken.close()
+            server.wait_for("/readyz", "pass", timeout=10)
+            server.wait_for("/", "True", port=server.app)
+            server.kill_workers()
+            server.wait_for("/healthz", "pool")
+            server.wait_for("/readyz", "pass")
+            assert "called by 65534." in server.log
+            assert "called by 0." not in server.log
+            assert len(list(server.pod.shared.glob("service-precheck-*"))) == 1
 
 
 @pytest.mark.parametrize("options", [(), ("--preload",)])
