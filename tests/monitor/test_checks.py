@@ -306,6 +306,28 @@ def hangs():
         assert names.count("precheck-hangs\n") == 1
 
 
+def test_restart_during_a_call() -> None:
+    """After a change of the user, two watchers run for a moment. Each gets the result of its own call."""
+    made, both = Checks(), threading.Barrier(2)
+    calls: list[int] = []
+
+    def slow() -> None:
+        calls.append(1)
+        if len(calls) <= 2:
+            both.wait(30)
+
+    made.add(slow, "slow", ())
+    with Running(root=made.root()) as old:
+        until(lambda: len(calls) == 1)
+        made.begin()
+        with Running(root=made.root()) as new:
+            watchers = (old.watcher, new.watcher)
+            until(lambda: all(one.health().was_ready for one in watchers))
+            for one in watchers:
+                (check,) = one.health().dependencies
+                assert check.failures == ()
+
+
 def test_stuck_check_in_a_child_process() -> None:
     """A child process does not wait for the calls of its parent."""
     made, go_on, calls = Checks(), threading.Event(), []

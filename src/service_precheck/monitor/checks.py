@@ -29,6 +29,9 @@ if TYPE_CHECKING:
 
     from ..net.stream import Attempt
 
+    # The calls that have not returned yet, and when they began.
+    Calls = dict[str, tuple[net.Background, float]]
+
 # If a function has not returned after this many seconds, the check fails. An asynchronous one is then cancelled.
 PATIENCE = 5.0
 LOOP_ADVICE = (
@@ -43,9 +46,7 @@ class Checks:
 
     def __init__(self) -> None:
         self._functions: dict[str, Callable[[], object]] = {}
-        self._targets: list[Target] = []
-        # The calls that have not returned yet, and when they began.
-        self._calls: dict[str, tuple[net.Background, float]] = {}
+        self._options: list[tuple[str, tuple[tuple[str, object], ...]]] = []
         self.loop: asyncio.AbstractEventLoop | None = None
         # The name of an asynchronous check, if there is one.
         self.needs_loop = ""
@@ -53,23 +54,13 @@ class Checks:
         self.leaves_root = False
         # With gevent, the hub that runs the application's greenlets.
         self._hub: Any = None
-        self._scheme = Scheme(
-            "check",
-            "object",
-            self._probe,
-            proves="the function returned",
-            not_proves="anything else",
-            example="check://model_loaded",
-            floor=0.1,
-            attempt_timeout=PATIENCE,
-        )
 
     def add(
         self, function: Callable[[], object], name: str, given: tuple[tuple[str, object], ...]
     ) -> None:
         """Add a function. `given` contains the options of its target."""
         self._functions[name] = function
-        self._targets.append(Target(self._scheme, path=name, given=(("name", name), *given)))
+        self._options.append((name, (("name", name), *given)))
 
     @property
     def lacks_loop(self) -> bool:
@@ -78,8 +69,6 @@ class Checks:
 
     def begin(self) -> None:
         """Prepare for calls in this process."""
-        # After a fork, the threads of the parent's calls do not exist.
-        self._calls.clear()
         # Our own threads would find a hub that never runs.
         if not helpers.in_our_thread():
             self._find_hub()
@@ -103,26 +92,42 @@ class Checks:
             self._hub = sys.modules["gevent"].get_hub()
 
     def root(self) -> Group:
-        """Return the group of all checks."""
-        return Group("all", len(self._targets), tuple(self._targets))
+        """Return a group of all checks, for one watcher.
 
-    def _probe(self, target: Target, attempt: Attempt) -> Verdict:
+        Each group has its own calls. After a restart, the last watcher may still wait for one. After a fork, the
+        threads of the parent's calls do not exist.
+        """
+        calls: Calls = {}
+        scheme = Scheme(
+            "check",
+            "object",
+            lambda target, attempt: self._probe(target, attempt, calls),
+            proves="the function returned",
+            not_proves="anything else",
+            example="check://model_loaded",
+            floor=0.1,
+            attempt_timeout=PATIENCE,
+        )
+        targets = tuple(Target(scheme, path=name, given=given) for name, given in self._options)
+        return Group("all", len(targets), targets)
+
+    def _probe(self, target: Target, attempt: Attempt, calls: Calls) -> Verdict:
         # As root, a check could pass although it fails for the application, or put root's connection into a pool.
         while self.leaves_root and not os.geteuid():
             net.sleep(0.01)
         name = target.path
         patience = 0.0
-        if name not in self._calls:
+        if name not in calls:
             patience = PATIENCE
             function = self._functions[name]
             call = self._call(lambda: helpers.call(self._verdict, name, function), name)
-            self._calls[name] = call, attempt.started
-        call, begun = self._calls[name]
+            calls[name] = call, attempt.started
+        call, begun = calls[name]
         try:
             verdict: Verdict = call.get(patience)
         except TimeoutError:
             return _hanging(name, net.monotonic() - begun)
-        del self._calls[name]
+        del calls[name]
         return verdict
 
     def _call(self, function: Callable[[], Verdict], name: str) -> net.Background:
