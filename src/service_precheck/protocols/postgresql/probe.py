@@ -34,7 +34,7 @@ NAME = "service-precheck"
 QUERY_SHARE = 0.8
 # A working server may reply with one of these causes to a user that it does not know.
 UNKNOWN_USER = ("auth-refused", "forbidden", "no-such-database", "tls-client-cert")
-POOLER = "if this is a pooler such as pgbouncer, check the server behind it"
+SILENT = "the server may be frozen or overloaded; with a pooler such as pgbouncer, check the server behind it"
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -66,7 +66,7 @@ def _try(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdict:
         except NotReady as error:
             if error.verdict.cause != "no-reply" or error.verdict.hint:
                 raise
-            raise NotReady(error.verdict.replace(hint=POOLER)) from error
+            raise NotReady(error.verdict.replace(hint=SILENT)) from error
 
 
 def _connect(target: Target, spec: Spec, attempt: Attempt) -> Stream:

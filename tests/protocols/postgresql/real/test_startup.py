@@ -89,4 +89,5 @@ def test_hangs(server: PostgreSQL, ask: Ask) -> None:
     finally:
         server.resume()
     assert verdict.cause == "no-reply"
+    assert "frozen" in verdict.hint
     assert "pgbouncer" in verdict.hint
