@@ -719,6 +719,17 @@ def test_the_time_in_the_gate_does_not_count_as_stuck() -> None:
     assert "has been waiting for its next container to start for 3 s" in snapshot.text("web")
 
 
+def test_the_time_without_a_node_does_not_count_as_stuck() -> None:
+    """After a long wait, the pod gets a node, and the kubelet needs a moment to start it."""
+    snapshot = Snapshot.of("83")
+    snapshot.now += 3600
+    web = snapshot.one("Pod", "web")
+    condition(web, "PodScheduled")["lastTransitionTime"] = ago(snapshot, 3)
+    (gate,) = web["status"]["initContainerStatuses"]
+    gate["state"] = {"waiting": {"reason": "PodInitializing"}}
+    assert "has been getting its image and its volumes for 3 s" in snapshot.text("web")
+
+
 def test_a_running_migration_explains_a_missing_table() -> None:
     """A gate may wait for a job and for the table that it creates. Then nothing is broken."""
     snapshot = Snapshot.of("84")

@@ -314,15 +314,17 @@ class Obstacles(Explainer):
             if message := self._event("FailedCreatePodSandBox", "NetworkNotReady"):
                 sentence = f"the kubelet cannot set up the pod of {self._name}"
                 return [self._step("cannot start", self._cause("container", sentence), message)]
-        # The time in its init containers does not count.
+        # The time without a node and the time in its init containers do not count.
+        scheduled = time_of(self._pod.condition("PodScheduled"), "lastTransitionTime")
+        arrived = max(self._pod.created, scheduled)
         ends = (time_of(one.end, "finishedAt") for one in self._pod.containers if one.has_succeeded)
-        begun = max([self._pod.created, *ends])
+        begun = max([arrived, *ends])
         age = self._cluster.since(begun)
         cause = self._cause(STARTING, f"{self._starter} is starting")
         if self._cluster.now - begun > 5 * STUCK:
             cause = self._cause("unknown", f"the kubelet has still not started {self._name}")
         doing = "getting its image and its volumes"
-        if begun > self._pod.created:
+        if begun > arrived:
             doing = "waiting for its next container to start"
         return [self._step(f"has been {doing} for {age}", cause)]
 
