@@ -261,6 +261,13 @@ def test_chart_renders(charts: Path) -> None:
     assert gate('gate.targets=["a:1", "{{ if .Values.no }}b:1{{ end }}"]')["args"] == ["a:1"]
     unset = 'gate.targets=["a:1", "{{ .Values.no }}"]'
     assert "set its value" in program("helm", *words, "--set-json", unset, fails=True)
+    assert "REPOSITORY:TAG" in program("helm", *words, "--set=gate.image.tag=1", fails=True)
+    secret = {"name": "B", "valueFrom": {"secretKeyRef": {"name": "s", "optional": True}}}
+    long = '{{ required "' + "set this value, " * 9 + '" .Values.word }}'
+    env = json.dumps([{"name": "A", "value": long}, secret])
+    word = "it's '' \"#: 1"
+    found = gate(f"gate.env={env}", f"word={json.dumps(word)}")["env"]
+    assert found == [{"name": "A", "value": word}, secret]
     assert "Error" not in program("helm", "lint", str(charts))
 
 

@@ -4,6 +4,9 @@ The gate's init container. Takes a list of two: the chart's scope, and the value
 {{- define "precheck.container" -}}
 {{- $scope := index . 0 -}}
 {{- $gate := index . 1 | default dict -}}
+{{- if not (kindIs "string" ($gate.image | default "")) -}}
+{{- fail "precheck: image is not a text; write it as REPOSITORY:TAG" -}}
+{{- end -}}
 {{- $targets := list -}}
 {{- range $gate.targets -}}
 {{- $target := tpl . $scope | trim -}}
@@ -28,11 +31,11 @@ The gate's init container. Takes a list of two: the chart's scope, and the value
     {{- end }}
   {{- with $gate.env }}
   env:
-    {{- tpl (toYaml .) $scope | nindent 4 }}
+    {{- include "precheck.expanded" (list $scope .) | fromJsonArray | toYaml | nindent 4 }}
   {{- end }}
   {{- with $gate.envFrom }}
   envFrom:
-    {{- tpl (toYaml .) $scope | nindent 4 }}
+    {{- include "precheck.expanded" (list $scope .) | fromJsonArray | toYaml | nindent 4 }}
   {{- end }}
   {{- with $gate.volumeMounts }}
   volumeMounts:
@@ -42,6 +45,24 @@ The gate's init container. Takes a list of two: the chart's scope, and the value
     {{- $gate.resources | default (include "precheck.resources" . | fromYaml) | toYaml | nindent 4 }}
   securityContext:
     {{- $gate.securityContext | default (include "precheck.securityContext" . | fromYaml) | toYaml | nindent 4 }}
+{{- end }}
+
+{{/*
+A value as JSON, with the templates in its texts expanded. Each text is expanded on its own, because the result may contain
+quotes. Takes a list of two: the chart's scope, and the value.
+*/}}
+{{- define "precheck.expanded" -}}
+{{- $scope := index . 0 -}}
+{{- $value := index . 1 -}}
+{{- if kindIs "string" $value -}}
+{{ tpl $value $scope | toJson }}
+{{- else if kindIs "slice" $value -}}
+[{{ range $at, $item := $value }}{{ if $at }},{{ end }}{{ include "precheck.expanded" (list $scope $item) }}{{ end }}]
+{{- else if kindIs "map" $value -}}
+{ {{- range $at, $key := keys $value }}{{ if $at }},{{ end }}{{ toJson $key }}:{{ include "precheck.expanded" (list $scope (get $value $key)) }}{{ end -}} }
+{{- else -}}
+{{ toJson $value }}
+{{- end -}}
 {{- end }}
 
 {{- define "precheck.resources" -}}
