@@ -108,7 +108,7 @@ def reject_shown_secrets(
             right = (
                 f"write the path of a file here, or for a password #password-env={name}"
                 if member.endswith("-file=")
-                else "use it only as a password, in a query or in a header"
+                else "use it only as a password, in a header or in the URL after '?'"
             )
             wrong = f"the variable {name} looks like a secret, and the output would show it here"
             findings.add(text, wrong, f"{right}; if it is not a secret, use another variable")
