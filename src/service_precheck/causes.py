@@ -69,9 +69,10 @@ CAUSES = {
     "ambiguous-name": Advice(
         "The cluster does not know this name, but somebody outside the cluster has it, perhaps a stranger.",
         "If you mean a Service, check that it exists, and write its name with `.svc`: `mysql.shop.svc`. If "
-        "you mean the server outside the cluster, write its name with a final dot: `example.com.`. Without "
-        "the dot, the gate never sends a login to a public address whose name a Service could have. The "
-        "exception is a name that the node's search domains complete, such as `db.corp.example`.",
+        "you mean the server outside the cluster, write its name with a final dot: `example.com.`. For "
+        "example, `mysql.dev` can mean a Service in the namespace `dev`, or a server on the Internet. So "
+        "without the dot, the gate sends no login to its public address. The gate does trust the node's "
+        "search domains: if they complete `db` to `db.corp.example`, this server gets the login.",
     ),
     "refused": Advice(
         "The host is up, but nothing listens on the port. This makes `not(...)` ready, but it proves only that "
@@ -165,7 +166,8 @@ CAUSES = {
     ),
     "redirect": Advice(
         "The server sends a redirect that the gate does not follow. It leads to another host, port or "
-        "scheme, such as from `http://` to `https://`. Or it forms a loop, or follows ten other redirects.",
+        "scheme, such as from `http://` to `https://`. Or the redirects form a loop, or there are more "
+        "than ten of them.",
         "If the redirect leads to the service that you need, use its address in the target. If it leads to "
         "a login page, use a health page that needs no login. In HTTP, the gate never sends credentials to "
         "another host.",
