@@ -247,3 +247,4 @@ def test_the_tls_variant_of_a_scheme_that_has_tls_options(tls: Option) -> None:
     secure = scheme("mail", tls).over_tls("mails", "mails://a", security.TLS_OPTIONS)
     expected = (*security.LOGIN_OPTIONS, security.ON_AUTH_REFUSED, *security.TLS_OPTIONS)
     assert secure.options == expected
+    assert secure.proves.startswith("the server has a trusted TLS certificate; ")

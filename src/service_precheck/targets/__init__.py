@@ -296,7 +296,7 @@ class Scheme(Frozen):
         `changes` replaces other fields, such as `port`.
         """
         row = {field: getattr(self, field) for field in self.__slots__}
-        row["proves"] = f"{self.proves}, over TLS with a trusted certificate"
+        row["proves"] = f"the server has a trusted TLS certificate; {self.proves}"
         # Compare by identity: two different options with one name are a mistake, which a test reports.
         unique = {
             id(option): option for option in (*self.options, *options) if option.name != "tls"
