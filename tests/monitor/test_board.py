@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import contextlib
 import errno
+import fcntl
 import marshal
 import os
+import signal
 import subprocess
 import threading
 from collections.abc import Callable, Iterator
@@ -327,6 +329,58 @@ def test_damaged_file(board: Callable[..., Board], shared: Path, data: bytes) ->
     (path,) = (path for path in shared.glob(f"*/{PROBES}*") if not path.suffix)
     path.write_bytes(data)
     assert second.read() == Health()
+
+
+@pytest.mark.timeout(10)
+def test_fifo(board: Callable[..., Board], shared: Path) -> None:
+    """A FIFO in place of a result or a lock does not block a reader."""
+    first, second = board(), board()
+    first.post(KNOWN)
+    first.post_checks(KNOWN)
+    for path in (*shared.glob("*/probes-*"), *shared.glob("*/own-*")):
+        path.unlink()
+        os.mkfifo(path)
+    assert (second.read(), second.read_checks()) == (Health(), [])
+
+
+@pytest.mark.timeout(10)
+def test_lease(board: Callable[..., Board], shared: Path) -> None:
+    """A lease on a file does not block a reader, which reads the file later."""
+    first, second = board(), board()
+    first.post(KNOWN)
+    (path,) = (path for path in shared.glob(f"*/{PROBES}*") if not path.suffix)
+    with path.open("rb") as file:
+        # The default signal would end this process.
+        fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)
+        fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        assert second.read() == Health()
+    assert second.read() == KNOWN
+
+
+@pytest.mark.parametrize(("size", "known"), [(8 << 20, KNOWN), ((8 << 20) + 1, Health())])
+def test_large_file(board: Callable[..., Board], shared: Path, size: int, known: Health) -> None:
+    """A process ignores a file of more than 8 MiB."""
+    first, second = board(), board()
+    first.post(KNOWN)
+    (path,) = (path for path in shared.glob(f"*/{PROBES}*") if not path.suffix)
+    os.truncate(path, size)
+    assert second.read() == known
+
+
+@pytest.mark.parametrize(
+    "data",
+    [b"(\0\0\0\x10", b"(\x40\0\0\0" * 20, b"l\0\0\0\x10", b"u\0\0\0\x10"],
+    ids=["tuple", "nested tuples", "number", "text"],
+)
+def test_counts_exceed_the_data(shared: Path, monkeypatch: pytest.MonkeyPatch, data: bytes) -> None:
+    """Root does not load a file that announces more than it contains. `marshal` would allocate all of it."""
+    need_root("only root can act as another user")
+    with contextlib.closing(Board("targets", user=65534)) as root:
+        root.post(KNOWN)
+        (path,) = (path for path in shared.glob(f"*/{PROBES}*") if not path.suffix)
+        path.write_bytes(data)
+        monkeypatch.setattr(module, "marshal", Mock(loads=Mock(side_effect=MemoryError)))
+        assert root.read() == Health()
 
 
 def test_no_free_descriptor(board: Callable[..., Board], monkeypatch: pytest.MonkeyPatch) -> None:

@@ -58,6 +58,8 @@ LOOK = 0.1
 FORMAT = 2
 # The mode of all files.
 MODE = 0o644
+# Ignore a file with more bytes than this.
+LARGEST = 8 << 20
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -227,7 +229,9 @@ class Board:
                 continue
 
     def _open(self, name: str, flags: int) -> int:
-        return os.open(name, flags | os.O_NOFOLLOW | os.O_CLOEXEC, MODE, dir_fd=self._folder)
+        # Without O_NONBLOCK, a FIFO or a file with a lease would block this call.
+        flags |= os.O_NOFOLLOW | os.O_CLOEXEC | os.O_NONBLOCK
+        return os.open(name, flags, MODE, dir_fd=self._folder)
 
     def _create(self, name: str) -> int:
         """Open a new file that the folder's user can read, whatever the umask is."""
@@ -434,7 +438,10 @@ class Board:
         try:
             file = self._open(name, os.O_RDONLY)
             try:
-                data = os.read(file, os.fstat(file).st_size)
+                size = os.fstat(file).st_size
+                if size > LARGEST:
+                    return None
+                data = os.read(file, size)
             finally:
                 os.close(file)
             if self.user != os.geteuid() and not _is_plain(data):
@@ -447,7 +454,7 @@ class Board:
 
 def _is_plain(data: bytes) -> bool:
     """Return True if the data contains only tuples, texts, numbers and constants. Root must not load a worker's code."""
-    at = 0
+    at = items = 0
     while at < len(data):
         kind = chr(data[at])
         count = int.from_bytes(data[at + 1 : at + 5], "little", signed=True)
@@ -455,13 +462,15 @@ def _is_plain(data: bytes) -> bool:
             at += 1
         elif kind in "(i":
             at += 5
+            items += abs(count) if kind == "(" else 0
         elif kind == "g":
             at += 9
         elif kind in "ul":
             at += 5 + abs(count) * (2 if kind == "l" else 1)
         else:
             return False
-    return True
+    # `marshal` allocates memory before it reads the items. Each item needs at least one byte.
+    return items <= at == len(data)
 
 
 def _shared_folder(key: str, server: str, user: int) -> tuple[str, int]:
