@@ -32,7 +32,7 @@ from __future__ import annotations
 import fcntl
 import marshal
 import sys
-from errno import EADDRINUSE
+from errno import EACCES, EADDRINUSE
 
 from .. import net
 from ..net import digests, os
@@ -94,10 +94,13 @@ class Board:
         # True once a process of this application with other targets has had the port of a role.
         self.waits_for_old_targets = False
         self._server = family.server()
+        # The folder, and the reason if this process cannot use it.
+        self.path, self.problem = FOLDER, ""
         try:
-            self._path, self._folder = _shared_folder(key, self._server, self.user)
-        except OSError:
-            self._path, self._folder = "", -1
+            self.path = _path_of(key, self.user)
+            self._folder = _shared_folder(self.path, self._server, self.user)
+        except OSError as error:
+            self._folder, self.problem = -1, str(error.strerror)
         if self._server:
             self._touch(SERVER + self._server)
         self.application = "" if in_pod() else self._enter(application)
@@ -377,7 +380,7 @@ class Board:
         is_needed = in_pod() or self._server or self._is_removed
         try:
             if self._folder >= 0 and not is_needed and _empty_if_unused(self._folder):
-                os.rmdir(self._path)
+                os.rmdir(self.path)
         except OSError:
             pass
         self.close()
@@ -473,18 +476,18 @@ def _is_plain(data: bytes) -> bool:
     return items <= at == len(data)
 
 
-def _shared_folder(key: str, server: str, user: int) -> tuple[str, int]:
-    """Return the path of the folder of all processes with this key, and a file descriptor for it.
-
-    Raises OSError if there is none, or if another user can write to it.
-    """
+def _path_of(key: str, user: int) -> str:
+    """Return the path of the folder of all processes with this key."""
     # Each pod has a network of its own. With `hostIPC`, several pods share /dev/shm.
     network = 0 if sys.platform == "darwin" else os.stat("/proc/self/ns/net").st_ino
-    prefix = f"service-precheck-{user}-"
-    path = f"{FOLDER}/{prefix}{_digest(f'{network} {LAYOUT} {key}')}"
+    return f"{FOLDER}/service-precheck-{user}-{_digest(f'{network} {LAYOUT} {key}')}"
+
+
+def _shared_folder(path: str, server: str, user: int) -> int:
+    """Return a file descriptor for the folder. Raises OSError if there is none, or if another user can write to it."""
     if not in_pod() and not os.access(path, os.F_OK):
         for name in os.listdir(FOLDER):
-            if name.startswith(prefix):
+            if name.startswith(f"service-precheck-{user}-"):
                 _remove_if_abandoned(f"{FOLDER}/{name}", user)
     while True:
         try:
@@ -494,7 +497,7 @@ def _shared_folder(key: str, server: str, user: int) -> tuple[str, int]:
         except FileExistsError:
             pass
         try:
-            return path, _join(path, server, user)
+            return _join(path, server, user)
         except FileNotFoundError:
             # The last process of an earlier program has just removed the folder.
             continue
@@ -520,7 +523,7 @@ def _open_folder(path: str, user: int) -> int:
     status = os.fstat(folder)
     if status.st_uid != user or status.st_mode & 0o077:
         os.close(folder)
-        raise PermissionError(path)
+        raise PermissionError(EACCES, "Wrong owner or mode", path)
     return folder
 
 

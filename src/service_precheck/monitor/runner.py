@@ -198,6 +198,10 @@ class Runner:
         self._must_check = self.checks is not None and not forks.is_preloading()
         if self.checks is not None:
             self.checks.leaves_root = bool(workers_user)
+            if board.problem and not self._must_check:
+                from .unshared import warn
+
+                warn(board)
         return board
 
     def _inherit(self, board: Board, user: int, in_service: bool) -> tuple[Role, ...]:

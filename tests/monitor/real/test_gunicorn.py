@@ -202,6 +202,46 @@ def test_workers_with_another_user(tmp_path: Path, in_pod: bool) -> None:
             assert len(list(server.pod.shared.glob("service-precheck-*"))) == 1
 
 
+# This code runs in the master before its monitor starts.
+UNUSABLE = """
+from service_precheck.monitor import board
+
+def squat(path, mode, mkdir=os.mkdir):
+    board.os.mkdir = mkdir
+    mkdir(path, mode)
+    os.chown(path, 1234, 1234)
+    raise FileExistsError(path)
+
+def drop_dac_capabilities():
+    import ctypes
+    libc, header, sets = ctypes.CDLL(None), (ctypes.c_uint * 2)(0x20080522), (ctypes.c_uint * 6)()
+    assert libc.capget(header, sets) == 0
+    sets[0] &= ~0b110
+    assert libc.capset(header, sets) == 0
+"""
+
+
+@pytest.mark.parametrize(
+    ("cause", "reason", "advice"),
+    [
+        ("board.os.mkdir = squat", "Wrong owner or mode", "remove the folder"),
+        ("drop_dac_capabilities()", "Permission denied", "CHOWN and DAC_OVERRIDE"),
+        ("board.FOLDER = '/dev/shm/no'", "No such file or directory", "mount a writable /dev/shm"),
+    ],
+)
+def test_unusable_folder(tmp_path: Path, cause: str, reason: str, advice: str) -> None:
+    """A master that cannot see the checks of its workers logs one line with the folder, the reason and what to do."""
+    need_root("only root can act as another user")
+    options = ("--preload", "--user", "65534", "--group", "65534", "--env", "BROKEN=/missing")
+    check = UNUSABLE + cause + AS_USER
+    with Gunicorn(tmp_path, "file:///etc#name=cache", *options, check=check) as server:
+        server.wait_until(lambda: "called by 65534." in server.log)
+        assert server.ask("/readyz") == (503, "fail\n")
+        (line,) = (line for line in server.log.splitlines() if "use the folder /dev/shm/" in line)
+        for part in ("/service-precheck-65534-", f"({reason})", advice):
+            assert part in line
+
+
 @pytest.mark.parametrize("options", [(), ("--preload",)])
 def test_checks_are_greenlets(tmp_path: Path, options: tuple[str, ...]) -> None:
     """In a gevent worker, even the first call is a greenlet of the main thread, and comes after gunicorn's patches.
