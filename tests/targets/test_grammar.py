@@ -392,11 +392,10 @@ def test_which_scheme_a_bare_target_has() -> None:
         ("tcp://a:1,tcp://b:1", "several targets", "write tcp://a:1 tcp://b:1 as separate"),
         ("http://a/x #status=204", "a space before a #", "write http://a/x#status=204"),
         ("a:80 #timeout=5s", "a space before a #", "write a:80#timeout=5s"),
-        (
-            "file:///x/*.crt",
-            "'*' is not a wildcard",
-            "write the whole name, or 'exec:///bin/sh#arg=-c",
-        ),
+        ("file:///x/*.crt", "'*' is not a wildcard", "name one file, or write %2A if it"),
+        ("file:///x/a.{crt,key}", "'{' is not a wildcard", "name one file, or write %7B if it"),
+        ("not(file:///x/*.lock)", "'*' is not a wildcard", "a pattern, see docs/schemes/exec.md"),
+        ("file:///x/*#absent", "'*' is not a wildcard", "a pattern, see docs/schemes/exec.md"),
         ("unix:///x/*", "'*' is not a wildcard", "write the whole name, or %2A if it"),
         ("file:///x -timeout 3", "the path contains a space", "write %20 for it"),
         (

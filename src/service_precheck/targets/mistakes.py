@@ -352,11 +352,12 @@ class Explainer:
                 "this is a URL for redis-py",
                 suggestion(f"redis+socket://{path.partition('?')[0]}?db=NUMBER"),
             )
-        elif self._text == f"file://{path}" and strange != " ":
-            any_file = for_shell(f"exec:///bin/sh#arg=-c#arg=ls {path}")
-            self._add(wrong, f"write the whole name, or {any_file} to wait for any such file")
         elif strange == " ":
             self._add(wrong, "write %20 for it, or several targets as separate arguments or lines")
+        elif self._prefix == "file://":
+            self._add(
+                wrong, f"name one file, or write {literal}; for a pattern, see docs/schemes/exec.md"
+            )
         else:
             self._add(wrong, f"write the whole name, or {literal}")
 
