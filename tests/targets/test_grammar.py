@@ -272,6 +272,7 @@ def test_ten_mebibytes() -> None:
         ("exec:///usr/bin/pg_isready#arg=-h#arg=db", "exec:///usr/bin/pg_isready#arg=-h#arg=db"),
         ("tcp://db:5432#expect=a%23b", "tcp://db:5432#expect=a%23b"),
         ("file:///tmp/a%20b%3F", "file:///tmp/a%20b%3F"),
+        ("file:///tmp/a%5B1]", "file:///tmp/a%5B1]"),
         ("http://a/x,y?z=http://b,http://c", "http://a:80/x,y?z=http://b,http://c"),
         ("http://a/#header=Referer: http://b", "http://a:80/#header=Referer: http://b"),
         ("any( a , b:80 )#name=cache", "any(a, b:80)#name=cache"),
@@ -396,6 +397,7 @@ def test_which_scheme_a_bare_target_has() -> None:
         ("file:///x/a.{crt,key}", "'{' is not a wildcard", "name one file, or write %7B if it"),
         ("not(file:///x/*.lock)", "'*' is not a wildcard", "a pattern, see docs/schemes/exec.md"),
         ("file:///x/*#absent", "'*' is not a wildcard", "a pattern, see docs/schemes/exec.md"),
+        ("file:///x/[0-9]#absent", "'[' is not a wildcard", "name one file, or write %5B if it"),
         ("unix:///x/*", "'*' is not a wildcard", "write the whole name, or %2A if it"),
         ("file:///x -timeout 3", "the path contains a space", "write %20 for it"),
         (

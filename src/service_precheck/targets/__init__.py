@@ -607,7 +607,7 @@ def masked_query(query: str, harmless: Collection[str] = ()) -> str:
 
 
 # The characters that the path of a file must encode, besides those that `quoted` always encodes.
-IN_PATH = b" *?{"
+IN_PATH = b" *?[{"
 _PLAIN = frozenset(
     b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~!$&'(),*+;=:/?[]{}|^\"<> `\\"
 )
