@@ -30,6 +30,7 @@ nc -zU /run/x.sock | unix:///run/x.sock
 nc -nz 10.0.0.1 5432 | 10.0.0.1:5432
 nc -zU $SOCKET | unix://$(SOCKET)
 redis-cli -h $HOST -p $PORT -n $DB ping | redis://$(HOST):$(PORT)/$(DB)
+curl -f --unix-socket /run/docker.sock http://localhost/_ping | http://localhost/_ping#unix-socket=/run/docker.sock#status=200-399
 redis-cli -s /run/r.sock -n 2 ping | redis://localhost/2#unix-socket=/run/r.sock
 grpc_health_probe -addr=$ADDRESS | grpc://$(ADDRESS)
 nslookup $NAME $SERVER | $(NAME)#server=$(SERVER)
@@ -217,7 +218,9 @@ def caveat(command: str, right: str) -> str:
     for host in ("localhost", "127.0.0.1"):
         if host in right:
             advice = f". From another container, write the service's name instead of {host}"
-            advice += ", and remove #unix-socket" * ("#unix-socket=" in right)
+            advice += ", and remove #unix-socket" * ("#unix-socket=PATH" in right)
+            if "#unix-socket=/" in right:
+                advice = ". From another container, mount the socket's folder"
             return caveat(command, right.replace(host, "")) + advice
     if right.startswith("mongodb:") and "#role=" not in right:
         return ". This target waits until a replica set is initiated; before rs.initiate(), write only HOST:PORT"

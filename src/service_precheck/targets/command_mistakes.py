@@ -204,8 +204,12 @@ def _mistake(tool: str, translation: Sequence[str], place: str, after: str = "")
     if any(word.startswith("mongodb:") and "#role=" not in word for word in translation):
         after += _INITIATED
     if local := next(filter(None, map(_LOOPBACK.match, translation)), None):
-        after += f". From another container, write the service's name instead of {local[1]}"
-        after += ", and remove #unix-socket" * ("#unix-socket=" in local.string)
+        if re.search("#unix-socket=(?!PATH)", local.string):
+            # The command names the socket, so the service may have no port.
+            after += ". From another container, mount the socket's folder"
+        else:
+            after += f". From another container, write the service's name instead of {local[1]}"
+            after += ", and remove #unix-socket" * ("#unix-socket=" in local.string)
     # An option and its value are two arguments.
     words = (word for one in translation for word in (one.split() if one[:2] == "--" else [one]))
     right = suggestion(*words) + after if translation else _PAGE
