@@ -331,6 +331,7 @@ def test_which_scheme_a_bare_target_has() -> None:
             ":// is missing after exec",
             "write exec:///usr/local/bin/python#arg=manage.py#arg=--check",
         ),
+        ("exec://[ -f /x ]", "the path is not absolute", "/%5B#arg=-f#arg=/x#arg=]"),
         ("exec://pg_isready", "the path is not absolute", "write exec:///usr/bin/pg_isready"),
         ("kafka:9092/x", "a path needs a scheme", "write http://kafka:9092/x"),
         ("db:80/healthz", "a path needs a scheme", "write http://db:80/healthz"),

@@ -130,4 +130,6 @@ def program(words: Sequence[str]) -> str:
     if not path.startswith("/"):
         folder = next((folder for folder, names in _FOLDERS.items() if path in names), "/PATH/TO")
         path = f"{folder}/{path.removeprefix('./')}"
+    # `[` is also the name of a program, but the gate would take it for a wildcard.
+    path = path.replace("[", "%5B")
     return f"exec://{path}" + "".join(f"#arg={quoted(argument)}" for argument in arguments)
