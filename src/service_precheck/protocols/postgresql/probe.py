@@ -6,6 +6,10 @@ session (StartupMessage), logs in, sends one query, and ends the session (Termin
 Unix socket, it does not request TLS. The options `table` and `query` each add a read-only transaction. An
 attempt costs the server one backend process.
 
+A backend that waits for a lock does not notice that its client has left. So if a session gets no reply in
+time, the probe keeps the connection, and the next attempts wait on it. The probe cannot tell whether the
+server has accepted the login, because the server sends AuthenticationOk only with ReadyForQuery.
+
 Without a user, the probe opens a session for the user `service-precheck`. The server replies with its state
 or with a request for a password, and the probe closes the connection. The server does not log this (see
 `recv_password_packet` in its `auth.c`), but it would log a wrong password.
@@ -32,6 +36,8 @@ NAME = "service-precheck"
 # The user's query may take this share of the remaining time. If the query takes longer, the server ends it,
 # and the error still arrives before the deadline.
 QUERY_SHARE = 0.8
+# Give up a kept connection at this age, in seconds, because another server may have taken over.
+LONGEST_KEPT = 60.0
 # A working server may reply with one of these causes to a user that it does not know.
 UNKNOWN_USER = ("auth-refused", "forbidden", "no-such-database", "tls-client-cert")
 SILENT = "the server may be frozen or overloaded; with a pooler such as pgbouncer, check the server behind it"
@@ -41,6 +47,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Check that the server accepts the login and passes the checks that the options add."""
     try_tls_files(target, attempt)
     spec = Spec(target)
+    if isinstance(attempt.kept, stream.Stream):
+        _wait_for_backend(attempt.kept, attempt)
     try:
         return _try(target, spec, attempt, spec.tls)
     except ServerError as error:
@@ -54,19 +62,39 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         raise _explain(spec, first if second.no_matching_rule else second) from second
 
 
+def _wait_for_backend(connection: Stream, attempt: Attempt) -> None:
+    """Wait until the server replies on a kept connection or ends it, then close the connection.
+
+    If the server stays silent until the deadline, keep the connection and raise its error again.
+    """
+    with connection.resume(attempt):
+        if net.monotonic() - connection.opened >= LONGEST_KEPT:
+            return
+        try:
+            connection.read_some()
+        except NotReady as error:
+            if error.verdict.cause == "no-reply":
+                raise connection.keep(connection.obstacle or error) from error
+
+
 def _try(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdict:
     with _connect(target, spec, attempt) as connection:
         server = Client(connection)
+        has_session = False
         try:
             if tls != "off":
                 _start_tls(target, spec, server)
+            has_session = True
             if not spec.user:
                 return _check_without_login(spec, server)
             return _check(target, spec, server, attempt)
         except NotReady as error:
             if error.verdict.cause != "no-reply" or error.verdict.hint:
                 raise
-            raise NotReady(error.verdict.replace(hint=SILENT)) from error
+            silent = NotReady(error.verdict.replace(hint=SILENT))
+            if has_session:
+                connection.keep(silent)
+            raise silent from error
 
 
 def _connect(target: Target, spec: Spec, attempt: Attempt) -> Stream:

@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Iterator
 
 import psycopg
 import pytest
 
-from tests.bed.asking import Ask
+from service_precheck import net
+from service_precheck.errors import NotReady
+from service_precheck.net.stream import Attempt, Shared, Stream
+from service_precheck.protocols.postgresql import probe
+from service_precheck.targets import Target, grammar
+from tests.bed.asking import Ask, verdict_on
 from tests.bed.opening import opened
 from tests.bed.process import Gate
 from tests.protocols.postgresql.server import PostgreSQL, works
@@ -15,6 +21,7 @@ from tests.protocols.postgresql.server import PostgreSQL, works
 pytestmark = [pytest.mark.xdist_group("postgresql"), pytest.mark.timeout(120)]
 
 WORD = "kettle-of-fish"
+WAITING = "SELECT count(*) FROM pg_locks WHERE NOT granted"
 
 
 @pytest.fixture(scope="module")
@@ -91,3 +98,49 @@ def test_hangs(server: PostgreSQL, ask: Ask) -> None:
     assert verdict.cause == "no-reply"
     assert "frozen" in verdict.hint
     assert "pgbouncer" in verdict.hint
+
+
+@pytest.mark.parametrize(
+    ("catalog", "login"),
+    [
+        ("pg_class", f"app:{WORD}@{{address}}/shop"),
+        # Without a password and without SSLRequest, the server sends nothing at all.
+        ("pg_class", "postgres@localhost/shop#unix-socket={path}"),
+        # This lock lets the login pass, and blocks the query.
+        ("pg_proc", f"app:{WORD}@{{address}}/shop"),
+    ],
+    ids=["password", "trust", "query"],
+)
+def test_locked_catalog(
+    catalog: str, login: str, server: PostgreSQL, gate: Callable[..., Gate]
+) -> None:
+    """While a catalog is locked, all attempts share one backend. The gate opens when the lock ends."""
+    target = "postgresql://" + login.format(address=server.address, path=server.path)
+    with server.connect(database="shop") as connection, connection.transaction():
+        connection.execute(f"LOCK TABLE {catalog}".encode())
+        waiting = gate(f"{target}#attempt-timeout=300ms", "-v")
+        waiting.wait_output("no-reply")
+        time.sleep(2)
+        assert server.sql(WAITING) == [(1,)]
+    opened(waiting, lambda: works(f"postgresql://app:{WORD}@{server.address}/shop"))
+
+
+def test_old_connection_is_given_up(server: PostgreSQL) -> None:
+    """After a minute, the probe replaces a silent connection, so it finds a server that has taken over."""
+    old, new = (
+        grammar.parse(f"postgresql://app:{WORD}@{server.address}/{name}")
+        for name in ("shop", "postgres")
+    )
+    assert isinstance(old, Target)
+    assert isinstance(new, Target)
+    with server.connect(database="shop") as connection, connection.transaction():
+        connection.execute("LOCK TABLE pg_class")
+        first = Attempt(net.monotonic() + 1, Shared())
+        with pytest.raises(NotReady):
+            probe.probe(old, first)
+        kept = first.kept
+        assert isinstance(kept, Stream)
+        kept.opened -= probe.LONGEST_KEPT
+        second = Attempt(net.monotonic() + 5, Shared())
+        second.kept = kept
+        assert verdict_on(new, second).ready
