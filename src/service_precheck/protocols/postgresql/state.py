@@ -123,16 +123,20 @@ def _check_table(spec: Spec, peer: str, columns: list[str | None]) -> str:
         seen = f"{peer} has the table {table} in the schema {schema}, but {user} may not use the schema"
         hint = f"run GRANT USAGE ON SCHEMA {_identifier(schema)} TO {_identifier(user)}"
         raise blocked("forbidden", seen, hint)
+    has_schema = any("." in unquoted for unquoted in spec.table.split('"')[::2])
     if not name:
-        has_schema = any("." in unquoted for unquoted in spec.table.split('"')[::2])
         where = "this database" if has_schema else "the search path"
         raise blocked("missing-object", f"{peer} has no table {table} in {where}")
+    # An administrator may have another search path, so the commands in the hints need the schema.
+    full_name = table if has_schema else f"<schema>.{table}"
+    fill_in = "" if has_schema else " (replace <schema> with its schema, such as public)"
     if readable != "t":
         seen = f"{peer} has the table {table}, but {user} may not read it"
-        raise blocked("forbidden", seen, f"run GRANT SELECT ON {table} TO {_identifier(user)}")
+        hint = f"run GRANT SELECT ON {full_name} TO {_identifier(user)}{fill_in}"
+        raise blocked("forbidden", seen, hint)
     if populated == "f":
         seen = f"{peer} has the materialized view {table}, but it is not populated"
-        raise blocked("not-ready", seen, f"run REFRESH MATERIALIZED VIEW {table}")
+        raise blocked("not-ready", seen, f"run REFRESH MATERIALIZED VIEW {full_name}{fill_in}")
     if unlogged == "t":
         raise blocked(
             "not-ready", f"{peer} is a standby, and cannot read the unlogged table {table}"

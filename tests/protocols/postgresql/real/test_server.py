@@ -209,6 +209,26 @@ def test_table_in_a_forbidden_schema(schema: str, path: str, server: PostgreSQL,
     server.sql(f"DROP SCHEMA {schema} CASCADE", database="shop")
 
 
+@pytest.mark.parametrize("name", ["pages", "wiki.pages"])
+def test_hints_name_the_schema(name: str, server: PostgreSQL, ask: Ask) -> None:
+    """The commands in the hints work for an administrator who has another search path."""
+    place = f"postgresql://app:{WORD}@{server.address}/shop"
+    target = f"{place}#table={name}#options=-c search_path=wiki"
+    server.sql(
+        "CREATE SCHEMA wiki; GRANT USAGE ON SCHEMA wiki TO app;"
+        "CREATE MATERIALIZED VIEW wiki.pages AS SELECT 1 WITH NO DATA",
+        database="shop",
+    )
+    for cause in ("forbidden", "not-ready"):
+        verdict = ask(target)
+        assert verdict.cause == cause
+        command, _, advice = verdict.hint.removeprefix("run ").partition(" (")
+        assert ("replace <schema>" in advice) == (name == "pages")
+        server.sql(command.replace("<schema>", "wiki"), database="shop")
+    assert ask(target).ready
+    server.sql("DROP SCHEMA wiki CASCADE", database="shop")
+
+
 def test_materialized_view(server: PostgreSQL, ask: Ask) -> None:
     """A materialized view is ready only when it is populated, because queries fail until then."""
     place = f"postgresql://app:{WORD}@{server.address}/shop"
