@@ -349,8 +349,8 @@ class Prober:
     def confirm(self, now: float) -> bool:
         """Return True once everything is ready, and was so a moment ago.
 
-        If the last verdict on a leaf is too old, probe the leaf once more. If that takes long, the quick leaves follow
-        again. Call this method until it returns True.
+        If the last verdict on a leaf is too old, probe the leaf once more. If one of these attempts is slow, probe
+        the quick leaves again after it. Call this method until it returns True.
         """
         if self._tree.root.value is not True:
             self.is_confirming = False
