@@ -124,6 +124,27 @@ def test_many_stuck_jobs_start_within_a_few_checks() -> None:
     workers.close()
 
 
+def test_thread_that_starts_slowly_is_not_stuck(monkeypatch: pytest.MonkeyPatch) -> None:
+    """On a busy machine, a new thread can wait for the CPU. Its job gets no second thread."""
+    monkeypatch.setattr("service_precheck.engine.workers.SLOWEST_START", 30.0)
+    spawned: list[Callable[[], None]] = []
+    monkeypatch.setattr(net, "spawn", lambda function, _: spawned.append(function))
+    workers = Workers()
+    workers.submit("token", lambda: 1)
+    assert [workers.take(1.0) for _ in range(10)] == [None] * 10
+    assert len(spawned) == 1
+
+
+def test_thread_that_never_starts_is_replaced(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Without memory, a thread can end before it takes a job. Then another thread does the job."""
+    workers = Workers()
+    with monkeypatch.context() as patch:
+        patch.setattr(net, "spawn", lambda *_: None)
+        workers.submit("token", lambda: 1)
+    assert next_result(workers) == ("token", 1)
+    workers.close()
+
+
 def test_jobs_take_turns() -> None:
     """With `most=2`, two threads do all twenty jobs."""
     workers = Workers(most=2)

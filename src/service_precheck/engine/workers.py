@@ -28,6 +28,8 @@ MOST_WATCHES = 64
 # While jobs are waiting, check at this interval, in seconds, whether the threads take them. If no thread has taken
 # a job since the last check, all of them are stuck.
 LOOK = 0.002
+# A thread that has not run this many seconds after it was woken is lost, for example for lack of memory.
+SLOWEST_START = 0.25
 
 
 class News:
@@ -44,7 +46,7 @@ class Workers:
 
     __slots__ = (
         *("_active", "_bell", "_idle", "_jobs", "_looking", "_most", "_results", "_started"),
-        *("_submitted", "_taken", "_watches", "closed", "shortage"),
+        *("_submitted", "_taken", "_waking", "_watches", "_woken", "closed", "shortage"),
     )
 
     def __init__(self, most: int = MOST) -> None:
@@ -59,6 +61,9 @@ class Workers:
         # have nothing to do, and `_active` those of the threads that will soon take the next job.
         self._idle: list[net.LockType] = []
         self._active: set[net.LockType] = set()
+        # The locks of the threads that were woken and have not run yet, and the time of the last waking.
+        self._waking: set[net.LockType] = set()
+        self._woken = 0.0
         # Rings when `take` has something to return.
         self._bell = net.Bell()
         # True while `take` looks for results every few milliseconds, so that the bell need not ring.
@@ -144,30 +149,38 @@ class Workers:
         """If no thread has taken a job since the last call, double the number of threads that take jobs.
 
         So many silent targets do not have to wait for each other. At least one thread wakes up: the last job may
-        have arrived just when all threads became idle.
+        have arrived just when all threads became idle. But a thread that only waits for the CPU keeps its job.
         """
         before, self._taken = self._taken, self._submitted - len(self._jobs)
         if self._taken == before:
             self._active.clear()
+            if net.monotonic() > self._woken + SLOWEST_START:
+                self._waking.clear()
+            # Count these first: a thread takes its job before it leaves `_waking`.
+            waking = len(self._waking)
             busy = self._started - len(self._idle)
-            for _ in range(min(len(self._jobs), max(1, busy))):
+            for _ in range(min(len(self._jobs) - waking, max(1, busy))):
                 self._wake_thread()
 
     def _wake_thread(self) -> None:
         """Let one more thread take jobs, if the system allows another one."""
+        self._woken = net.monotonic()
         if self._idle:
             lock = self._idle.pop()
             self._active.add(lock)
+            self._waking.add(lock)
             lock.release()
         elif self._has_more_threads:
             lock = net.Lock()
             lock.acquire()
             self._active.add(lock)
+            self._waking.add(lock)
             try:
                 net.spawn(lambda: self._run(lock), str(self._started))
                 self._started += 1
             except (RuntimeError, MemoryError) as error:
                 self._active.discard(lock)
+                self._waking.discard(lock)
                 self.shortage = f"threads are limited to {self._started} ({error})"
 
     def _run(self, lock: net.LockType) -> None:
@@ -175,12 +188,14 @@ class Workers:
             try:
                 token, work = self._jobs.popleft()
             except IndexError:
+                self._waking.discard(lock)
                 self._idle.append(lock)
                 self._active.discard(lock)
                 # `close` wakes only the threads that it finds in `_idle`.
                 if not self.closed:
                     lock.acquire()
                 continue
+            self._waking.discard(lock)
             self._active.add(lock)
             self._results.append((token, _result(work)))
             if not (self._jobs and self._looking):
