@@ -600,7 +600,7 @@ def masked_query(query: str, harmless: Collection[str] = ()) -> str:
         # Show only a single word. In a group, the text after it may belong to the next member.
         word = key in harmless and all(c.isalnum() or c in "-_.$%/" for c in value)
         shown.append(pair if word and equals else f"{key}=***" if equals else "***" if key else "")
-        if "password=" in value.lower():
+        if password_start(value):
             # This is a connection string, in which an & does not end the password.
             break
     return "&".join(shown)

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from ..errors import similar
 from ..net import is_address, secret_problem
-from . import IN_PATH, quoted, schemes
+from . import IN_PATH, password_start, quoted, schemes
 from .groups import ECHO_ADDS_LINE_BREAK, GROUPS, LONGEST, Findings, as_member
 
 TYPE_CHECKING = False
@@ -49,7 +49,7 @@ def replaced(text: str, environment: Mapping[str, str], findings: Findings) -> s
         at = end
         member, in_group = _last_member(done)
         escaped = done.endswith("$")
-        in_argument = member.rpartition("#")[2].startswith("arg=")
+        in_argument = _ends_in_argument(member)
         if in_argument and (escaped or (name not in environment and name != name.upper())):
             # `%28` is the encoded form of `(`.
             done += f"$%28{name}%29"
@@ -129,12 +129,12 @@ def _is_secret(name: str, value: str) -> bool:
 def _has_password(value: str) -> bool:
     """Return True for a URL or a connection string with a password."""
     logins = (url.partition("/")[0].rpartition("@")[0] for url in value.split("://")[1:])
-    return "password=" in value.lower() or any(":" in login for login in logins)
+    return password_start(value) > 0 or any(":" in login for login in logins)
 
 
 def _is_exempt(name: str, value: str, before: str, after: str) -> bool:
     """Return True if a secret variable may be between these parts of a target, although a stand-in would show."""
-    if before.rpartition("#")[2].startswith("arg="):
+    if _ends_in_argument(before):
         # `exec:` masks the secret variables in its arguments.
         return True
     if "://" in value or _has_password(value):
@@ -168,6 +168,11 @@ def _last_member(text: str) -> tuple[str, bool]:
     return text[max(text.rfind(",") + 1, *starts) :].lstrip(), True
 
 
+def _ends_in_argument(text: str) -> bool:
+    """Return True if the start of a target ends inside an argument of `exec:`."""
+    return text.rpartition("#")[2].startswith("arg=")
+
+
 def _special_characters(before: str, after: str) -> bytes | None:
     """Return what to encode in a value between these parts of a target, besides what `quoted` always encodes.
 
@@ -193,7 +198,7 @@ def _special_characters(before: str, after: str) -> bytes | None:
 
 def _may_be_empty(before: str, after: str) -> bool:
     """Return True if a value between these parts of a target is a whole password, or only a part of an argument."""
-    if before.rpartition("#")[2].startswith("arg="):
+    if _ends_in_argument(before):
         return not (before.endswith("#arg=") and after[:1] in ("", "#"))
     in_login = before.endswith(":") and after.startswith("@")
     return "#" not in before and (in_login or before.endswith(("?password=", "&password=")))
