@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from typing import NamedTuple
 
 from ...kubernetes.objects import part, text
 from ...net import is_address
@@ -18,38 +19,44 @@ NO_DNS = ("resolver-failure", "resolver-timeout")
 NO_NAME = ("name-not-found", "no-addresses", "ambiguous-name", "wildcard", *NO_DNS)
 
 
-def difference(pod: Pod, target: Target, service: Service, cause: str, words: str) -> str:
-    """Return how a pod's lookup of a target misses its Service, or "". The pod is the subject of the sentence.
+class Difference(NamedTuple):
+    """How a pod's lookup misses a Service, and the change that removes it. The pod is the subject of `how`."""
+
+    how: str
+    remedy: str
+
+
+def difference(
+    pod: Pod, target: Target, service: Service, cause: str, words: str
+) -> Difference | None:
+    """Return how a pod's lookup of a target misses its Service, or None.
 
     `cause` and `words` come from the gate's line. They are empty for another program.
     """
     host, policy = target.host, text(pod.pod, "dnsPolicy")
     if is_address(host):
-        return ""
+        return None
     if host in pod.aliases:
-        return f"maps {host} to {pod.aliases[host]} in its hostAliases"
-    setting = ""
-    if policy == "Default" or (policy == "None" and cause):
-        setting = f"dnsPolicy: {policy}"
-    elif pod.pod.get("hostNetwork") and policy in ("", "ClusterFirst"):
-        setting = "hostNetwork without dnsPolicy: ClusterFirstWithHostNet"
+        how = f"maps {host} to {pod.aliases[host]} in its hostAliases"
+        return Difference(how, "correct hostAliases")
+    on_host = pod.pod.get("hostNetwork")
+    setting, remedy = "", "correct the DNS settings"
+    use_cluster = f"set dnsPolicy: ClusterFirst{'WithHostNet' if on_host else ''}"
+    if policy == "Default":
+        setting, remedy = "dnsPolicy: Default", use_cluster
+    elif policy == "None" and cause:
+        setting = "dnsPolicy: None"
+    elif on_host and policy in ("", "ClusterFirst"):
+        setting, remedy = "hostNetwork without dnsPolicy: ClusterFirstWithHostNet", use_cluster
     elif part(pod.pod, "dnsConfig") and cause not in ("", *NO_DNS):
         # With this alone, the pod still asks the cluster's DNS server first.
         setting = "its own dnsConfig"
     if address := _other_address(target, service, words):
-        return f"resolves {host} to {address}{setting and f' and has {setting}'}"
-    if setting == "dnsPolicy: Default":
+        how = f"resolves {host} to {address}{setting and f' and has {setting}'}"
+        return Difference(how, remedy)
+    if policy == "Default":
         setting += f", so it uses the node's DNS, which normally cannot resolve {host}"
-    return f"has {setting}" if setting and cause in ("", *NO_NAME) else ""
-
-
-def remedy(pod: Pod, how: str) -> str:
-    """Return the change that removes a result of `difference`."""
-    if "hostAliases" in how:
-        return "correct hostAliases"
-    if "dnsPolicy: Default" in how or "hostNetwork" in how:
-        return f"set dnsPolicy: ClusterFirst{'WithHostNet' if pod.pod.get('hostNetwork') else ''}"
-    return "correct the DNS settings"
+    return Difference(f"has {setting}", remedy) if setting and cause in ("", *NO_NAME) else None
 
 
 def _other_address(target: Target, service: Service, words: str) -> str:

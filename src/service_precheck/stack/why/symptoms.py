@@ -18,7 +18,7 @@ from . import kube_targets, services
 from .answer import STARTING, Cause, listed, named
 from .cluster import namespace_in
 from .explainer import ASK_AGAIN, STUCK
-from .lookups import NO_DNS, NO_NAME, difference, remedy
+from .lookups import NO_DNS, NO_NAME, Difference, difference
 from .obstacles import missing
 from .pods import reachable_since, time_of
 from .quotes import fails_to_connect
@@ -102,9 +102,9 @@ class Symptoms:
         pods = [pod for pod in cluster.selected(service, place.pod) if pod.ready_since]
         # A line from before the pods were ready may be about an earlier Service with this name.
         is_current = alias or any(pod.ready_since <= self._last_attempt() for pod in pods)
-        how = difference(self._container.pod, target, service, cause, words)
-        if how and is_current and not aliased:
-            return self._missed(service, how, is_ready=bool(pods))
+        found = difference(self._container.pod, target, service, cause, words)
+        if found and is_current and not aliased:
+            return self._missed(service, found, is_ready=bool(pods))
         if time_of(service.thing, "metadata", "creationTimestamp") > self._last_attempt():
             return self.recovered(cluster.called(service))
         if cause in NO_DNS:
@@ -132,22 +132,14 @@ class Symptoms:
             return Cause(STARTING, sentence, (), command)
         return Cause("dependency", sentence, (owner,), command)
 
-    def _missed(self, service: Service, how: str, *, is_ready: bool) -> Cause:
+    def _missed(self, service: Service, found: Difference, *, is_ready: bool) -> Cause:
         """Return the cause that the name of a Service does not lead the container to this Service."""
         cluster, waiter = self._cluster, self._waiter
         where = "" if service.is_headless else f" at {text(service.thing, 'spec', 'clusterIP')}"
         state = f"{'is ready' if is_ready else 'exists'}{where}"
-        sentence = (
-            f"the service {cluster.called(service)} {state}, but {cluster.called(waiter)} {how}"
-        )
+        sentence = f"the service {cluster.called(service)} {state}, but {cluster.called(waiter)} {found.how}"
         command = cluster.command(waiter.namespace, f"get {waiter} -o yaml")
-        return Cause(
-            "lookup",
-            sentence,
-            (waiter,),
-            command,
-            f"then {remedy(self._container.pod, how)} in {waiter}",
-        )
+        return Cause("lookup", sentence, (waiter,), command, f"then {found.remedy} in {waiter}")
 
     def _server(
         self, target: Target, service: Service, pods: list[Pod], cause: str
