@@ -131,17 +131,22 @@ def _read_go(text: str) -> tuple[Address, str]:
 def _hosts(text: str) -> list[str]:
     """Return the hosts in `a:3306,b`, and in Java's long form `address=(host=a)(port=3306),address=(host=b)`.
 
-    Replicas come last.
+    Replicas come last. Raises Wrong if a host has settings of its own.
     """
     if "(" not in text or "=" not in text:
         return [host for host in text.split(",") if host]
     hosts: dict[str, bool] = {}
     for one in text.replace("address=", "").replace(")(", ",").strip("()").split("),("):
-        fields = {
-            name: value for name, _, value in (field.partition("=") for field in one.split(","))
-        }
+        given = (field.partition("=") for field in one.split(",") if field != "protocol=tcp")
+        fields = {name.strip().lower(): value.strip() for name, _, value in given}
+        if fields.keys() - {"host", "port", "type"}:
+            # Do not name the setting. It may be the end of a password.
+            raise Wrong(
+                "the gate reads only host, port and type in the parentheses of a host; "
+                "write other settings after the database, as in /shop?user=app&sslMode=REQUIRED"
+            )
         host = with_port(fields.get("host", "localhost"), fields.get("port", ""))
-        hosts[host] = fields.get("type", "") in ("replica", "slave")
+        hosts[host] = fields.get("type", "").lower() in ("replica", "slave")
     return sorted(hosts, key=lambda host: hosts[host])
 
 
