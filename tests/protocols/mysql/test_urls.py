@@ -32,6 +32,8 @@ ONE = "mysql://app:pw@db/shop"
         ("app:pw@tcp([::1]:3307)/shop?tls=true", "mysql://app:pw@[::1]:3307/shop#tls=require"),
         ("jdbc:mysql://(HOST=db, port=1)/x?user=app", "mysql://app@db:1/x"),
         ("jdbc:mysql://address=(protocol=tcp)(host=db)/x?user=app", "mysql://app@db/x"),
+        ("r2dbcs:mysql://app:pw@db/shop", f"{ONE}#tls=require"),
+        ("jdbc:mysql://app:pw@db/shop?requireSSL=yes", f"{ONE}#insecure"),
         ("app:pw@tcp(db)/shop?tls=custom", f"{ONE}#insecure"),
         ("mysql://app:p%40w@tcp(db:3306)/shop?x-no-lock=1", "mysql://app:p%40w@db/shop"),
         (

@@ -153,3 +153,11 @@ def test_the_page_lists_the_parameters_without_effect() -> None:
     harmless = "&".join(name if "=" in name else f"{name}=1" for name in HARMLESS)
     (target,) = leaves(parse(f"{ONE}?{harmless}&magic=2"))
     assert target.notes == ("the gate does not know ?magic=, and ignores it",)
+
+
+def test_unknown_settings_for_tls() -> None:
+    """The gate does not drop a setting for TLS silently if it does not know the value."""
+    with pytest.raises(OperatorError, match="use true or false"):
+        parse("postgresql://app@db/shop?ssl=yes")
+    (target,) = leaves(parse("jdbc:postgresql://db/shop?user=app&sslfactory=com.shop.Own"))
+    assert target.notes == ("the gate does not know ?sslfactory=, and ignores it",)

@@ -208,7 +208,7 @@ def _older_mode(driver: str, given: dict[str, str]) -> str:
             *("requiressl", "ssldisabled", "sslverify", "sslverifycert", "sslverifyidentity"),
             *("trustservercertificate", "verifyservercertificate"),
         )
-        if given.pop(name, "").lower() in ("true", "1")
+        if given.pop(name, "").lower() in ("true", "1", "yes", "on", "y", "t")
     }
     use = given.pop("usessl", "").lower()
     # In Node, the value can be an object in JSON.
@@ -217,6 +217,7 @@ def _older_mode(driver: str, given: dict[str, str]) -> str:
         return "disabled"
     if "trustservercertificate" in on or '"rejectunauthorized":false' in ssl:
         return "required"
-    if ssl or on - {"requiressl"} or (use and driver == "jdbc:mariadb"):
+    by_driver = driver.startswith("r2dbcs:") or (use and driver == "jdbc:mariadb")
+    if ssl or on - {"requiressl"} or by_driver:
         return "verify_identity"
     return "required" if "requiressl" in on else ""

@@ -98,7 +98,7 @@ def read(_scheme: str, driver: str, url: str) -> Address:
             address.needs["user"] = (
                 f"?{written[name]}= needs a login; add #user=NAME#password-env=VARIABLE"
             )
-    address.unknown = [
+    address.unknown += [
         written[name]
         for name, value in one.items()
         if value and _HARMLESS.isdisjoint((name, f"{name}={value}"))
@@ -198,6 +198,8 @@ def _read_tls(driver: str, given: dict[str, str], address: Address) -> list[str]
         files["ca"] = given.pop("sslfactoryarg", "").removeprefix("file:")
     elif factory == "DefaultJavaSSLFactory":
         files["ca"] = ""
+    elif factory not in ("", "LibPQFactory"):
+        address.unknown.append("sslfactory")
     if mode and mode not in _MODES:
         raise Wrong(f"the TLS mode is unknown; use one of {', '.join(_MODES)}")
     if "require" in (given.get("channel_binding"), given.get("channelbinding")):
@@ -234,4 +236,6 @@ def _mode_for_ssl(driver: str, ssl: str) -> str:
         return ssl
     if driver.startswith(("jdbc:", "r2dbc:")):
         return "verify-full" if ssl in ("true", "") else ""
+    if ssl not in ("true", "1", "false", "0", ""):
+        raise Wrong("the value of ?ssl= is unknown; use true or false")
     return "require" if ssl in ("true", "1") else "disable"
