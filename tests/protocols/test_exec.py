@@ -158,6 +158,11 @@ def test_secrets_in_the_environment_are_masked(
         "jdbc:sqlserver://db;user=app;password=canary;encrypt=true",
         "jdbc:oracle:thin:app/canary@//db:1521/shop",
         "host=db sslmode=require password='canary' user=app",
+        "host=db user=app password = canary",
+        "host=db sslmode = require password\t= 'canary' user=app",
+        "Server=db; Uid=app; Password = canary;",
+        "Server=db;Passwd=canary",
+        "jdbc:sqlserver://db;user=app;password = canary;encrypt=true",
     ],
 )
 def test_the_password_of_a_connection_string_is_masked_alone(
@@ -195,6 +200,7 @@ def test_unusual_secrets_are_not_shown(
         ("DB_PASSWORD", "canary-1", "***"),
         ("DATABASE_URL", "postgresql://app:canary-2@db/shop", "postgresql://app:***@db/shop"),
         ("DB_HOST", "canary-3", "canary-3"),
+        ("DSN", "host=db password = canary-4", "host=db password =***"),
     ],
 )
 def test_a_secret_variable_in_an_argument_is_masked(

@@ -13,7 +13,7 @@ from ..command import SECRET_WORDS, Command, keep_variables
 from ..errors import NotReady, blocked, suggestion
 from ..model import Secrets, Verdict, keep_secret, percent_decoded, printable, ready, redacted
 from ..net import child_environment
-from ..targets import TEXT, Option, Scheme, Target, quoted
+from ..targets import TEXT, Option, Scheme, Target, password_start, quoted
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -45,9 +45,8 @@ def _is_like_connection_string(text: str) -> bool:
     """Return True if a text may contain a secret in another form than `SCHEME://USER:PASSWORD@HOST`."""
     logins = sum("@" in url.partition("/")[0] for url in text.split("://")[1:])
     has_login = text.count("@") > logins and ":" in text.rpartition("@")[0] and text[0].isalnum()
-    return has_login or any(
-        f"{word}=" in text.upper() for word in ("PASSWORD", "PWD", *SECRET_WORDS)
-    )
+    has_secret = any(f"{word}=" in text.upper() for word in SECRET_WORDS)
+    return has_login or has_secret or password_start(text) > 0
 
 
 class _Argument(Option):

@@ -578,11 +578,15 @@ def is_usual_name(text: str) -> bool:
 
 
 def password_start(text: str) -> int:
-    """Return the position after the first `password=`, `passwd=` or `pwd=`, or 0 if there is none."""
-    end = 0
-    while end := text.find("=", end) + 1:
-        if text[max(end - 9, 0) : end].lower().endswith(("password=", "passwd=", "pwd=")):
+    """Return the position after the first `password=`, `passwd=` or `pwd=`, or 0 if there is none.
+
+    As in libpq and ADO.NET, there may be white space before the `=`.
+    """
+    start = 0
+    while end := text.find("=", start) + 1:
+        if text[start : end - 1].rstrip().lower().endswith(("password", "passwd", "pwd")):
             break
+        start = end
     return end
 
 

@@ -102,9 +102,9 @@ _NEXT_URL = re.compile(r"(, ?)(?=[a-z+]{2,20}://)")
 # The @ in a filter, as in `#jsonpath=.items[?(@.name=="a")]`. It does not end a login: no host starts with a dot.
 _FILTER = re.compile(r"(#json(?:path)?=[^#@]*\[\?\()@(?=\.)")
 # The rest of a query or a connection string.
-_PARAMETERS = re.compile(r"(?is)(&|[; ]\w*(?:passw|pwd)\w*=).*")
+_PARAMETERS = re.compile(r"(?is)(&|[; ]\w*(?:passw|pwd)\w*\s*=).*")
 # A value in a masked part, such as `x` in `x;encrypt=true`, in `sslmode=require password='x'` and in `app/x`.
-_VALUE = re.compile(r"""(?:^|(?<=[=/]))(?=['"{]?([^;&\s'"}]+))""")
+_VALUE = re.compile(r"""(?:^|(?<=[=/]))(?=\s*['"{]?([^;&\s'"}]+))""")
 
 
 def mask(text: str, harmless: Collection[str] = ()) -> Masked:
