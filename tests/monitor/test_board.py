@@ -7,9 +7,11 @@ import errno
 import fcntl
 import marshal
 import os
+import random
 import signal
 import subprocess
 import threading
+import tracemalloc
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -331,6 +333,33 @@ def test_damaged_file(board: Callable[..., Board], shared: Path, data: bytes) ->
     assert second.read() == Health()
 
 
+@pytest.mark.timeout(60)
+def test_damage_costs_little(board: Callable[..., Board], shared: Path) -> None:
+    """A damaged file of the same user neither raises an exception nor makes the reader allocate much memory."""
+    first, second = board(), board()
+    first.post(KNOWN)
+    (path,) = (path for path in shared.glob(f"*/{PROBES}*") if not path.suffix)
+    good = path.read_bytes()
+    files = [b"[\0\0\0\1", b"[" * 10, b"(" * 60_000]
+    files += [b"(\2\0\0\0N" * depth + b"N" for depth in (1900, 5000)]
+    files += [good[:end] for end in range(len(good))]
+    chance = random.Random(0)
+    for _ in range(3000):
+        data = bytearray(good)
+        for _ in range(chance.randint(1, 3)):
+            data[chance.randrange(len(data))] = chance.choice(b"[({<>)NTiglusrc\0\1\x7f\xff")
+        files.append(bytes(data))
+    tracemalloc.start()
+    try:
+        for number, damaged in enumerate(files):
+            path.write_bytes(damaged)
+            os.utime(path, (number, number))
+            assert isinstance(second.read(), Health)
+            assert tracemalloc.get_traced_memory()[1] < 4 << 20
+    finally:
+        tracemalloc.stop()
+
+
 @pytest.mark.timeout(10)
 def test_fifo(board: Callable[..., Board], shared: Path) -> None:
     """A FIFO in place of a result or a lock does not block a reader."""
@@ -363,7 +392,9 @@ def test_large_file(board: Callable[..., Board], shared: Path, size: int, known:
     first, second = board(), board()
     first.post(KNOWN)
     (path,) = (path for path in shared.glob(f"*/{PROBES}*") if not path.suffix)
-    os.truncate(path, size)
+    data = path.read_bytes()
+    padding = size - len(data) - len(marshal.dumps("", module.FORMAT))
+    path.write_bytes(data + marshal.dumps("x" * padding, module.FORMAT))
     assert second.read() == known
 
 

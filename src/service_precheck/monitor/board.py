@@ -447,10 +447,10 @@ class Board:
                 data = os.read(file, size)
             finally:
                 os.close(file)
-            if self.user != os.geteuid() and not _is_plain(data):
+            if not _is_plain(data):
                 return None
-            health = restored(marshal.loads(data))  # noqa: S302 the data is plain, or from this user
-        except (OSError, EOFError, LookupError, TypeError, ValueError):
+            health = restored(marshal.loads(data))  # noqa: S302 the data is plain
+        except (OSError, EOFError, LookupError, RecursionError, TypeError, ValueError):
             return None
         return health if isinstance(health, Health) else None
 
