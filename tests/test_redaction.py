@@ -247,3 +247,11 @@ def test_byte_escapes_do_not_hide_a_secret(escapes: str) -> None:
     with Secrets():
         keep_secret("Zq7x§Kw9vTr4mLp2s")
         assert printable(f"got 'Zq7x{escapes}Kw9vTr4mLp2s'") == "got '***'"
+
+
+def test_a_trimmed_secret() -> None:
+    """A program may repeat a secret without the white space around it."""
+    with Secrets():
+        keep_secret("  Zq7@Xw9\n")
+        keep_secret("    ")
+        assert printable("bad Zq7@Xw9 here") == "bad *** here"

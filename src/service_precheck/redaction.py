@@ -39,7 +39,9 @@ _LAYERS = 3
 def redact(text: str, secrets: Secrets) -> str:
     """Return `text` with `***` in place of each word that contains a secret, or a part of one."""
     if secrets.forms is None:
-        hidden = {value for value in secrets.values if not _is_public(value, secrets.public)}
+        # Many programs remove the white space around a value.
+        values = {*secrets.values, *(one.strip() for one in secrets.values if one.strip()[2:])}
+        hidden = {value for value in values if not _is_public(value, secrets.public)}
         # A server may leave a part of a secret as it is, although this part looks like an escape.
         plain = {one for value in hidden for _, one in _decodings(value) if len(one) >= SHORTEST}
         forms = {form for value in hidden for form in (value, *_spellings(value))}
