@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.targets.grammar import leaves, parse_all
+from service_precheck.targets.grammar import leaves, parse, parse_all
 
 NOTE = "the gate does not know ?magic=, and ignores it"
 
@@ -28,3 +28,17 @@ def test_an_unknown_parameter_gets_a_note(text: str, notes: tuple[str, ...]) -> 
     """The note names each parameter that the gate ignores, unless it is harmless or may be part of a password."""
     (target,) = leaves(parse_all([(text, "f:1")]))
     assert target.notes == notes
+
+
+@pytest.mark.parametrize(
+    ("query", "note"),
+    [
+        ("password=Zq7&Xw9=1", "a parameter, and ignores it"),
+        ("password=Zq7&Xw9=1&b=2", "2 parameters, and ignores them"),
+        ("magic=1&password=Zq7&Xw9=1", "?magic=, another parameter, and ignores them"),
+    ],
+)
+def test_no_names_after_a_password(query: str, note: str) -> None:
+    """The rest of a password after a bare & looks like a parameter. The note only counts these parameters."""
+    (target,) = leaves(parse(f"jdbc:postgresql://db/shop?user=app&{query}"))
+    assert target.notes == (f"the gate does not know {note}",)

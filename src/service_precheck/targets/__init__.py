@@ -486,7 +486,7 @@ class Target(Frozen):
         # A part without a value may be the end of a password.
         unknown = [name for name, value in self.parameters if value and name.lower() not in names]
         if unknown:
-            self.add_note(unknown_note(unknown))
+            self.add_note(unknown_note(unknown, self.query))
 
     def __str__(self) -> str:
         """Return the target with its options, with its secrets masked."""
@@ -617,12 +617,18 @@ _PLAIN = frozenset(
 )
 
 
-def unknown_note(names: Collection[str]) -> str:
-    """Return the note about parameters of a URL that the gate does not know."""
+def unknown_note(names: Collection[str], url: str) -> str:
+    """Return the note about parameters of a URL that the gate does not know. It names none after a password."""
     # If a password contains an &, its end looks like another parameter.
-    shown = [f"?{one}=" for one in dict.fromkeys(names) if one.isidentifier()]
-    pronoun = "them" if len(shown) > 1 else "it"
-    return f"the gate does not know {', '.join(shown) or 'a parameter'}, and ignores {pronoun}"
+    after = percent_decoded(url[password_start(url) or len(url) :])
+    shown = [f"?{one}=" for one in dict.fromkeys(names) if one.isidentifier() and one not in after]
+    count = len(set(names))
+    if more := count - len(shown):
+        other = "other " if shown else ""
+        shown.append(
+            f"{more} {other}parameters" if more > 1 else f"{'another' if shown else 'a'} parameter"
+        )
+    return f"the gate does not know {', '.join(shown)}, and ignores {'them' if count > 1 else 'it'}"
 
 
 def quoted(text: str, also: bytes = b"") -> str:

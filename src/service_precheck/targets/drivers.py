@@ -155,7 +155,7 @@ def translated(text: str, findings: Findings) -> str:
             _without_conflicts(address.options, address.for_queries) + address.for_queries
         )
     if address.unknown:
-        findings.notes.append(unknown_note(address.unknown))
+        findings.notes.append(unknown_note(address.unknown, url))
     return _written(name, address, given)
 
 
