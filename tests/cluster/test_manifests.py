@@ -258,9 +258,13 @@ def test_chart_renders(charts: Path) -> None:
     }
     error = program("helm", *words, "--set-json", "gate.targets=[]", fails=True)
     assert "targets is empty" in error
-    assert gate('gate.targets=["a:1", "{{ if .Values.no }}b:1{{ end }}"]')["args"] == ["a:1"]
-    unset = 'gate.targets=["a:1", "{{ .Values.no }}"]'
-    assert "set its value" in program("helm", *words, "--set-json", unset, fails=True)
+    for empty in (
+        "{{ .Values.no }}",
+        "{{ if .Values.image }}{{ .Values.no }}{{ end }}",
+        "{{ if .Values.no }}b:1{{ else }}{{ .Values.no }}{{ end }}",
+    ):
+        unset = f'gate.targets=["a:1", "{empty}"]'
+        assert "set its value" in program("helm", *words, "--set-json", unset, fails=True)
     assert "REPOSITORY:TAG" in program("helm", *words, "--set=gate.image.tag=1", fails=True)
     secret = {"name": "B", "valueFrom": {"secretKeyRef": {"name": "s", "optional": True}}}
     long = '{{ required "' + "set this value, " * 9 + '" .Values.word }}'
@@ -269,6 +273,21 @@ def test_chart_renders(charts: Path) -> None:
     found = gate(f"gate.env={env}", f"word={json.dumps(word)}")["env"]
     assert found == [{"name": "A", "value": word}, secret]
     assert "Error" not in program("helm", "lint", str(charts))
+
+
+def test_chart_with_a_conditional_target(charts: Path) -> None:
+    """The README's template adds a target if its condition is true. The target must then have a value."""
+    page = (EXAMPLES / "helm" / "README.md").read_text()
+    (block,) = re.findall(r"```yaml\n( +initContainers:.*?)```", page, re.DOTALL)
+    (charts / "templates" / "shop.yaml").write_text(f"spec:\n{block}")
+    words = ("template", "shop", str(charts), "--show-only=templates/shop.yaml", "--set")
+    for values, added in (
+        ("redis.enabled=false", []),
+        ("redis.enabled=true,redis.url=r:1", ["r:1"]),
+    ):
+        (gate,) = yaml.safe_load(program("helm", *words, values))["spec"]["initContainers"]
+        assert gate["args"][1:] == added
+    assert "set its value" in program("helm", *words, "redis.enabled=true", fails=True)
 
 
 def test_chart_installs(charts: Path, namespace: Namespace) -> None:

@@ -10,11 +10,10 @@ The gate's init container. Takes a list of two: the chart's scope, and the value
 {{- $targets := list -}}
 {{- range $gate.targets -}}
 {{- $target := tpl . $scope | trim -}}
-{{- if $target -}}
-{{- $targets = append $targets $target -}}
-{{- else if not (regexMatch "^\\s*{{-?\\s*if " .) -}}
-{{- fail (printf "precheck: the target %q is empty; set its value, or put the target into an if" .) -}}
+{{- if not $target -}}
+{{- fail (printf "precheck: the target %q is empty; set its value, or add the target only if you need it, as the chart's README shows" .) -}}
 {{- end -}}
+{{- $targets = append $targets $target -}}
 {{- end -}}
 {{- if not $targets -}}
 {{- fail "precheck: targets is empty; list at least one target, or remove the gate" -}}
