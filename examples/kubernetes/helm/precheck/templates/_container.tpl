@@ -19,7 +19,7 @@ The gate's init container. Takes a list of two: the chart's scope, and the value
 {{- fail "precheck: targets is empty; list at least one target, or remove the gate" -}}
 {{- end -}}
 - name: {{ $gate.name | default "precheck" }}
-  image: {{ $gate.image | default "service-precheck" }}
+  image: {{ tpl ($gate.image | default "service-precheck") $scope | required "precheck: image is empty; set its value" | quote }}
   imagePullPolicy: {{ $gate.imagePullPolicy | default "IfNotPresent" }}
   args:
     {{- range $gate.args }}
@@ -38,7 +38,7 @@ The gate's init container. Takes a list of two: the chart's scope, and the value
   {{- end }}
   {{- with $gate.volumeMounts }}
   volumeMounts:
-    {{- toYaml . | nindent 4 }}
+    {{- include "precheck.expanded" (list $scope .) | fromJsonArray | toYaml | nindent 4 }}
   {{- end }}
   resources:
     {{- $gate.resources | default (include "precheck.resources" . | fromYaml) | toYaml | nindent 4 }}
