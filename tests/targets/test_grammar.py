@@ -505,6 +505,16 @@ def test_each_mistake_has_a_correction(text: str, wrong: str, right: str) -> Non
     assert all(mistake.place == "argument 1" for mistake in found)
 
 
+@pytest.mark.parametrize("login", ["postgres", "postgres:postgres", "app:sql"])
+@pytest.mark.parametrize("scheme", ["postgres", "postgresql"])
+def test_a_login_does_not_mask_the_scheme(scheme: str, login: str) -> None:
+    """A mask in the scheme would damage the message, and give the login away."""
+    (option,) = mistakes(f"{scheme}://{login}@postgres/shop#rol=primary")
+    assert option.wrong == "postgresql:// has no option #rol"
+    (port,) = mistakes(f"{scheme}://{login}@db:0/shop")
+    assert port.given.replace("app:", "").replace("***:", "") == f"{scheme}://***@db:0/shop"
+
+
 def test_all_mistakes_come_at_once() -> None:
     """The error lists all mistakes in all targets, each with its place."""
     with pytest.raises(OperatorError) as raised:

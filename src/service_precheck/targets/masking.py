@@ -325,7 +325,7 @@ class _View:
         if shown not in self._shown:
             return self._hide(shown)
         for secret in self._in_the_open:
-            shown = shown.replace(secret, "***")
+            shown = _without(secret, shown)
         return shown
 
     def message(self, text: str) -> str:
@@ -334,8 +334,17 @@ class _View:
 
     def _hide(self, text: str) -> str:
         for fragment in self._fragments:
-            text = text.replace(fragment, "***")
+            text = _without(fragment, text)
         return text
+
+
+def _without(secret: str, text: str) -> str:
+    """Mask a secret in a text, except inside one of our schemes. `***ql://` would give `postgres` away."""
+    kept = [f"{name}://" for name in (*schemes.BUILT_IN, *schemes.ALIASES) if secret in name]
+    if not kept:
+        return text.replace(secret, "***")
+    pattern = "|".join(map(re.escape, (*kept, secret)))
+    return re.sub(pattern, lambda found: found[0] if found[0] in kept else "***", text)
 
 
 def _longest_first(texts: set[str]) -> list[str]:
