@@ -98,6 +98,17 @@ class Explainer:
         """Add a mistake. If possible, suggest the whole target as `corrected`, followed by `after`."""
         self._findings.add(self._text, wrong, right, corrected and suggestion(corrected) + after)
 
+    def _with_address(self, old: Sequence[str], new: str) -> str:
+        """Return the whole target, with `new` in place of each `HOST:PORT` that is in `old`."""
+        start = self._text.index("://") + 3 if self._prefix else 0
+        authority = re.split(r"[/?#]", self._text[start:], maxsplit=1)[0]
+        hosts = ",".join(
+            new if one in old else one for one in authority.rpartition("@")[2].split(",")
+        )
+        before = self._text[: start + authority.rfind("@") + 1]
+        corrected = f"{before}{hosts}{self._text[start + len(authority) :]}"
+        return "" if corrected == self._text else corrected
+
     def _assume(self, name: str) -> Scheme | None:
         """Return the scheme that the user probably meant. Its table then decides which options are secrets."""
         scheme = schemes.load(name)
@@ -469,15 +480,18 @@ class Explainer:
             return True
         if "$" in where:
             self.shell_variable()
+        elif is_address(where) and self._scheme.form == "name":
+            self._add("an IPv6 address needs brackets", suggestion(f"[{where}]:PORT"))
         elif is_address(where):
-            right = f"[{where}]:PORT" if self._scheme.form == "name" else f"{prefix}[{where}]{port}"
-            self._add("an IPv6 address needs brackets", suggestion(right))
+            corrected = self._with_address([where], f"[{where}]{port}")
+            self._add("an IPv6 address needs brackets", "put it between [ and ]", corrected)
         elif not host and self._scheme.option("unix-socket") is not None and "sock" in text:
             self._add("the host is missing", f"write {prefix}localhost#unix-socket=PATH")
         elif not host:
-            rest = text.removeprefix(prefix)
-            corrected = f"{prefix}HOST{rest}" if rest[:1] in ("/", ":") else ""
-            self._add("the host is missing", f"write {prefix}HOST{port}", corrected)
+            corrected = self._with_address(
+                [where], f"HOST{':PORT' if where == ':' else where or port}"
+            )
+            self._add("the host is missing", "add the server's name or address", corrected)
         elif parenthesis and not prefix and word.strip().isalpha():
             self._group(word)
         elif " " in where or ";" in where:
@@ -546,6 +560,7 @@ class Explainer:
         if self.several_urls() or (port and self._prefix and self._cut_login()):
             return
         front, separator, rest = self._text.removeprefix(self._prefix).partition("://")
+        shown = _bracketed(host)
         if not port and self._prefix == "s3://":
             wrong = "s3:// needs the server's host and port before the bucket"
             self._bucket(wrong, self._text.partition("://")[2])
@@ -560,10 +575,11 @@ class Explainer:
             # etcd's own tools write `http://etcd:2379`.
             self._add("the target has two schemes", "keep one of them", f"{self._prefix}{rest}")
         elif not port:
-            self._add("the port is missing", suggestion(f"{self._prefix}{_bracketed(host)}:PORT"))
+            corrected = self._with_address([shown, f"{shown}:"], f"{shown}:PORT")
+            self._add("the port is missing", "add it after the host, as in HOST:PORT", corrected)
         elif port[0] == " " and port.strip().isdecimal():
-            right = f"{self._prefix}{_bracketed(host)}:{port.strip()}"
-            self._add("there is a space before the port", suggestion(right))
+            corrected = self._with_address([f"{shown}:{port}"], f"{shown}:{port.strip()}")
+            self._add("there is a space before the port", "remove it", corrected)
         elif (" " in port.strip() or ";" in port) and host not in schemes.BUILT_IN:
             self._several_words()
         elif port.isdecimal() or not self._missing_slashes(host):
