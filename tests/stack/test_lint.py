@@ -504,6 +504,8 @@ def test_a_shell_in_the_image_of_the_gate(image: str, rules: list[str]) -> None:
         ("any(exec:///bin/check,b:80)", {}, False),
         ("-- python", {"image": "service-precheck:0.1.0-django"}, False),
         ("-- python", {"image": "shop/precheck"}, False),
+        ("", {"command": ["mysql://app:secret99@b:80"]}, True),
+        ("", {"command": ["python3", "-V"]}, False),
         ("-- python", {"image": "shop", "command": ["service-precheck"]}, False),
     ],
 )

@@ -105,6 +105,11 @@ def _gates(workload: Workload, graph: Graph) -> Iterator[Finding]:
             wrong = f"the container {text_of(container, 'name')} runs {program}, but the gate's image has no shell"
             right = "remove command, and write the targets into args"
             yield Finding(ERROR, "shell", workload, wrong, right)
+        elif not is_gate(container) and lacks(program, container, workload, graph.stack):
+            # The message omits the command, because a target may contain a password.
+            wrong = f"the command of the container {text_of(container, 'name')} is not a program in the gate's image"
+            right = "remove command, and write the targets into args"
+            yield Finding(ERROR, "program", workload, wrong, right)
         if not is_gate(container):
             continue
         found = gate(container, workload, graph.stack)
