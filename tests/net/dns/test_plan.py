@@ -101,6 +101,23 @@ def test_outside_a_cluster_every_name_is_tried_at_each_poll() -> None:
     assert planned("db", Config(OFFICE.servers)) == [f"db {EACH}"]
 
 
+@pytest.mark.parametrize(
+    ("search", "suffixes"),
+    [
+        # A laptop, or a pod with the search list of its node.
+        ("corp.example", [""]),
+        ("corp.example cluster.local", ["", ".cluster.local"]),
+        ("shop.svc.k8s.example k8s.example corp.example", ["", ".k8s.example"]),
+        ("shop.svc.k8s.example svc.k8s.example corp.example", [""]),
+    ],
+)
+def test_a_name_with_svc_gets_only_a_clusters_domain(search: str, suffixes: list[str]) -> None:
+    """This is also true without a pod's search list. Then the name as written counts, too, because a tool
+    such as Telepresence may resolve it."""
+    config = Config(FOUR.servers, tuple(search.split()))
+    assert planned("db.shop.svc", config) == [f"db.shop.svc{one} {EACH}" for one in suffixes]
+
+
 def test_only_the_clusters_own_domain_is_free_of_wildcards() -> None:
     """Names in the cluster's own domain need no check for wildcards. With the domain `cluster.local`,
     this does not apply to `mycluster.local`."""
@@ -174,5 +191,7 @@ def test_every_plan_matches_the_c_library(
     assert name in names or name.endswith(".svc")
     if len(names) > 1:
         rest = [f"{name}.{suffix}" for suffix in search if len(name) + 1 + len(suffix) <= 253]
+        if name.endswith(".svc"):
+            rest = [one for one in rest if one == f"{name}.cluster.local"]
         written = [name] * (name in names)
         assert names == (written + rest if name.count(".") >= ndots else rest + written)

@@ -65,11 +65,11 @@ def plan(name: str, config: Config, absolute: bool = False) -> tuple[Candidate, 
         if len(bare) + len(suffix) < 253
     ]
     likely = [candidate for candidate in candidates if zone and candidate.when is EACH]
-    if zone and bare.endswith(".svc"):
-        # Only the cluster has names like this one.
+    if bare.endswith(".svc"):
+        # Only a cluster has names like this one, wherever the gate runs.
         if likely:
             return tuple(likely)
-        candidates = [candidate for candidate in candidates if candidate.trusted]
+        candidates = [one for one in candidates if _is_cluster_domain(one.suffix, config.search)]
     as_written = Candidate(
         bare,
         "",
@@ -80,6 +80,11 @@ def plan(name: str, config: Config, absolute: bool = False) -> tuple[Candidate, 
     if bare.count(".") >= config.ndots:
         return (as_written, *candidates)
     return (*candidates, as_written)
+
+
+def _is_cluster_domain(suffix: str, search: tuple[str, ...]) -> bool:
+    """Return True if a search domain is the default domain of clusters, or follows `svc` in another one."""
+    return suffix == "cluster.local" or any(f".{s}".endswith(f".svc.{suffix}") for s in search)
 
 
 def _service(name: str, namespace: str) -> str:

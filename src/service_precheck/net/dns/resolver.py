@@ -161,7 +161,9 @@ class Resolver:
             if sys.platform == "darwin" and server is None:
                 from . import macos
 
-                known = _of_types(rtypes, macos.addresses(name, deadline))
+                # A final dot keeps macOS from adding its own search domains.
+                dot = "." * name.lower().endswith(".svc")
+                known = _of_types(rtypes, macos.addresses(name + dot, deadline))
                 if known:
                     return Found(name, known, name, "the settings of macOS")
             raise
