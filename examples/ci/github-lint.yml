@@ -1,5 +1,5 @@
 # This job fails if a pod in the folder `deploy` can never start, for example because two workloads
-# wait for each other.
+# wait for each other. If the manifests do not set their namespace, add `-n NAMESPACE`.
 name: manifests
 on: [pull_request]
 permissions:

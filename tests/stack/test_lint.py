@@ -785,6 +785,35 @@ def test_a_gate_with_unknown_values_waits(tmp_path: Path) -> None:
     assert "1 of 1 workload waits for something" in lint(str(tmp_path)).stdout
 
 
+@pytest.mark.parametrize(
+    ("target", "advice"),
+    [
+        ("b.shop.svc:81", "add -n shop"),
+        ("kube://shop/service/c", "add -n shop"),
+        ("b.shop:81", "add -n NAMESPACE"),
+    ],
+)
+def test_lint_names_the_targets_that_it_skips(tmp_path: Path, target: str, advice: str) -> None:
+    """Without `-n`, a wait that names the namespace leads out of the files."""
+    things = [workload("a", target), workload("b"), service("b")]
+    (tmp_path / "a.yaml").write_text(yaml.safe_dump_all(things))
+    done = lint(str(tmp_path))
+    assert done.status == 0
+    assert done.stdout.endswith(", 1 target skipped\n")
+    assert advice in done.stderr
+    assert advice in lint("-o", "json", str(tmp_path)).stderr
+    done = lint("-n", "shop", str(tmp_path))
+    assert "skipped" not in done.stdout + done.stderr
+
+
+def test_lint_names_the_variables_that_it_cannot_know(tmp_path: Path) -> None:
+    """A host from a Secret can be wrong without a finding."""
+    (tmp_path / "a.yaml").write_text(yaml.safe_dump(with_secrets("$(USER):80")))
+    assert lint(str(tmp_path)).stderr.splitlines() == [
+        "precheck lint: skipped parts of the targets with $(USER): the values are unknown"
+    ]
+
+
 def with_secrets(target: str, **fields: object) -> Json:
     """Return a workload whose gate gets USER and PASSWORD from a Secret."""
     source = {"secretKeyRef": {"name": "x", "key": "y"}}

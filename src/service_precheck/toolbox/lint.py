@@ -12,7 +12,7 @@ from ..model import escaped
 from ..stack.diagram import diagram
 from ..stack.lint.graph import Graph
 from ..stack.lint.manifests import Manifests
-from ..stack.lint.rules import ERROR, findings
+from ..stack.lint.rules import ERROR, findings, skipped
 from ..stack.waits import containers, gate, is_gate
 from ..targets import TEXT, Option, choice
 from .targets import MISTAKE, help_text, with_long_options
@@ -68,11 +68,12 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     graph = Graph(manifests.stack)
     found = sorted(findings(graph), key=lambda one: one.level != ERROR)
     if count := len(manifests.templates):
-        skipped, them = ("1 template", "it") if count == 1 else (f"{count} templates", "them")
+        templates, them = ("1 template", "it") if count == 1 else (f"{count} templates", "them")
         sys.stderr.write(
-            f"precheck lint: skipped {skipped} of a Helm chart; to check {them}, run "
+            f"precheck lint: skipped {templates} of a Helm chart; to check {them}, run "
             "helm template . | precheck lint -\n"
         )
+    sys.stderr.writelines(f"precheck lint: {escaped(note, 2000)}\n" for note in _notes(graph))
     if options["output"] == "json":
         document = {"v": VERSION, "findings": [_fields(one) for one in found]}
         sys.stdout.write(json.dumps(document, indent=2) + "\n")
@@ -80,6 +81,30 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
         lines = diagram(_arrows(graph)) if options["output"] == "mermaid" else _lines(found, graph)
         sys.stdout.writelines(f"{line}\n" for line in lines)
     return int(any(one.level == ERROR for one in found))
+
+
+def _notes(graph: Graph) -> Iterator[str]:
+    """Yield a sentence for each reason why lint could not check some waits."""
+    outside: dict[str, set[str]] = {}
+    for name, namespace in skipped(graph):
+        outside.setdefault(namespace, set()).add(name)
+    for namespace, names in sorted(outside.items()):
+        reason = (
+            f"the files have no objects in the namespace {namespace}; if you apply them there, add -n {namespace}"
+            if namespace
+            else "not found in the files; for a name like SERVICE.NAMESPACE, add -n NAMESPACE"
+        )
+        yield f"skipped {', '.join(sorted(names))}: {reason}"
+    unknown = {
+        f"$({name})"
+        for workload in graph.waits
+        for one, _ in containers(workload)
+        if is_gate(one)
+        for name in gate(one, workload, graph.stack).unknown
+    }
+    if unknown:
+        names_text = ", ".join(sorted(unknown))
+        yield f"skipped parts of the targets with {names_text}: the values are unknown"
 
 
 def _lines(found: list[Finding], graph: Graph) -> Iterator[str]:
@@ -99,6 +124,8 @@ def _lines(found: list[Finding], graph: Graph) -> Iterator[str]:
     errors = sum(one.level == ERROR for one in found)
     counts = ((errors, "error"), (len(found) - errors, "warning"))
     total = ", ".join(f"{count} {name}{'s' * (count != 1)}" for count, name in counts)
+    if count := len(set(skipped(graph))):
+        total += f", {count} target{'s' * (count != 1)} skipped"
     workloads = f"{len(graph.waits)} workload{'s' * (len(graph.waits) != 1)}"
     verb = "waits" if 1 in (waiting, len(graph.waits)) else "wait"
     yield f"{waiting} of {workloads} {verb} for something: {total}"

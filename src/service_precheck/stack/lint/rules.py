@@ -83,6 +83,21 @@ def findings(graph: Graph) -> Iterator[Finding]:
             yield finding
 
 
+def skipped(graph: Graph) -> Iterator[tuple[str, str]]:
+    """Yield each host or object outside the files that a workload waits for, and its namespace or ""."""
+    for workload, waits in graph.waits.items():
+        for target in (one for wait in waits if wait.is_sure for one in targets_of(wait.node)):
+            if target.scheme.name == "kube":
+                namespace = Spec(target).namespace or workload.namespace
+            elif target.host and target.host not in LOCAL:
+                place = place_of(target.host, workload.namespace, graph.stack)
+                namespace = place.namespace if place else ""
+            else:
+                continue
+            if namespace not in graph.stack.namespaces:
+                yield target.where() or str(target), namespace
+
+
 def _all(graph: Graph) -> Iterator[Finding]:
     for workload, waits in graph.waits.items():
         yield from _gates(workload, graph)
