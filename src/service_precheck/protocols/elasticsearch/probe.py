@@ -92,7 +92,7 @@ SCHEMES = (
         probe,
         proves="the cluster has a master, and as many active shards as `status` requires",
         not_proves="that a search or a write succeeds",
-        example="elasticsearch://search.logs#index=orders#status=green#nodes=3",
+        example="elasticsearch://search.logs.svc#index=orders#status=green#nodes=3",
         cost="one request that the server answers from memory, and one more for each `index`; without `index`, "
         "`writable` adds one request; it also adds one for each alias",
         logins=("Basic", "ApiKey", "Bearer", "client certificate"),
