@@ -175,6 +175,8 @@ bundle exec rails db:version | exec:///usr/local/bin/bundle#arg=exec#arg=rails#a
 db:5432 -t 30 | --timeout 30s db:5432
 mysql -h db -u app -p$PW shop -e "select 1" | mysql://db/shop#user=app#password-env=PW
 mysql -h db -u $(NAME) -D shop -e "SELECT 1 FROM Orders;" | mysql://db/shop#user=$(NAME)#table=Orders
+mysql -h db -u app shop -e "SELECT 1 FROM DUAL" | mysql://db/shop#user=app
+mysql -h db -u app shop -e "select 1 from dual limit 1;" | mysql://db/shop#user=app
 mysql -h db -e "use shop" | mysql://db/shop#user=USER
 mysqladmin status -h db -u app -p$PW | mysql://db#user=app#password-env=PW
 psql -h db -U app -d shop -c "select * from Migrations" | postgresql://db/shop#user=app#password-env=PGPASSWORD#table=migrations
@@ -353,6 +355,8 @@ def test_a_migration_is_not_a_target(command: str) -> None:
         # Each of these contains a part that a target would lose.
         "psql -h db -U app -c 'select 1 from jobs where done'",
         "psql -h db -U app -c 'select * from a' -c 'select 1'",
+        "psql -h db -U app -d shop -c 'select 1 from current_user'",
+        "mysql -h db -u app shop -e 'select * from dual'",
         "PGHOST=db pg_isready -q",
         "nc -6 -z db 5432",
         "nc -4z db 5432",

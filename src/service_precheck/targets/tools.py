@@ -49,6 +49,8 @@ _ANY_QUERY = {
     "mysql": rf"{_SELECT}|(?i:show (databases|status)|status|exit|quit)|\\q",
     "psql": rf"{_SELECT}|\\(q|l|conninfo)",
 }
+# PostgreSQL reads these keywords after FROM as functions, not as tables.
+_SQL_VALUES = r"(?i)(current_|session_|system_)?user|current_(catalog|date|role|schema)|(current_|local)time(stamp)?"
 # A plain variable as shells and Kubernetes write it. `${PORT:-80}`, `$1` and `$(hostname)` have no translation.
 VARIABLE = re.compile(r"\$(?:\{([A-Za-z_]\w*)\}|([A-Za-z_]\w*)|\(([A-Z_][A-Z_\d]*)\))")
 
@@ -212,9 +214,15 @@ def _table(client: str, query: str) -> str:
     if re.fullmatch(_ANY_QUERY[client], _statement(query)):
         return ""
     pattern = r"(?i)select (?:\*|1|count\(\*\)) from ([\w.]+)(?: limit \d+)?"
-    if found := re.fullmatch(pattern, _statement(query)):
-        return f"#table={found[1]}"
-    raise Unknown
+    found = re.fullmatch(pattern, _statement(query))
+    if not found or (client == "psql" and re.fullmatch(_SQL_VALUES, found[1])):
+        raise Unknown
+    if client == "mysql" and found[1].lower() == "dual":
+        # DUAL means "no table", so `SELECT *` fails.
+        if " * " in found[0]:
+            raise Unknown
+        return ""
+    return f"#table={found[1]}"
 
 
 def _used(query: str) -> str:
