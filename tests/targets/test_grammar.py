@@ -432,6 +432,7 @@ def test_which_scheme_a_bare_target_has() -> None:
         ("a" * 64, "longer than 63 characters", "at most 63"),
         (".".join(["a" * 60] * 5), "the host name has 304 characters", "at most 253"),
         ("a_b:80#nmae=x", "tcp:// has no option #nmae", "write #name=TEXT"),
+        ("exec:///bin/sh#arg=-c#arg=x${#a}", "has no option #a}", "or write %23 if the # is"),
         ("http://a#code=204", "http:// has no option #code", "write http://a#status=204"),
         ("https://a#cacert=/x", "https:// has no option #cacert", "write https://a#ca=/x"),
         ("https://a#skip-verify", "has no option #skip-verify", "write https://a#insecure"),

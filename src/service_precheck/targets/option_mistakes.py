@@ -139,7 +139,11 @@ class OptionExplainer(Explainer):
         near = name if name in names else self._guess(given, names)
         option = next((option for option in table if option.name == near), None)
         if option is None:
-            self._findings.add(f"#{text}", wrong, f"use one of {', '.join(names)}")
+            right = f"use one of {', '.join(names)}"
+            before = self._text.partition(f"#{text}")[0]
+            if "=" in before.partition("#")[2].rpartition("#")[2]:
+                right += ", or write %23 if the # is part of the value before it"
+            self._findings.add(f"#{text}", wrong, right)
             return
         self._findings.unread.add(near)
         if not option.many and f"#{near}=" in self._text:
