@@ -1314,3 +1314,35 @@ def test_a_refusal_of_a_gate_that_a_probe_contradicts() -> None:
     snapshot.one("Pod", "api")["spec"]["containers"][0]["readinessProbe"] = probe
     answer = "web is not up: api:80 passes its readiness probe, but web has not reached it."
     assert first_line(snapshot, "web") == answer
+
+
+def test_pods_at_different_stages_of_their_start() -> None:
+    """A workload that is only starting appears once, with a row for each stage."""
+    snapshot = Snapshot.of("47")
+    snapshot.one("StatefulSet", "db")["spec"].update(replicas=2, podManagementPolicy="Parallel")
+    new = copy.deepcopy(snapshot.one("Pod", "db"))
+    new["metadata"].update(name="db-1", uid="db-1", creationTimestamp=ago(snapshot, 3))
+    new["status"] = {"phase": "Pending"}
+    snapshot.objects.append(new)
+    text = snapshot.text("shop")
+    assert text.startswith("Nothing is broken: db has been starting")
+    assert "db-1  has been getting its image" in text
+    assert text.count("Next: ") == 1
+    assert "the same goes" not in text
+
+
+def test_nothing_needs_fixing_while_alternatives_start() -> None:
+    """The remark about fixing only some causes needs something that is broken."""
+    snapshot = Snapshot.of("44")
+    (gate,) = snapshot.one("Pod", "shop")["spec"]["initContainers"]
+    gate["args"] = [f"any({', '.join(gate['args'])})"]
+    assert "Fixing only some of these may be enough for shop." in snapshot.text("shop")
+    snapshot.objects[:] = [one for one in snapshot.objects if one["kind"] != "Event"]
+    for pod in (one for one in snapshot.objects if one["kind"] == "Pod"):
+        if not pod["metadata"]["name"].startswith("shop"):
+            pod["spec"]["nodeName"] = "node"
+            pod["status"] = {"phase": "Pending"}
+    text = snapshot.text("shop")
+    assert text.startswith("Nothing is broken")
+    assert text.count("Next: ") == 2
+    assert "Fixing" not in text

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 
-from .answer import Cause, listed
+from .answer import STARTING, Cause, listed
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ def merged(cluster: Cluster, known: dict[Subject, list[Step]]) -> dict[Subject, 
     groups: dict[object, dict[Step, Cause]] = {}
     for step in (step for own in known.values() for step in own):
         if isinstance(cause := step.to, Cause):
-            key = keys.setdefault(cause, (cause.kind, cause.evidence) if cause.evidence else cause)
+            key = keys.setdefault(cause, _key(step, cause))
             groups.setdefault(key, {})[step] = cause
     shared = {key: _shared(cluster, group) for key, group in groups.items()}
     return {
@@ -34,6 +34,14 @@ def merged(cluster: Cluster, known: dict[Subject, list[Step]]) -> dict[Subject, 
     }
 
 
+def _key(step: Step, cause: Cause) -> object:
+    """Return a value that is the same for causes that belong together."""
+    if cause.kind == STARTING and not step.target:
+        # The pods of a workload are often at different stages of their start.
+        return step.subject.workload
+    return (cause.kind, cause.evidence) if cause.evidence else cause
+
+
 def _shared(cluster: Cluster, group: dict[Step, Cause]) -> Cause:
     """Return one cause for a group of steps. Its objects and its advice include all that must be corrected."""
     steps = sorted(group, key=lambda step: step.subject.name)
@@ -41,7 +49,7 @@ def _shared(cluster: Cluster, group: dict[Step, Cause]) -> Cause:
     sentence = first.sentence
     # The pods of an operator are workloads of their own, but they share their sentence.
     others = {group[step]: step.subject.workload for step in steps if group[step] != first}
-    if others:
+    if others and first.kind != STARTING:
         sentence += f", and the same goes for {_few([*map(cluster.called, others.values())])}"
     workloads = list(dict.fromkeys(str(step.subject.workload) for step in steps))
     advice = re.sub(

@@ -104,7 +104,8 @@ def _remarks(answer: Answer) -> Iterator[str]:
         for one in answer.findings
         for key in {(x.subject, x.choice) for x in one.steps if x.choice}
     )
-    if names := dict.fromkeys(subject.name for (subject, _), count in choices.items() if count > 1):
+    names = dict.fromkeys(subject.name for (subject, _), count in choices.items() if count > 1)
+    if names and answer.verdict != STARTING:
         yield f"Fixing only some of these may be enough for {listed(names)}."
     counts = zip(answer.down, answer.ready_pods, strict=True)
     partly = [f"{one.name} ({_ready(count)})" for one, count in counts if count]
