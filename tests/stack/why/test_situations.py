@@ -1346,3 +1346,18 @@ def test_nothing_needs_fixing_while_alternatives_start() -> None:
     assert text.startswith("Nothing is broken")
     assert text.count("Next: ") == 2
     assert "Fixing" not in text
+
+
+WRONG_PAGE = "http://api:80/health: status is DOWN, expected UP [unexpected-body]"
+REFUSED = "api:80: refused the connection [refused]"
+
+
+@pytest.mark.parametrize("line", [WRONG_PAGE, REFUSED])
+@pytest.mark.parametrize(("port", "other", "name"), [(80, 81, "server"), (81, 80, "proxy")])
+def test_the_log_of_a_server(line: str, port: int, other: int, name: str) -> None:
+    """The command names the container that declares the port."""
+    snapshot = waiting_for_api(line)
+    containers = snapshot.one("Pod", "api")["spec"]["containers"]
+    containers[0].update(name="server", ports=[{"containerPort": port}])
+    containers.insert(0, {"name": "proxy", "ports": [{"containerPort": other}]})
+    assert re.search(rf"Next: kubectl logs api-\S+ -c {name}\b", snapshot.text("web"))

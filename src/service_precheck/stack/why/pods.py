@@ -155,6 +155,17 @@ class Pod(Workload):
         probed = (text(x, "port") or number(x, "port") for x in actions if x and not x.get("host"))
         return any(numbers.get(str(one), one) == numbers.get(str(port), port) for one in probed)
 
+    def server(self, port: int | str) -> Container:
+        """Return the container that declares this port, or else the one that kubectl would choose."""
+        for one in self.containers:
+            ports = parts(one.spec, "ports")
+            if any(port in (x.get("containerPort"), x.get("name")) for x in ports):
+                return one
+        name = text(
+            self.thing, "metadata", "annotations", "kubectl.kubernetes.io/default-container"
+        )
+        return next((one for one in self.main if one.name == name), self.main[0])
+
     def ports(self) -> dict[int, str]:
         """Return the ports that the containers declare or that their readiness probes use, and their names."""
         found: dict[int, str] = {}

@@ -113,11 +113,13 @@ class Symptoms:
             return few
         if pods and (found := self._server(target, service, pods, cause)):
             return found
-        server = pods[0] if pods and cause in _OF_SERVER else None
-        return self.reported(target.name, cause, server) if cause else None
+        if pods and cause in _OF_SERVER:
+            port = services.target_port(service, target.port or 0)
+            return self.reported(target.name, cause, pods[0].server(port))
+        return self.reported(target.name, cause) if cause else None
 
-    def reported(self, name: str, cause: str, server: Pod | None = None) -> Cause:
-        """Return a cause that only repeats the gate's. `server` is the pod that reports the problem, if any."""
+    def reported(self, name: str, cause: str, server: Container | None = None) -> Cause:
+        """Return a cause that only repeats the gate's. `server` is the container that reports the problem, if any."""
         meaning = _MEANINGS.get(cause, "is not ready")
         sentence = f"{name} {meaning}"
         if cause == "missing-object" and not name.startswith(("http", "file")):
@@ -126,8 +128,8 @@ class Symptoms:
             sentence = f"{name[4:].removesuffix(')')} is still there"
         owner, command = self._waiter, f"precheck causes {cause}"
         if server:
-            owner = self._cluster.subject(server).workload
-            command = self._cluster.command(server.namespace, f"logs {server.name}")
+            owner = self._cluster.subject(server.pod).workload
+            command = _logs(self._cluster, server)
         if cause == "starting":
             return Cause(STARTING, sentence, (), command)
         return Cause("dependency", sentence, (owner,), command)
@@ -178,8 +180,7 @@ class Symptoms:
             # Many loops print no status. Unless the connection fails, the answer must be wrong.
             log = cluster.requests.log(self._container)
             return None if fails_to_connect(log) else self._unfinished_rollout(service)
-        shown = next((f"{one} ({name})" for one, name in pod.ports().items() if name == port), port)
-        return not_listening(cluster, deaf[0], f"its port {shown}") if is_refused and deaf else None
+        return not_listening(cluster, deaf[0], port) if is_refused and deaf else None
 
     def _contradicted(self, target: Target, service: Service) -> Cause:
         """Return the cause that the container reports a refusal on a port that the kubelet reaches."""
@@ -354,16 +355,25 @@ class Symptoms:
         return Cause("dependency", sentence, (one,), command)
 
 
-def not_listening(cluster: Cluster, pod: Pod, port: str) -> Cause:
-    """Return the cause that a pod is ready, but refuses connections."""
+def not_listening(cluster: Cluster, pod: Pod, port: int | str = "") -> Cause:
+    """Return the cause that a pod is ready, but refuses connections. `port` is a number or a name, if known."""
+    named_ports = (f"{one} ({name})" for one, name in pod.ports().items() if name == port)
+    where = f"its port {next(named_ports, port)}" if port else "its port"
     workload = cluster.subject(pod).workload
     has_probe = any("readinessProbe" in one.spec for one in pod.main)
     may_start = not has_probe and cluster.now - pod.ready_since < STUCK
-    sentence = f"{cluster.called(workload)} runs, but nothing listens on {port}{' yet' * may_start}"
+    sentence = (
+        f"{cluster.called(workload)} runs, but nothing listens on {where}{' yet' * may_start}"
+    )
     other = ASK_AGAIN if has_probe else "if it is only slow, give it a readiness probe"
     advice = f"it must listen on this port, and on 0.0.0.0, not only on 127.0.0.1; {other}"
-    return Cause(
-        "port", sentence, (workload,), cluster.command(pod.namespace, f"logs {pod.name}"), advice
+    return Cause("port", sentence, (workload,), _logs(cluster, pod.server(port)), advice)
+
+
+def _logs(cluster: Cluster, container: Container) -> str:
+    """Return the command that shows the log of a container."""
+    return cluster.command(
+        container.pod.namespace, f"logs {container.pod.name} -c {container.name}"
     )
 
 

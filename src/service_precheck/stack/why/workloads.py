@@ -121,7 +121,7 @@ def _failed_job(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[Ste
     evicted = pods[0] if pods and pods[0].was_stopped else None
     words = f"describe {job}"
     if crashed and not evicted:
-        words = f"logs {job if len(pods) == 1 else crashed.pod.name}"
+        words = f"logs {job if len(pods) == 1 else crashed.pod.name} -c {crashed.name}"
     command = cluster.command(job.namespace, words)
     advice = "then fix it, and create the job again" if end else ""
     cause = Cause("job", f"the job {name} {state}", (job,), command, advice)
@@ -147,9 +147,7 @@ def _failed_job(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[Ste
 def _ready_too_early(cluster: Cluster, pod: Pod) -> list[Step]:
     """Return why a pod refuses connections although it is ready. Its command may still be waiting."""
     found = [step for container in pod.main for step in _waiting(cluster, container)]
-    return found or [
-        Step(cluster.subject(pod), "is ready", not_listening(cluster, pod, "its port"))
-    ]
+    return found or [Step(cluster.subject(pod), "is ready", not_listening(cluster, pod))]
 
 
 def _without_pods(cluster: Cluster, subject: Subject) -> Step:
