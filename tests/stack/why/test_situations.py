@@ -1361,3 +1361,13 @@ def test_the_log_of_a_server(line: str, port: int, other: int, name: str) -> Non
     containers[0].update(name="server", ports=[{"containerPort": port}])
     containers.insert(0, {"name": "proxy", "ports": [{"containerPort": other}]})
     assert re.search(rf"Next: kubectl logs api-\S+ -c {name}\b", snapshot.text("web"))
+
+
+@pytest.mark.parametrize("port", [9000, "web"])
+def test_the_advice_for_a_wrong_page(port: int | str) -> None:
+    """A health page often names the failing component, so the advice shows how to read it."""
+    snapshot = waiting_for_api(WRONG_PAGE)
+    snapshot.one("Service", "api")["spec"]["ports"][0]["targetPort"] = port
+    pod = snapshot.one("Pod", "api")
+    pod["spec"]["containers"][0]["ports"] = [{"containerPort": 9000, "name": "web"}]
+    assert f"run kubectl port-forward {pod['metadata']['name']} 8080:9000 " in snapshot.text("web")

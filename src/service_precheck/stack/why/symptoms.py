@@ -7,6 +7,7 @@ suspicions remain for them: a port that no container has, or a host outside the 
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 
 from ...errors import for_shell
 from ...kubernetes.objects import number, part, text
@@ -115,7 +116,10 @@ class Symptoms:
             return found
         if pods and cause in _OF_SERVER:
             port = services.target_port(service, target.port or 0)
-            return self.reported(target.name, cause, pods[0].server(port))
+            reported = self.reported(target.name, cause, pods[0].server(port))
+            if cause in WRONG_ANSWERS and target.scheme.name.startswith("http"):
+                return replace(reported, advice=_how_to_fetch(cluster, pods[0], port))
+            return reported
         return self.reported(target.name, cause) if cause else None
 
     def reported(self, name: str, cause: str, server: Container | None = None) -> Cause:
@@ -368,6 +372,13 @@ def not_listening(cluster: Cluster, pod: Pod, port: int | str = "") -> Cause:
     other = ASK_AGAIN if has_probe else "if it is only slow, give it a readiness probe"
     advice = f"it must listen on this port, and on 0.0.0.0, not only on 127.0.0.1; {other}"
     return Cause("port", sentence, (workload,), _logs(cluster, pod.server(port)), advice)
+
+
+def _how_to_fetch(cluster: Cluster, pod: Pod, port: int | str) -> str:
+    """Return advice on how to read a pod's whole HTTP response. The gate logs only the part that it checks."""
+    port = next((one for one, name in pod.ports().items() if name == port), port)
+    forward = cluster.command(pod.namespace, f"port-forward {pod.name} 8080:{port}")
+    return f"the full response may show what fails: run {forward} and request the same path at localhost:8080"
 
 
 def _logs(cluster: Cluster, container: Container) -> str:
