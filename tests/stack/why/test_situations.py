@@ -1371,3 +1371,16 @@ def test_the_advice_for_a_wrong_page(port: int | str) -> None:
     pod = snapshot.one("Pod", "api")
     pod["spec"]["containers"][0]["ports"] = [{"containerPort": 9000, "name": "web"}]
     assert f"run kubectl port-forward {pod['metadata']['name']} 8080:9000 " in snapshot.text("web")
+
+
+def test_a_closed_port_during_a_rollout() -> None:
+    """The new pod may listen, so the answer is about the rollout and not about the old pod."""
+    snapshot = waiting_for_api(REFUSED)
+    snapshot.one("Deployment", "api")["status"]["replicas"] = 2
+    new = copy.deepcopy(snapshot.one("Pod", "api"))
+    new["metadata"].update(name="api-new", creationTimestamp=ago(snapshot, 0))
+    new["metadata"]["labels"]["pod-template-hash"] = "new"
+    new["metadata"]["ownerReferences"][0]["name"] = "api-new"
+    new["status"] = {"phase": "Pending"}
+    snapshot.objects.append(new)
+    assert first_line(snapshot, "web") == "Nothing is broken: a pod of api is starting."

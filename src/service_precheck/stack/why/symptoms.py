@@ -184,7 +184,9 @@ class Symptoms:
             # Many loops print no status. Unless the connection fails, the answer must be wrong.
             log = cluster.requests.log(self._container)
             return None if fails_to_connect(log) else self._unfinished_rollout(service)
-        return not_listening(cluster, deaf[0], port) if is_refused and deaf else None
+        if not is_refused or not deaf:
+            return None
+        return self._unfinished_rollout(service) or not_listening(cluster, deaf[0], port)
 
     def _contradicted(self, target: Target, service: Service) -> Cause:
         """Return the cause that the container reports a refusal on a port that the kubelet reaches."""
