@@ -1384,3 +1384,8 @@ def test_a_closed_port_during_a_rollout() -> None:
     new["status"] = {"phase": "Pending"}
     snapshot.objects.append(new)
     assert first_line(snapshot, "web") == "Nothing is broken: a pod of api is starting."
+
+
+def test_a_missing_role_may_have_just_been_added() -> None:
+    """The gate's last 403 stays in its log until its next attempt."""
+    assert "if you have just fixed something, ask again" in Snapshot.of("67").text("")
