@@ -593,7 +593,11 @@ def test_a_workload_with_a_ready_pod_is_not_starting() -> None:
 
 @pytest.mark.parametrize(
     ("seconds", "words"),
-    [(-150, "may take 2 min more to end\n"), (150, "should have ended 2 min ago:\n")],
+    [
+        (-150, "may take 2 min more to end\n"),
+        (0, "is about to end\n"),
+        (150, "should have ended 2 min ago:\n"),
+    ],
 )
 def test_a_pod_that_is_being_deleted(seconds: int, words: str) -> None:
     """The node matters only after the pod's grace period."""
@@ -728,6 +732,8 @@ def test_the_time_without_a_node_does_not_count_as_stuck() -> None:
     (gate,) = web["status"]["initContainerStatuses"]
     gate["state"] = {"waiting": {"reason": "PodInitializing"}}
     assert "has been getting its image and its volumes for 3 s" in snapshot.text("web")
+    snapshot.now -= 3
+    assert "its volumes for less than 1 s" in snapshot.text("web")
 
 
 def test_a_running_migration_explains_a_missing_table() -> None:

@@ -163,4 +163,4 @@ def duration(seconds: float) -> str:
     for unit, length in (("days", 86_400), ("h", 3600), ("min", 60)):
         if seconds >= 2 * length:
             return f"{int(seconds / length)} {unit}"
-    return f"{max(0, int(seconds))} s"
+    return f"{int(seconds)} s" if seconds >= 1 else "less than 1 s"

@@ -263,10 +263,10 @@ class Problems(Explainer):
         if pod.deleted:
             kind = "node" if cluster.now - pod.deleted > 10 else STARTING
             finalizers = part(pod.thing, "metadata").get("finalizers")
-            words = (
-                f"is being deleted, and may take {duration(pod.deleted - cluster.now)} more to end"
-            )
-            if pod.deleted <= cluster.now:
+            words = "is being deleted, and is about to end"
+            if (left := pod.deleted - cluster.now) >= 1:
+                words = f"is being deleted, and may take {duration(left)} more to end"
+            elif kind == "node":
                 words = f"is being deleted, and should have ended {cluster.since(pod.deleted)} ago"
             reason = f"finalizers: {finalizers}" if finalizers else ""
             if kind == "node" and not reason:
