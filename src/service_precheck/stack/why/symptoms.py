@@ -112,8 +112,8 @@ class Symptoms:
             return self._policy("the cluster's DNS server") or self._no_dns()
         if cause == "too-few" and not place.pod and (few := self._few_replicas(target, service)):
             return few
-        if pods and (found := self._server(target, service, pods, cause)):
-            return found
+        if pods and (reason := self._server(target, service, pods, cause)):
+            return reason
         if pods and cause in _OF_SERVER:
             port = services.target_port(service, target.port or 0)
             reported = self.reported(target.name, cause, pods[0].server(port))
