@@ -159,6 +159,8 @@ def check(target: Target) -> tuple[str, ...]:
         for name in ("tls", "ssl", "directConnection")
         if query.get(name.lower(), "true") not in ("true", "false")
     ]
+    if "%00" in target.path + target.query:
+        wrong.append("the database or a parameter contains a NUL character; remove %00")
     if ";" in target.query:
         # PyMongo accepts it between parameters, but other drivers do not.
         wrong.append(

@@ -120,6 +120,8 @@ def check(target: Target) -> tuple[str, ...]:
     ]
     if target.texts("alpn"):
         wrong.append("MySQL does not support ALPN; remove #alpn=")
+    if "\0" in spec.database:
+        wrong.append("the database contains a NUL character; remove %00")
     if "/" in spec.database:
         wrong.append(
             f"the database {spec.database!r} contains a slash; write mysql://HOST/DATABASE"
