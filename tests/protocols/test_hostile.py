@@ -17,13 +17,14 @@ from random import Random
 
 import pytest
 
+from service_precheck.errors import OperatorError
 from service_precheck.model import CAUSES, Verdict
-from service_precheck.targets import Scheme, Target, schemes
+from service_precheck.targets import LINE, Scheme, Target, Wrong, schemes
 from service_precheck.targets.grammar import parse
 from tests.bed.asking import Ask
 from tests.bed.facts import Lie, folder_of, protocol_of
 from tests.bed.mutation import mutate
-from tests.bed.recording import all_recordings, at, play, replay, steady_random
+from tests.bed.recording import all_recordings, at, play, replay, shown, steady_random
 from tests.bed.sockets import Behaviour, Server, close, flood, hang, reset, say
 from tests.bed.tls import TLS, Authority
 
@@ -361,6 +362,97 @@ def test_a_line_break_in_a_password_starts_no_command(
         received = b"".join(bytes(connection.received) for connection in server.connections)
     unframed = received.replace(b"%d\r\n%s" % (len(password), password), b"")
     assert b"\nINJECTED" not in unframed, "the probe must reject a password with a line break"
+
+
+def with_suffix(text: str, suffix: str) -> Iterator[str]:
+    """Yield variants of a target. In each, the user, the path, the query or one option ends with `suffix`."""
+    address, *options = text.split("#")
+    start, _, rest = address.partition("://")
+    login, _, rest = rest.rpartition("@")
+    user, _, password = login.partition(":")
+    rest, mark, query = rest.partition("?")
+    place, slash, path = rest.partition("/")
+    before = f"{start}://{login}@" if login else f"{start}://"
+    for changed in (
+        f"{start}://{user or 'first'}{suffix}:{password or 'word'}@{rest}{mark}{query}",
+        f"{before}{place}/{path or 'first'}{suffix}{mark}{query}",
+        *(
+            f"{before}{place}{slash}{path}?{name}=first{suffix}"
+            for name in ("name", *scheme_of(start).query)
+        ),
+    ):
+        yield "#".join((changed, *options))
+    for option in scheme_of(start).options:
+        given = [one for one in options if one.partition("=")[0] == option.name]
+        others = [one for one in options if one not in given]
+        # Some options, such as headers, need a name and a value.
+        for one in given or (f"{option.name}=first", f"{option.name}=name:first"):
+            if option.kind.shape != "PATH":
+                yield "#".join((address, *others, one + suffix))
+    if login:
+        yield "#".join((address.replace(f"://{user}:", "://:"), *options, f"user=first{suffix}"))
+
+
+def sends_lines(name: str) -> bool:
+    """Return False if the recording shows a binary protocol, in which a line break ends nothing."""
+    if name not in RECORDINGS:
+        return True
+    steps = (step for steps in RECORDINGS[name].connections for step in steps)
+    return any(sender == "client" and re.match(rb"[ -~]{2,}\r?\n", data) for sender, data in steps)
+
+
+def follows_its_length(data: bytes, end: int) -> bool:
+    """Return True if `data[:end]` ends with a length and a text of this length."""
+    for size in range(len("INJECTED") + 1, min(end, 64)):
+        lengths = (
+            b"$%d\r\n" % size,
+            bytes((size,)),
+            # BSON counts the NUL after the text.
+            (size + 1).to_bytes(4, "little"),
+        )
+        text = data[end - size : end].replace(b"\0INJECTED", b"")
+        if data[: end - size].endswith(lengths) and re.fullmatch(rb"[ -~]+(\r?\nINJECTED)?", text):
+            return True
+    return False
+
+
+@pytest.mark.parametrize(
+    "name", [name for name in TEXTS if name in RECORDINGS or not speaks_tls(name)]
+)
+@pytest.mark.parametrize("end", ["%0A", "%0D%0A", "%00"])
+def test_a_line_break_or_nul_in_a_target_starts_no_command(
+    name: str, end: str, ask: Ask, authority: Authority
+) -> None:
+    """A user, a path or an option can encode a line break or NUL. The server must not take the rest for a
+    command, or for another field.
+
+    The parser may reject the target. Otherwise, the probe must escape the text, or send it after its length.
+    """
+    if end != "%00" and not sends_lines(name):
+        return
+    for text in with_suffix(TEXTS[name], f"{end}INJECTED"):
+        try:
+            parse(at(text, "127.0.0.1:1", authority))
+        except OperatorError:
+            continue
+        behaviour = then(b"", close)
+        if name in RECORDINGS:
+            behaviour = replay(RECORDINGS[name], patience=0.2, tls=shown(authority))
+        with Server(behaviour) as server, steady_random():
+            ask(at(text, server.address, authority), 2)
+        received = b"".join(bytes(connection.received) for connection in server.connections)
+        for found in re.finditer(rb"[\n\0]INJECTED", received):
+            assert follows_its_length(received, found.end()), (
+                f"{text} injects text; use the kind LINE for an option, or reject the target in `check`"
+            )
+
+
+@pytest.mark.parametrize("text", ["a\nb", "a\rb", "a\0b", ""])
+def test_the_kind_line_accepts_only_one_printable_line(text: str) -> None:
+    """A probe can send the value of such an option as part of a line."""
+    assert LINE.read("grüne Äpfel") == "grüne Äpfel"
+    with pytest.raises(Wrong):
+        LINE.read(text)
 
 
 @recorded

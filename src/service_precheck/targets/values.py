@@ -109,6 +109,12 @@ def _text(text: str) -> str:
     return text
 
 
+def _line(text: str) -> str:
+    if not text.isprintable():
+        raise Wrong("the value contains a character that is not printable; remove it")
+    return _text(text)
+
+
 def _positive_duration(text: str) -> float:
     duration = read_duration(text)
     if duration <= 0:
@@ -147,6 +153,8 @@ def _write_flag(value: object) -> str:
 
 
 TEXT = Kind("TEXT", _text)
+# A text without line breaks or other control characters, which a probe can send as part of a line.
+LINE = Kind("TEXT", _line)
 PATH = Kind("PATH", _text)
 # The name of an environment variable. The variable must be set before the first probe.
 VARIABLE = Kind("NAME", _text)
