@@ -228,7 +228,7 @@ def _written(scheme: str, address: Address, given: list[str]) -> str:
     if address.password:
         login += f":{quoted(address.password, b':/?@$')}"
     start = f"{scheme.partition('+')[0]}://{login}{'@' if login else ''}"
-    path = f"/{quoted(address.path, b'/? $')}" if address.path or address.query else ""
+    path = f"/{quoted(address.path, b'/?@ $')}" if address.path or address.query else ""
     if address.query:
         path += f"?{address.query}"
     own = _without_conflicts(address.options, given)

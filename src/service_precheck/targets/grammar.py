@@ -253,6 +253,8 @@ def _target(text: str, findings: Findings, *, translated: bool) -> Node | None:
     if "," in name and _explainer(text, findings).redis_password():
         return None
     for_shell = "$" in front and _has_shell_variable(front)
+    if not (translated or bare or for_shell) and _has_ambiguous_login(text, rest, findings):
+        return None
     if not translated and _is_for_driver(name, rest, bare=bare):
         if for_shell:
             _explainer(text, findings).shell_variable()
@@ -317,6 +319,16 @@ def _target(text: str, findings: Findings, *, translated: bool) -> Node | None:
             )
             findings.add(text, "the password is only a mask of three asterisks", right)
     return None if len(findings.found) > before else target
+
+
+def _has_ambiguous_login(text: str, rest: str, findings: Findings) -> bool:
+    """Return True after adding a mistake about an `@` that may end the login. `rest` follows the scheme."""
+    authority = rest.partition("/")[0].partition("?")[0]
+    if text.count("@") <= ("@" in authority) or _precedes_url(rest, ",;| "):
+        return False
+    from .logins import reject_ambiguous
+
+    return reject_ambiguous(text, authority, findings)
 
 
 def _precedes_url(text: str, marks: str) -> bool:

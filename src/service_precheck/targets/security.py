@@ -89,6 +89,8 @@ NO_LOGIN = "no login given"
 BEHIND_PROXY = "add a user and a database to check the server behind it, or write HOST:PORT to check only the port"
 # In `app:p@ss/word@db`, the host would be `ss`.
 CUT_LOGIN = "the password contains a / that is not encoded; write %2F"
+UNENCODED_LOGIN = "the login seems to contain an @, /, ? or # that is not encoded"
+ENCODE_LOGIN = "write %40 (also after the host), %2F, %3F or %23, or use #password-file=PATH"
 # HTTP Basic logins and ZooKeeper logins end the user's name at the first colon.
 COLON_IN_USER = "the user contains a colon; write only the name, and add #password-file=PATH"
 # The options to add to a target that needs a login.

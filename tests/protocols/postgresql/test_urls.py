@@ -112,8 +112,8 @@ def test_a_connection_string_in_a_variable() -> None:
         ("postgresql://app@db/shop?sslmode=yes", "the TLS mode is unknown"),
         ("postgresql://app@db/shop?target_session_attrs=rw", "use one of any, read-write"),
         ("postgresql://app@db/?host=a%23optional", "a host name cannot contain"),
-        ("postgresql://app:a@b/hunter22@db/x", "the password contains a / that is not encoded"),
-        ("postgresql+asyncpg://app:a@b/hunter22@db", "the password contains a / that is not"),
+        ("postgresql://app:a@b/hunter22@db/x", "an @, /, ? or # that is not encoded"),
+        ("postgresql+asyncpg://app:a@b/hunter22@db", "an @, /, ? or # that is not encoded"),
         ("postgresql://app@a,b,c/shop?port=1,2", "write one port, or one for each host"),
         ("postgresql://app@/shop?host=/a,/b", "write any(...) with a target for each"),
         (

@@ -1,0 +1,80 @@
+"""Decide whether the login in a driver's URL has only one reading.
+
+For the gate, the login ends at the last `@` before the first `/`, `?` or `#`. Some drivers end it elsewhere, and so
+may the author of a password that is not encoded. The gate loads this module only for a URL with a further `@`.
+"""
+
+from __future__ import annotations
+
+from . import schemes
+from .security import ENCODE_LOGIN, UNENCODED_LOGIN
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from .groups import Findings
+
+_SQL = ("postgresql", "mysql")
+_AMQP = ("amqp", "amqps")
+_WITH_DRIVERS = (*_SQL, *_AMQP, "mongodb", "redis", "rediss")
+
+
+def reject_ambiguous(text: str, authority: str, findings: Findings) -> bool:
+    """Add a mistake and return True if a URL's login may end elsewhere than in its `authority`."""
+    start, _, rest = text.partition("://")
+    prefix, _, start = start.lower().rpartition(":")
+    name, _, driver = start.removeprefix("db+").partition("+")
+    name = schemes.ALIASES.get(name, name)
+    # Java's drivers usually get the login in parameters. In Go's DSNs, the password ends at the network.
+    if name not in _WITH_DRIVERS or prefix.startswith("jdbc") or "tcp(" in rest or "unix(" in rest:
+        return False
+    url = rest.partition("#")[0]
+    login = authority.rpartition("@")[0]
+    if name in _SQL and (driver or start.startswith("db+")):
+        differs = _login_for_sqlalchemy(url) != login
+    else:
+        # MongoDB's drivers reject such a login.
+        differs = name == "mongodb" and "@" in login
+    if differs or _is_cut(name, authority, rest[len(authority) :]):
+        scheme = schemes.load(name)
+        assert scheme is not None
+        findings.schemes[scheme.name] = scheme
+        findings.add(text, UNENCODED_LOGIN, ENCODE_LOGIN)
+        return True
+    if name in _SQL and "@" in login.partition(":")[2]:
+        # The URL does not name its driver, and those of Go and Node read it as the gate does.
+        drivers = "libpq and SQLAlchemy end" if name == "postgresql" else "SQLAlchemy ends"
+        findings.notes.append(f"{drivers} the password at its first @; write %40 in a password")
+    return False
+
+
+def _login_for_sqlalchemy(url: str) -> str:
+    """Return the login as SQLAlchemy reads it. Only an `@` ends a password, and the user may contain one."""
+    user, colon, rest = url.partition(":")
+    if colon and "/" not in user and "@" in rest:
+        return f"{user}:{rest.partition('@')[0]}"
+    return user.partition("/")[0].rpartition("@")[0]
+
+
+def _is_cut(name: str, authority: str, tail: str) -> bool:
+    """Return True if an `@` in the `tail` after the authority may end a password that starts in the authority."""
+    if "@" not in tail or ":" not in authority:
+        return False
+    login, _, hosts = authority.rpartition("@")
+    for host in hosts.split(","):
+        _, colon, port = host.rpartition("]")[2].partition(":")
+        if colon and not port.isdecimal():
+            return True
+    url, *options = tail.split("#")
+    path, _, query = url.partition("?")
+    for pair in (*query.split("&"), *options):
+        key = pair.partition("=")[0]
+        # The name of a real parameter or option is a word.
+        if "@" in pair and not key.replace("-", "_").replace(".", "_").isidentifier():
+            return True
+    before, _, after = query.partition("&")[0].partition("@")
+    if "/" in after and "/" not in path + before and not before.startswith("password="):
+        # The path comes only after the @, as in `app:12?a=b@db/shop`.
+        return True
+    # The name of a virtual host may contain an @. After a login, so may that of a MySQL database.
+    is_name = name in _AMQP or (name == "mysql" and bool(login))
+    return "@" in path and (not is_name or "/" in path.partition("@")[2])

@@ -1,0 +1,74 @@
+"""A URL is a mistake if its login may end at another `@` than the gate assumes."""
+
+from __future__ import annotations
+
+import pytest
+
+from service_precheck.errors import OperatorError
+from service_precheck.targets.grammar import leaves, parse
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "postgresql+psycopg2://postgres:/Zq@postgres:5432/shop",
+        "postgresql+psycopg2://app:8374/Zq@db/shop",
+        "postgresql+psycopg2://app:Zq/8374@db:5432/shop",
+        "postgresql+psycopg2://app:8374@Zq@db/shop",
+        "postgresql+psycopg2://app:8374/Zq?a=b@db/shop",
+        "postgresql+psycopg2://app:Zq@#8374@db/shop",
+        "db+postgresql://app:8374@Zq@db/shop",
+        "postgresql://postgres:/Zq@postgres/shop",
+        "postgresql://app:8374/Zq@db/shop?sslmode=disable",
+        "postgresql://app:8374?Zq=b@db/shop",
+        "r2dbc:postgresql://app:8374/Zq@db/shop",
+        "mysql+pymysql://app:Zq/8374@db/shop",
+        "mysql://app:8374/Zq@db",
+        "mysql://app:a@Zq/8374@db/shop",
+        "mongodb://app:8374@Zq@db/shop",
+        "mongodb+srv://app:8374@Zq@db.example.net",
+        "redis://default:/Zq@cache/0",
+        "amqp://app:/Zq@broker",
+        "any(b:1, postgresql+psycopg2://app:8374/Zq@db/shop)",
+    ],
+)
+def test_an_ambiguous_login(url: str) -> None:
+    """The message names the encodings, and shows no part of the password."""
+    with pytest.raises(OperatorError, match=r"not encoded.*write %40.*%2F") as caught:
+        parse(url)
+    assert "Zq" not in str(caught.value)
+    assert "8374" not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "redis://:a@b@db/0",
+        "redis://db:6379?password=a@b/c",
+        "http://app:a@b@db/",
+        "http://db:80/@scope/name",
+        "amqp://app:pw@db:5672/a@b",
+        "app:a@b/c@tcp(db:3306)/shop",
+        "mysql://app:a@b@tcp(db:3306)/shop",
+        "mysql://app:pw@db/a@b",
+        "mysql+pymysql://app@server:pw@db/shop",
+        "postgresql+psycopg2://app:pw@db:5432/a%40b?application_name=a@b",
+        "postgresql+psycopg2://db:5432/shop#user=app@server",
+        "postgresql://db:5432/shop?user=app@server",
+        "jdbc:postgresql://db:5432/shop?user=app@server&password=a@b/c",
+        "mongodb://app:pw@db:10255/?appName=@shop@",
+    ],
+)
+def test_an_at_sign_that_the_driver_reads_as_the_gate_does(url: str) -> None:
+    """These URLs stay valid."""
+    (target,) = leaves(parse(url))
+    assert target.host == "db"
+    assert not target.notes
+
+
+@pytest.mark.parametrize("url", ["postgresql://app:a@b@db/shop", "mysql://app:a@b@db/x?charset=a"])
+def test_an_at_sign_that_only_some_drivers_accept(url: str) -> None:
+    """The URL does not name its driver, so the gate only adds a note."""
+    (target,) = leaves(parse(url))
+    assert target.password == "a@b"
+    assert "write %40" in target.notes[0]
