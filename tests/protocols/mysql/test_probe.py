@@ -490,6 +490,7 @@ def test_any_error(code: int, state: str, message: str, of_query: bool) -> None:
         (1066, "42000", "failed"),
         (1247, "42S22", "failed"),
         (1222, "21000", "failed"),
+        (1242, "21000", "not-ready"),
         (1630, "42000", "missing-object"),
         (4091, "42S02", "missing-object"),
         (1213, "40001", "not-ready"),

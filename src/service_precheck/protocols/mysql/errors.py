@@ -68,6 +68,8 @@ _CAUSES = {
     4031: "not-ready",
     # The statements in `init_connect` have failed.
     1184: "not-ready",
+    # A subquery returns more than one row. This depends on the data.
+    1242: "not-ready",
     # ProxySQL cannot reach a server.
     9001: "not-ready",
     # A lock or a query exceeded the time limit. The probe sets this limit so that both end with the

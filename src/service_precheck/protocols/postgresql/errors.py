@@ -29,11 +29,10 @@ _CAUSES = {
     "42883": "missing-object",
     "3F000": "missing-object",
     # The query is invalid, or it tries to write. Waiting cannot fix this.
-    "21": "failed",
     "42": "failed",
     "25006": "failed",
     "0A": "unsupported",
-    **dict.fromkeys(("08", "22", "40", "55", "57", "58", "P0", "XX"), "not-ready"),
+    **dict.fromkeys(("08", "21", "22", "40", "55", "57", "58", "P0", "XX"), "not-ready"),
 }
 # Parts of the messages that pgbouncer sends, or passes on from the server.
 _POOLER_MESSAGES = (

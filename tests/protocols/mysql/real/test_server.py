@@ -213,7 +213,6 @@ def test_query(ask: Ask, db: MariaDB) -> None:
         ("/shop", "SELECT FROM WHERE", "1064", ""),
         ("", "SELECT 1 FROM migrations", "1046", "mysql://HOST/DATABASE"),
         ("/shop", "SELECT version FROM migrations a JOIN migrations b", "1052", ""),
-        ("/shop", "SELECT 1 WHERE 1 = (SELECT version FROM migrations LIMIT 2)", "1242", ""),
         ("/shop", "SELECT (SELECT 1, 2)", "1241", ""),
         ("/shop", "SELECT 1 FROM migrations WHERE COUNT(*) > 1", "1111", ""),
         ("/shop", "SELECT 1 FROM migrations a JOIN migrations a", "1066", ""),
@@ -227,6 +226,14 @@ def test_an_invalid_query(
     not_ready(verdict, "failed", f"returned error {code}: ", hint)
     assert verdict.final
     assert not driver(db, query, database=path[1:] or None)
+
+
+def test_a_subquery_with_two_rows(ask: Ask, db: MariaDB) -> None:
+    """The gate keeps waiting, because the query may work with other data."""
+    query = "SELECT 1 WHERE 1 = (SELECT version FROM migrations LIMIT 2)"
+    verdict = ask(f"mysql://app:geheim-17@{db.place}/shop#query={query}")
+    not_ready(verdict, "not-ready", "returned error 1242: ")
+    assert not verdict.final
 
 
 def test_a_table_as_a_query(ask: Ask, maria: MariaDB, mysql: MySQL) -> None:
