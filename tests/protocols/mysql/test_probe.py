@@ -317,7 +317,7 @@ def test_without_plugins(ask: Ask) -> None:
         (error(0, 1129, b"Host 'x' is blocked"), "forbidden"),
         (error(0, 1130, b"Host 'x' is not allowed to connect"), "forbidden"),
         (error(0, 1053, b"Server shutdown in progress"), "not-ready"),
-        (error(0, 9999, b"Something \xff\x1b[31m else"), "protocol"),
+        (error(0, 9999, b"Something \xff\x1b[31m else"), "not-ready"),
     ],
 )
 def test_greetings(ask: Ask, first: bytes, cause: str) -> None:
@@ -476,7 +476,7 @@ def test_any_error(code: int, state: str, message: str, of_query: bool) -> None:
     returned = ServerError("10.0.0.9:3306", code, state, message)
     verdict = explain(returned, of_query=of_query).verdict
     assert verdict.cause in CAUSES
-    assert not (of_query and verdict.cause == "protocol")
+    assert verdict.cause != "protocol" or not (code or of_query)
     assert f"10.0.0.9:3306 returned error {code}: " in verdict.seen
     assert verdict.final == (verdict.cause == "failed")
     if refuses_login(returned) and not of_query:

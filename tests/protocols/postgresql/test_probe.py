@@ -151,7 +151,7 @@ def test_any_error(code: str, text: str, detail: str) -> None:
 def test_errors_that_the_real_tests_cannot_cause() -> None:
     """Errors such as a full disk or a crash lead to the right cause.
 
-    If the probe does not know an error's code, the cause is `protocol`.
+    If the probe does not know an error's code, the cause is `not-ready`.
     """
     for code, cause in (
         ("53100", "overloaded"),
@@ -163,7 +163,7 @@ def test_errors_that_the_real_tests_cannot_cause() -> None:
         ("55000", "not-ready"),
         ("0A000", "unsupported"),
         ("3F000", "missing-object"),
-        ("F0000", "protocol"),
+        ("F0000", "not-ready"),
     ):
         assert explain(code).cause == cause
     assert explain("57P03", D="Hot standby mode is disabled.").hint

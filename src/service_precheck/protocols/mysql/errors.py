@@ -153,4 +153,6 @@ def explain(
 
 def _cause_by_state(error: ServerError) -> str:
     # SQL calls this state "invalid authorization specification".
-    return REFUSED if error.state == "28000" else "protocol"
+    if error.state == "28000":
+        return REFUSED
+    return "not-ready" if error.code else "protocol"

@@ -14,7 +14,8 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from .client import ServerError
 
-# The cause for each SQLSTATE. A key with two characters stands for a whole class of codes.
+# The cause for each SQLSTATE. A key with two characters stands for a whole class of codes. For all
+# other codes, the cause is `not-ready`.
 _CAUSES = {
     "57P03": "starting",
     "57014": "no-reply",
@@ -32,7 +33,6 @@ _CAUSES = {
     "42": "failed",
     "25006": "failed",
     "0A": "unsupported",
-    **dict.fromkeys(("08", "21", "22", "40", "55", "57", "58", "P0", "XX"), "not-ready"),
 }
 # Parts of the messages that pgbouncer sends, or passes on from the server.
 _POOLER_MESSAGES = (
@@ -64,7 +64,7 @@ def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> Not
     """
     code, message = error.code, error.fields.get("M", "")
     # Only a server that cannot start a process sends an error without a code.
-    cause = _CAUSES.get(code) or _CAUSES.get(code[:2]) or ("protocol" if code else "overloaded")
+    cause = _CAUSES.get(code) or _CAUSES.get(code[:2]) or ("not-ready" if code else "overloaded")
     if code == "08P01":
         cause = next((cause for text, cause in _POOLER_MESSAGES if text in message), cause)
     hint = ""
