@@ -186,7 +186,7 @@ class Monitor:
             raise _mistake(
                 f"check {name}",
                 "the monitor is already running",
-                "call `serve` and read results only after the last check",
+                "declare all checks before you call `serve` or `wrap`, or read a result",
             )
         if name in self._names():
             raise _mistake(
