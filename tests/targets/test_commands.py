@@ -769,3 +769,17 @@ def test_a_command_as_a_list(text: str, right: str) -> None:
     assert message.startswith("this is written for ")
     shown = message.removesuffix(caveat(text, right)).partition("; write ")[2]
     assert through_a_shell(shown) == shlex.split(right)
+
+
+@pytest.mark.parametrize(
+    ("command", "right"),
+    [
+        ("nc -z $host $port", "$(host):$(port)"),
+        ("pg_isready -h $db_host -p $Port", "postgresql://$(db_host):$(Port)"),
+        ("curl -f http://$host:${api_port}/up", "http://$(host):$(api_port)/up#status=200-399"),
+        ("psql postgresql://app:$secret99@db:$port/x", "postgresql://app:***@db:$(port)/x"),
+    ],
+)
+def test_a_port_in_a_lower_case_variable(command: str, right: str) -> None:
+    """The name of a port's variable is not a secret. A password that looks like a variable may be one."""
+    assert f"write '{right}'" in told(command)

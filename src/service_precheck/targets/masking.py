@@ -101,6 +101,8 @@ _GROUP = re.compile(r"\w+\(")
 _NEXT_URL = re.compile(r"(, ?)(?=[a-z+]{2,20}://)")
 # The @ in a filter, as in `#jsonpath=.items[?(@.name=="a")]`. It does not end a login: no host starts with a dot.
 _FILTER = re.compile(r"(#json(?:path)?=[^#@]*\[\?\()@(?=\.)")
+# A variable in place of a port. In this form, even a name with lower-case letters is not a secret.
+_PORT_VARIABLE = re.compile(r":\$\([A-Za-z_]\w*\)(?![^/,;) ])")
 # The rest of a query or a connection string.
 _PARAMETERS = re.compile(r"(?is)(&|[; ]\w*(?:passw|pwd)\w*\s*=).*")
 # A value in a masked part, such as `x` in `x;encrypt=true`, in `sslmode=require password='x'` and in `app/x`.
@@ -229,7 +231,11 @@ def _mask_front(text: str, harmless: Collection[str]) -> str:
     while (colon := _colon(path, start)) >= 0:
         # The colon is before a port, or before a password whose @ is missing.
         end = next((i for i in range(colon, len(path)) if path[i] in "/,;) "), len(path))
-        pieces += [path[start : colon + 1], _mask_port(path[colon + 1 : end])]
+        port = path[colon + 1 : end]
+        pieces += [
+            path[start : colon + 1],
+            port if _PORT_VARIABLE.match(path, colon) else _mask_port(port),
+        ]
         start = end
     pieces.append(path[start:])
     known = [name[1:] for name in harmless if name.startswith("?")]
