@@ -232,10 +232,13 @@ def caveat(command: str, right: str) -> str:
     if "ruok" in command:
         return " (unlike ruok, this needs a quorum; if other servers start only after this wait, write only HOST:PORT)"
     if "pg_isready" in command and " -U" in command:
-        return " (like pg_isready, this does not log in; to check the user and the database, see psql in docs/arriving.md)"
+        return (
+            " (like pg_isready, a target without a user does not log in; "
+            "to check the user and the database, see psql in docs/arriving.md)"
+        )
     if "mysqladmin" in command and " ping" in command and " -u" in command:
         return (
-            " (like mysqladmin ping, this is ready even if the password is wrong; "
+            " (like mysqladmin ping, a target without #user= is ready even if the password is wrong; "
             "to check the login, add #user= and #password-env=)"
         )
     if "***" in right:

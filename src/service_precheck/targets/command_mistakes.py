@@ -28,10 +28,11 @@ _REMARKS = {
         " (unlike ruok, this needs a quorum; if other servers start only after this wait, write only HOST:PORT)"
     ),
     r"pg_isready [^;&|]*(?<= )(?:-U|--username)": (
-        " (like pg_isready, this does not log in; to check the user and the database, see psql in docs/arriving.md)"
+        " (like pg_isready, a target without a user does not log in; "
+        "to check the user and the database, see psql in docs/arriving.md)"
     ),
     r"(?:mysqladmin|mariadb-admin)(?=[^;&|]* ping\b)[^;&|]* (?:-[up]|--user|--password)": (
-        " (like mysqladmin ping, this is ready even if the password is wrong; "
+        " (like mysqladmin ping, a target without #user= is ready even if the password is wrong; "
         "to check the login, add #user= and #password-env=)"
     ),
 }
