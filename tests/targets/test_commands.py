@@ -786,3 +786,18 @@ def test_a_command_as_a_list(text: str, right: str) -> None:
 def test_a_port_in_a_lower_case_variable(command: str, right: str) -> None:
     """The name of a port's variable is not a secret. A password that looks like a variable may be one."""
     assert f"write '{right}'" in told(command)
+
+
+@pytest.mark.parametrize(
+    ("header", "right"),
+    [
+        ("Authorization: Bearer $TOKEN", "header=Authorization: Bearer $(TOKEN)"),
+        ("X-Vault-Token: ${VAULT_TOKEN}", "header=X-Vault-Token: $(VAULT_TOKEN)"),
+        ("Authorization: Bearer $secret99", "token-file=PATH"),
+        ("X-Key: secret99$SUFFIX", "header-file=X-Key=PATH"),
+        ("X-Key: secret99 $SUFFIX", "header-file=X-Key=PATH"),
+    ],
+)
+def test_a_header_from_a_variable(header: str, right: str) -> None:
+    """A secret in a variable stays there. Any other secret belongs in a file."""
+    assert f"http://x#{right}#status=200-399" in told(f'curl -f -H "{header}" http://x')

@@ -15,9 +15,8 @@ from contextlib import suppress
 
 from ..errors import OperatorError
 from . import schemes
-from .security import HARMLESS_HEADERS
 from .services import program
-from .tools import COMMAND, TOOLS, VARIABLE, Line, Unknown, login, time_limit
+from .tools import COMMAND, TOOLS, VARIABLE, Line, Unknown, is_harmless_header, login, time_limit
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -473,8 +472,8 @@ def checked(translation: Sequence[str]) -> list[str]:
         known = [scheme for scheme in map(schemes.load, names) if scheme is not None]
         if known and names != ["kube"]:
             # `mask` compares an option up to its first comma or parenthesis.
-            headers = re.findall(r"#(header=([\w-]+):[^#,)]*)", target)
-            plain = {option for option, name in headers if name.lower() in HARMLESS_HEADERS}
+            headers = re.findall(r"#(?=(header=[^#,)]*))header=([\w-]+):([^#]*)", target)
+            plain = {option for option, name, value in headers if is_harmless_header(name, value)}
             target = mask(target, harmless_names(known) | plain | _HARMLESS_PARAMETERS)
         shown.append(target)
     return shown

@@ -151,6 +151,13 @@ def login(user: str, password: str | None) -> str:
     return f"{options}#password-{f'env={name}' if name else 'file=PATH'}"
 
 
+def is_harmless_header(name: str, value: str) -> bool:
+    """Return True if a message may show a header: it is never a secret, or its secret is in a variable."""
+    variable = VARIABLE.fullmatch(re.sub(r"(?i)^(basic|bearer|token) ", "", value.strip()))
+    # A text such as `$ecret` may be the secret itself.
+    return name.lower() in HARMLESS_HEADERS or bool(variable and variable[0].isupper())
+
+
 def time_limit(text: str) -> list[str]:
     """Return our option for a time limit. For other tools, 0 means that there is none."""
     if re.fullmatch("0+[smh]?", text):
@@ -554,12 +561,12 @@ def _pages(line: Line, statuses: str, limit: str, *, follows: bool) -> list[str]
         if not value.strip():
             # This removes a header, or reads headers from a file.
             raise Unknown
-        if name.lower() == "authorization" and value.strip().lower().startswith("bearer "):
-            options += "#token-file=PATH"
-        elif name.lower() in HARMLESS_HEADERS:
+        if is_harmless_header(name, value):
             # `quoted` would encode `$(NAME)`.
             value = VARIABLE.sub(r"${\1\2\3}", value.strip())
             options += f"#header={name}: {quoted(value)}"
+        elif name.lower() == "authorization" and value.strip().lower().startswith("bearer "):
+            options += "#token-file=PATH"
         else:
             options += f"#header-file={name}=PATH"
     options += _expectation(line, statuses, follows=follows)
