@@ -25,7 +25,9 @@ def text(name: str) -> str:
     from textwrap import fill
 
     advice = CAUSES[name]
-    paragraphs = [name, fill(advice.meaning, 78), fill(f"What to do: {advice.remedy}", 78)]
+    texts = (name, advice.meaning, f"What to do: {advice.remedy}")
+    # People copy options such as `#password-file=`, so each must stay on one line.
+    paragraphs = [fill(one, 78, break_on_hyphens=False) for one in texts]
     # Backquotes mark code in the documentation. A terminal would show them.
     return "\n\n".join(paragraphs).replace("`", "") + "\n"
 

@@ -47,3 +47,10 @@ def test_help() -> None:
     done = run("causes", "--help", command=TOOLBOX)
     assert done.status == 0
     assert done.stdout.startswith("usage: precheck causes [NAME...]")
+
+
+def test_no_word_is_split() -> None:
+    """An option such as `#password-file=` stays on one line, so that you can copy it."""
+    for name, advice in causes.CAUSES.items():
+        words = f"{advice.meaning} {advice.remedy}".replace("`", "").split()
+        assert set(words) <= set(causes.text(name).split())
