@@ -343,3 +343,12 @@ def test_stuck_check_in_a_child_process() -> None:
         with Running(root=made.root()):
             until(lambda: len(calls) == 2)
             go_on.set()
+
+
+def test_a_name_in_place_of_the_function() -> None:
+    """The message for `@health.check("queue")` shows how to give a name."""
+    with (
+        closing(Monitor("db:5432")) as health,
+        pytest.raises(OperatorError, match=r"write check\(name="),
+    ):
+        health.check("queue")  # type: ignore[call-overload]

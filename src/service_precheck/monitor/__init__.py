@@ -181,6 +181,8 @@ class Monitor:
     def _add(
         self, function: Callable[[], object], name: str, optional: bool, on_lost: str
     ) -> Callable[[], object]:
+        if not callable(function):
+            raise _mistake("check", "the argument is not a function", "write check(name=...)")
         name = name or function.__name__
         if not self._runner.is_stopped:
             raise _mistake(
