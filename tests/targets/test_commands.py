@@ -103,6 +103,8 @@ mariadb-admin ping --socket=/run/my.sock | mysql://localhost#unix-socket=/run/my
 redis-cli -h cache ping | redis://cache
 redis-cli -h cache -a secret99 ping | redis://cache#password-file=PATH
 redis-cli -h cache -p 6380 -a $WORD ping | redis://cache:6380#password-env=WORD
+psql postgresql://app:secret99@db/shop?sslmode=require | postgresql://app:***@db/shop?sslmode=require
+curl -f http://vault:8200/v1/sys/health?sealedcode=200 | http://vault:8200/v1/sys/health?sealedcode=200#status=200-399
 redis-cli -u redis://:secret99@cache ping | redis://:***@cache
 aws s3 ls s3://uploads | s3s://uploads.s3.amazonaws.com#user=$(AWS_ACCESS_KEY_ID)#password-env=AWS_SECRET_ACCESS_KEY
 aws --endpoint-url http://minio:9000 s3 ls s3://x/a/ | s3://minio:9000/x/a/#user=$(AWS_ACCESS_KEY_ID)#password-env=AWS_SECRET_ACCESS_KEY

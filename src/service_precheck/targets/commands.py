@@ -93,8 +93,14 @@ _HOSTS = (
 _MOST_WORDS, _LONGEST = 500, 4096
 # An argument that contains a secret, or that comes before one.
 _SECRET = re.compile(r"(?i)pass|secret|token|://.*@|^-p.")
-# Parameters of Elasticsearch's health page. Their values are not secret, so a translation shows them.
-_HARMLESS_PARAMETERS = frozenset(("?timeout", "?wait_for_status"))
+# Parameters of PostgreSQL, and of the health pages of Elasticsearch and Vault. Their values are not secret, so a
+# translation shows them.
+_HARMLESS_PARAMETERS = frozenset(
+    (
+        *("?sslmode", "?timeout", "?wait_for_status"),
+        *("?perfstandbyok", "?sealedcode", "?standbycode", "?standbyok", "?uninitcode"),
+    )
+)
 _ASSIGNMENT = re.compile(r"(\w+)=(.*)", re.DOTALL)
 # Passwords before a command, which its translation can use. Other variables may change what it checks.
 _PASSWORDS = ("AWS_SECRET_ACCESS_KEY=", "PGPASSWORD=")
