@@ -484,6 +484,22 @@ def test_a_name_that_misses_its_service(spec: Json, line: str, answer: str) -> N
     assert first_line(snapshot, "web").startswith(f"web is not up: {answer}")
 
 
+@pytest.mark.parametrize("has_log", [True, False])
+@pytest.mark.parametrize("own_port", [80, 81])
+@pytest.mark.parametrize("host", ["api", "web", "proxy"])
+def test_an_alias_for_localhost(host: str, own_port: int, has_log: bool) -> None:
+    """If an alias hides the Service of another workload, the alias is wrong. Otherwise the pod waits for itself."""
+    snapshot = waiting_for_api(f"{host}:80: 127.0.0.1:80 refused the connection [refused]")
+    spec = snapshot.one("Pod", "web")["spec"]
+    spec["hostAliases"] = [{"ip": "127.0.0.1", "hostnames": [host]}]
+    spec["containers"][0]["ports"] = [{"containerPort": own_port}]
+    if not has_log:
+        snapshot.logs.clear()
+    answer = snapshot.text("web")
+    assert ("maps api to 127.0.0.1 in its hostAliases" in answer) == (host == "api")
+    assert ("remove this wait" in answer) == (host != "api")
+
+
 @pytest.mark.parametrize("refused", [True, False])
 def test_a_closed_port_may_open_soon(refused: bool) -> None:
     """After a fix elsewhere, an application needs a moment to listen. Waiting does not fix a 404."""

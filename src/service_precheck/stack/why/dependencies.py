@@ -175,8 +175,12 @@ class Dependencies:
 
     def _host(self, host: str, port: int, cause: str) -> list[Subject | Cause]:
         cluster, pod = self._cluster, self._container.pod
-        host = pod.aliases.get(host, host)
+        name, host = host, pod.aliases.get(host, host)
         if host in LOCAL:
+            hidden = cluster.service(cluster.place(name, pod.namespace)) if name != host else None
+            if hidden and (hidden.is_external or not hidden.selects(pod)):
+                # The wait is for another workload, so the alias is the mistake. `Symptoms` reports it.
+                return []
             if late := late_listener(pod, self._container.name, port):
                 waiter, (wrong, right) = self._waiter, late
                 command = cluster.command(pod.namespace, f"get {waiter} -o yaml")
