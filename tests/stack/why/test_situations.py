@@ -539,6 +539,22 @@ def test_the_advice_for_a_lookup(spec: Json, advice: str) -> None:
     assert f"# then {advice} in deployment/web" in snapshot.text("web")
 
 
+@pytest.mark.parametrize("limit", ["", "24Mi", "160Mi"])
+def test_the_advice_for_a_memory_limit(limit: str) -> None:
+    """If the template has a new limit already, `why` does not ask for it again."""
+    snapshot = Snapshot.of("09")
+    pod = snapshot.one("Pod", "search")
+    pod["spec"]["containers"][0]["resources"] = {"limits": {"memory": "24Mi"}}
+    (status,) = pod["status"]["containerStatuses"]
+    for state in (status["state"], status["lastState"]):
+        state.get("terminated", {})["reason"] = "OOMKilled"
+    template = snapshot.one("Deployment", "search")["spec"]["template"]
+    template["spec"]["containers"][0]["resources"] = {"limits": {"memory": limit} if limit else {}}
+    answer = snapshot.text("web")
+    assert ("raise the memory limit" in answer) == (limit != "160Mi")
+    assert ("sets a limit of 160Mi" in answer) == (limit == "160Mi")
+
+
 @pytest.mark.parametrize("error", ["dial tcp: i/o timeout", "401 Unauthorized"])
 def test_the_advice_for_an_image(error: str) -> None:
     """Pull secrets cannot help if the node does not reach the registry."""

@@ -41,6 +41,8 @@ class Problems(Explainer):
             limit = text(container.spec, "resources", "limits", "memory")
             sentence = f"{self._name} runs out of memory{limit and f' at its limit of {limit}'}"
             advice = f"then raise the memory {'limit' if limit else 'request'} in {self._workload}"
+            if (new := self._template_limit(container)) not in ("", limit):
+                advice = f"{self._workload} sets a limit of {new}, which this pod does not have; {ASK_AGAIN}"
             return self._step(f"was OOMKilled{which}", self._cause("crash", sentence, advice))
         if reason in WITHOUT_WORDS:
             message = text(container.end, "message").rpartition("process: ")[2]
@@ -84,6 +86,12 @@ class Problems(Explainer):
         advice = self._service_link(container, quotes) or self._read_only(container, quotes)
         cause = self._cause("crash", sentence, advice, logs, evidence)
         return self._step(words, cause, *quotes, *self._addresses(quotes))
+
+    def _template_limit(self, container: Container) -> str:
+        """Return the memory limit that the workload's template sets for a container, or ""."""
+        specs = parts(self._workload.pod, "initContainers" if container.is_init else "containers")
+        spec = next((one for one in specs if text(one, "name") == container.name), {})
+        return text(spec, "resources", "limits", "memory")
 
     def _addresses(self, quotes: tuple[str, ...]) -> list[str]:
         """Return a remark for each cluster IP in the lines of a log."""
