@@ -244,7 +244,9 @@ def test_serve_twice() -> None:
         health.serve(port)
         with pytest.raises(OperatorError, match=f"already serves port {port} .*only once"):
             health.serve(free_port())
-        with pytest.raises(OperatorError, match=r"already running .*before you call `serve` or `wrap`"):
+        with pytest.raises(
+            OperatorError, match=r"already running .*before you call `serve` or `wrap`"
+        ):
             health.check(print)
         with pytest.raises(OSError, match="Address already in use"):
             other.serve(port)
