@@ -255,3 +255,10 @@ def test_a_trimmed_secret() -> None:
         keep_secret("  Zq7@Xw9\n")
         keep_secret("    ")
         assert printable("bad Zq7@Xw9 here") == "bad *** here"
+
+
+def test_a_secret_in_lower_or_upper_case() -> None:
+    """The gate itself converts the host of a redirect to lower case."""
+    with Secrets(("Zq7Xk9wLm42Tt",)):
+        assert printable("no such name: zq7xk9wlm42tt.localhost") == "no such name: ***.localhost"
+        assert printable("unknown: ZQ7XK9WLM42TT") == "unknown: ***"

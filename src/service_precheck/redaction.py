@@ -44,6 +44,10 @@ def redact(text: str, secrets: Secrets) -> str:
         hidden = {value for value in values if not _is_public(value, secrets.public)}
         # A server may leave a part of a secret as it is, although this part looks like an escape.
         plain = {one for value in hidden for _, one in _decodings(value) if len(one) >= SHORTEST}
+        # Host names and many identifiers are converted to one case.
+        plain |= {
+            case(one) for one in hidden if len(one) >= SHORTEST for case in (str.lower, str.upper)
+        }
         forms = {form for value in hidden for form in (value, *_spellings(value))}
         forms |= {one for one in plain if not _is_public(one, secrets.public)}
         secrets.forms = tuple({_spaced(form) for form in forms})
