@@ -357,3 +357,12 @@ def test_the_advice_for_a_secret_in_sql_names_the_url() -> None:
 def test_masked_secrets_and_similar_names_are_accepted(text: str) -> None:
     """A secret may be in any masked place, and a word such as KEY in a name does not make a secret."""
     assert HIDDEN not in str(parse_all([(text, "")], SECRETS))
+
+
+@pytest.mark.parametrize(
+    "url", ["mongodb://db/?replicaSet=", "postgresql://u@db/d?options=-c%20x%3D"]
+)
+def test_the_advice_for_a_secret_in_a_setting(url: str) -> None:
+    """The variable already follows the `?`, so the usual advice would not help."""
+    with pytest.raises(OperatorError, match="a setting that it reads"):
+        parse_all([(f"{url}$(BOT_TOKEN)", "")], {"BOT_TOKEN": "Zq7Xk9wLm42Tt"})

@@ -105,11 +105,11 @@ def reject_shown_secrets(
         if _is_exempt(name, value, member, after):
             continue
         if _STAND_IN in shown(replaced(before + _STAND_IN + after, environment, Findings())):
-            right = (
-                f"write the path of a file here, or for a password #password-env={name}"
-                if member.endswith("-file=")
-                else "use it only as a password, in a header or in the URL after '?'"
-            )
+            right = "use it only as a password, in a header or in the URL after '?'"
+            if member.endswith("-file="):
+                right = f"write the path of a file here, or for a password #password-env={name}"
+            elif "?" in member and "#" not in member:
+                right = "remove it, because the gate masks neither a setting that it reads nor a parameter's name"
             wrong = f"the variable {name} looks like a secret, and the output would show it here"
             findings.add(text, wrong, f"{right}; if it is not a secret, use another variable")
             return
