@@ -501,7 +501,7 @@ def test_a_shell_in_the_image_of_the_gate(image: str, rules: list[str]) -> None:
         ("-- precheck monitor b:80", {}, False),
         ("exec:///usr/bin/python3#arg=-V", {}, False),
         ("exec:///bin/check#optional", {}, False),
-        ("any(exec:///bin/check,b:80)", {}, False),
+        ("any(exec:///bin/check,tcp://b:80)", {}, False),
         ("-- python", {"image": "service-precheck:0.1.0-django"}, False),
         ("-- python", {"image": "shop/precheck"}, False),
         ("", {"command": ["mysql://app:secret99@b:80"]}, True),

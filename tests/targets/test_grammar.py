@@ -726,7 +726,7 @@ def test_several_hosts() -> None:
     assert isinstance(member, Group)
     assert isinstance(member.members[0], Target)
     assert member.members[0].hosts == (("a", 2181), ("b", 2181))
-    for apart in ("any(seats://a, b)", "any(seats://a,dns://b)", "any(seats://a#timeout=1s,b)"):
+    for apart in ("any(seats://a, b)", "any(seats://a,dns://b)", "any(seats://a#timeout=1s, b)"):
         group = parse(apart)
         assert isinstance(group, Group)
         assert len(group.members) == 2

@@ -461,9 +461,14 @@ def test_a_query_does_not_mask_the_next_members() -> None:
     ("text", "right"),
     [
         ("any(http://a/?checks=db,hidden, b:1)", "for the query write %2C"),
+        ("any(exec:///bin/false#arg=--hosts=db,localhost, b:1)", "for the option write %2C"),
+        ("any(exec:///bin/false#arg=--peers=http://a,http://b)", "for the option write %2C"),
+        ("any(http://a/#header=X: Zq7Xk9,hidden, b:1)", "for the option write %2C"),
+        ("any(redis://a:1,localhost, b:1)", "for the URL write %2C"),
+        ("any(file:///data/a,localhost)", "for the URL write %2C"),
         ("unix:///run/redis.sock?db=1", "write 'redis+socket:///run/redis.sock?db=NUMBER'"),
         ("mysql://a@db/shop;password=hidden", "use #password-file=PATH"),
-        ("quorum(mysql://a:hidden@db,mysql://a:hidden@db,b:1)", "mysql://a:***@db:3306/ twice"),
+        ("quorum(mysql://a:hidden@db,mysql://a:hidden@db, b:1)", "mysql://a:***@db:3306/ twice"),
     ],
 )
 def test_a_separator_with_two_meanings(text: str, right: str) -> None:

@@ -231,11 +231,13 @@ class GroupReader:
         if self._take(")"):
             return nodes
         while self._at < len(text):
+            start = self._at
             nodes.append(self._node(depth + 1))
+            member = text[start : self._at]
             if self._take(")"):
                 return nodes
             if self._take(","):
-                self._check_comma(nodes[-1])
+                self._check_comma(nodes[-1], member)
             elif self._at < len(text):
                 self._check_parenthesis()
                 rest = text[self._at :]
@@ -244,23 +246,25 @@ class GroupReader:
         corrected = text.rstrip(" ,") + ")" * (depth + 1) if nodes else f"{kind}(TARGET, ...)"
         raise self._stop(f"{kind}( is not closed", "add the missing )", corrected)
 
-    def _check_comma(self, node: Node | None) -> None:
-        """Stop if the comma just read seems to belong to a list of hosts or to a query, not to the group."""
+    def _check_comma(self, node: Node | None, member: str) -> None:
+        """Stop if the comma just read may belong to the member before it, not to the group."""
         after = self._text[self._at : self._end(1)]
-        if not isinstance(node, Target) or node.given or not after.strip():
+        if not isinstance(node, Target) or not after.strip() or after[0] == " " or "(" in after:
             return
-        if after[0] == " " or "://" in after or "(" in after:
+        # A URL starts a member, unless it may continue a list, as in `#arg=--peers=http://a,http://b`.
+        if "://" in after and "://" not in member.partition("://")[2].rpartition("#")[2]:
             return
-        if node.query:
-            wrong = "a comma can end a member of the group, or belong to its query"
-            raise self._stop(wrong, "for a member add a space after it; for the query write %2C")
-        if node.scheme.form == "hosts":
+        part = "option" if "#" in member else "query" if node.query else "URL"
+        if part == "URL" and node.scheme.form == "hosts":
             wrong = (
                 f"{after!r} can be a member of the group, or another host of the member before it"
             )
             raise self._stop(
                 wrong, f"for a member write ', {after}'; for a host write '%2C{after}'"
             )
+        if part != "URL" or "://" in member:
+            wrong = f"a comma can end a member of the group, or belong to its {part}"
+            raise self._stop(wrong, f"for a member add a space after it; for the {part} write %2C")
 
     def _number(self) -> int:
         """Read the number at the start of `atleast(`."""
