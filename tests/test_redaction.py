@@ -262,3 +262,13 @@ def test_a_secret_in_lower_or_upper_case() -> None:
     with Secrets(("Zq7Xk9wLm42Tt",)):
         assert printable("no such name: zq7xk9wlm42tt.localhost") == "no such name: ***.localhost"
         assert printable("unknown: ZQ7XK9WLM42TT") == "unknown: ***"
+
+
+@pytest.mark.parametrize("padding", ["", "=", "=="])
+def test_a_token_as_the_whole_query(padding: str) -> None:
+    """The padding of base64 does not turn a token into the name of a parameter."""
+    target = parse(f"http://api/?Zq7Xk9wLm42Tt{padding}")
+    assert isinstance(target, Target)
+    assert str(target).endswith("/?***")
+    with Secrets(target.secrets):
+        assert "Zq7" not in printable(f"not found: /?Zq7Xk9wLm42Tt{padding}")

@@ -561,7 +561,7 @@ def _secrets_in(query: str, harmless: Collection[str]) -> Iterator[str]:
     """Yield the values in a URL's query, as written and decoded, except those of `harmless` parameters."""
     for pair in query.split("&"):
         key, equals, value = pair.partition("=")
-        secret = value if equals else key
+        secret = value if value.strip("=") else key
         if len(secret) > SHORT and not (equals and key in harmless):
             yield secret
             yield percent_decoded(secret.replace("+", " "))
@@ -596,7 +596,7 @@ def masked_query(query: str, harmless: Collection[str] = ()) -> str:
     """Return a URL's query with its values masked.
 
     The parameters in `harmless` keep their values if the values are single words or paths. A part without `=`
-    counts as a value.
+    counts as a value, and so does a part that only ends with `=`, as base64 does.
     """
     if not query:
         return ""
@@ -605,7 +605,8 @@ def masked_query(query: str, harmless: Collection[str] = ()) -> str:
         key, equals, value = pair.partition("=")
         # Show only a single word. In a group, the text after it may belong to the next member.
         word = key in harmless and all(c.isalnum() or c in "-_.$%/" for c in value)
-        shown.append(pair if word and equals else f"{key}=***" if equals else "***" if key else "")
+        masked = f"{key}=***" if value.strip("=") else "***" if pair else ""
+        shown.append(pair if word and equals else masked)
         if password_start(value):
             # This is a connection string, in which an & does not end the password.
             break
