@@ -561,3 +561,10 @@ def test_a_valid_target_shows_only_the_name_of_a_variable() -> None:
     """Tools that probe nothing do not check that the variable is set, and print the target."""
     assert str(parse("redis://cache#password-env=Hidden9")).endswith("#password-env=***")
     assert str(parse("redis://cache#password-env=DB_PW")).endswith("#password-env=DB_PW")
+
+
+def test_the_rest_of_an_option_is_not_a_valid_member() -> None:
+    """The advice names `%2C`, and the mask keeps the spaces of the message."""
+    first, second = told("any(http://a/#header=X-Forwarded-For: 10.0.0.1, 10.0.0.2, b:1)")
+    assert "write ***:PORT" in first
+    assert second.endswith("if it belongs to the option, write %2C")

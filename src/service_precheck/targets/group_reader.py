@@ -230,10 +230,14 @@ class GroupReader:
         nodes: list[Node | None] = []
         if self._take(")"):
             return nodes
+        member = ""
         while self._at < len(text):
             start = self._at
             nodes.append(self._node(depth + 1))
-            member = text[start : self._at]
+            before, member = member, text[start : self._at]
+            if nodes[-1] is None and "#" in before and member.strip() and ":" not in member:
+                wrong = "a comma ends the option before it"
+                self._findings.add(text, wrong, "if it belongs to the option, write %2C")
             if self._take(")"):
                 return nodes
             if self._take(","):

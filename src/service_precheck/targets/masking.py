@@ -300,6 +300,8 @@ def _fragments(secret: str) -> set[str]:
     """Return a secret and the parts into which the grammar may cut it. A message may contain any of them."""
     cuts = [-1, *[i for i, c in enumerate(secret) if c in _CUTS][:_MOST_CUTS], len(secret)]
     parts = {secret[cuts[i] + 1 : end] for i in range(len(cuts)) for end in cuts[i + 1 :]}
+    # A space around a part may belong to the message.
+    parts = {part.strip() if len(part.strip()) > 2 else part for part in parts}
     return {form for part in parts if len(part) > 2 for form in (part, repr(part)[1:-1])}
 
 
