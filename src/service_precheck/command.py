@@ -44,7 +44,9 @@ def keep_variables(environment: Mapping[str, str]) -> None:
     variable contains, the passwords are masked.
     """
     for name, value in environment.items():
-        if any(word in name.upper() for word in SECRET_WORDS):
+        # This must cover every name that is a secret in a target; see `targets.variables`.
+        words = name.upper().replace("-", "_").replace(".", "_")
+        if words == "PW" or any(word in words for word in SECRET_WORDS):
             is_path = value.startswith("/") and net.file_version(value) is not None
             keep_secret("" if is_path else value)
         for url in value.split("://")[1:]:

@@ -8,6 +8,7 @@ from service_precheck.errors import OperatorError
 from service_precheck.targets import Target
 from service_precheck.targets.grammar import leaves, parse_all
 from service_precheck.targets.groups import Group
+from service_precheck.targets.variables import _SECRET_ENDS
 
 ODD = "a#b@c,d%e)f:g/h?i&j$(HOST) ${PORT}"
 VALUES = {
@@ -366,3 +367,17 @@ def test_the_advice_for_a_secret_in_a_setting(url: str) -> None:
     """The variable already follows the `?`, so the usual advice would not help."""
     with pytest.raises(OperatorError, match="a setting that it reads"):
         parse_all([(f"{url}$(BOT_TOKEN)", "")], {"BOT_TOKEN": "Zq7Xk9wLm42Tt"})
+
+
+@pytest.mark.parametrize("end", _SECRET_ENDS)
+@pytest.mark.parametrize("value", ["qwertzui", "qwer%tz#ui"])
+def test_a_command_masks_every_secret_variable(
+    end: str, value: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The gate accepts a secret variable in an argument only because `exec:` masks it."""
+    word = end.lstrip("_")
+    for name in {word, word.lower(), f"DB_{word}", f"db-{word}", f"db.{word}"} - {"PWD", "pwd"}:
+        with monkeypatch.context() as patch:
+            patch.setenv(name, value)
+            group = parse_all([(f"exec:///bin/echo#arg=$({name})", "")], {name: value})
+            assert [str(node) for node in group.members] == ["exec:///bin/echo#arg=***"], name
