@@ -38,12 +38,15 @@ class Lie:
     """A change to a server's recorded reply, after which the server no longer meets the target's
     requirements.
 
-    The gate must then report `cause`, and must not open.
+    The gate must then report `cause`, and must not open. It must also stay closed if other parts of the
+    replies change at random (tests/fuzz/test_inputs.py).
     """
 
     original: bytes
     changed: bytes
     cause: str
+    # The start of an earlier reply that rightly skips this step, such as "no login needed".
+    unless: bytes = b""
 
 
 @dataclass(frozen=True)

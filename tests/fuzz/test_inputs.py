@@ -14,6 +14,8 @@ import pytest
 
 from service_precheck import net
 from service_precheck.model import Verdict
+from tests.bed.facts import Lie
+from tests.bed.memory import CLOSE, NEXT_CONNECTION, NEXT_REPLY
 from tests.bed.recording import Recording, all_recordings
 from tests.fuzz.harnesses import HARNESSES, PARSERS
 
@@ -88,6 +90,32 @@ def test_seeds_are_ready(name: str) -> None:
         assert verdict.ready, verdict
 
 
+def is_skipped(lie: Lie, script: bytes) -> bool:
+    """Return True if a reply before the lie starts with `lie.unless`.
+
+    A lie that the probe did not read still counts otherwise: a probe that stops too soon is ready early.
+    """
+    before = script.rpartition(lie.changed)[0].replace(NEXT_CONNECTION, NEXT_REPLY)
+    earlier = before.split(NEXT_REPLY)[1:-1]
+    return bool(lie.unless) and any(reply.startswith(lie.unless) for reply in earlier)
+
+
+@pytest.mark.parametrize(
+    ("unless", "replies", "skipped"),
+    [
+        (b"open", (b"open door", b"refused"), True),
+        (b"", (b"open", b"refused"), False),
+        (b"open", (b"not open", b"refused"), False),
+        (b"open", (b"log in", b"open refused"), False),
+        (b"open", (b"refused", b"open"), False),
+    ],
+)
+def test_skipped_lies(unless: bytes, replies: tuple[bytes, ...], skipped: bool) -> None:
+    """Only the earlier reply that a lie names can cancel it."""
+    lie = Lie(b"accepted", b"refused", "auth-refused", unless)
+    assert is_skipped(lie, CLOSE + NEXT_CONNECTION + NEXT_REPLY.join(replies)) == skipped
+
+
 @pytest.mark.parametrize("recording", RECORDED, ids=lambda recording: recording.name)
 def test_never_ready_early(recording: Recording) -> None:
     """If a server reports the opposite of what the target requires, no other change to its replies makes the
@@ -98,10 +126,12 @@ def test_never_ready_early(recording: Recording) -> None:
         for _ in range(LIES if script != harness.seeds[0] else 0):
             changed = harness.change(script, random)
             # Another change may restore the original, or remove the whole report.
-            if changed.count(lie.changed) >= script.count(lie.changed):
+            present = changed.count(lie.changed) >= script.count(lie.changed)
+            if present and not is_skipped(lie, changed):
                 verdict = harness.run(changed)
                 assert isinstance(verdict, Verdict)
                 assert not verdict.ready, (
                     f"after random changes, the probe is ready ({verdict.seen}) although the replies contain {lie}; "
-                    f"make its check stricter, or choose another lie. The replies: {changed!r}"
+                    "make its check stricter. If an earlier reply rightly skips this step, set the lie's "
+                    f"`unless` to the start of that reply. The replies: {changed!r}"
                 )
