@@ -341,6 +341,7 @@ def record(name: str, text: str, host: str, port: int, token: str = "") -> Recor
     """Make one attempt on a target, and record it with a proxy in front of `host`. Fail if the target
     is not ready."""
     connections: list[list[Step]] = []
+    errors: list[OSError] = []
     with (
         socket.create_server(("127.0.0.1", 0)) as listening,
         steady_random(),
@@ -348,25 +349,43 @@ def record(name: str, text: str, host: str, port: int, token: str = "") -> Recor
     ):
         threading.Thread(
             target=_forward_all,
-            args=(listening, (host, port), connections, shown(authority)),
+            args=(listening, (host, port), connections, shown(authority), errors),
             daemon=True,
         ).start()
         port_here = listening.getsockname()[1]
         leaf = grammar.parse(at(text, f"127.0.0.1:{port_here}", authority, token))
         assert isinstance(leaf, Target)
-        verdict = leaf.scheme.probe(leaf, Attempt(net.monotonic() + 10, Shared()))
+        try:
+            verdict = leaf.scheme.probe(leaf, Attempt(net.monotonic() + 10, Shared()))
+        except NotReady:
+            if errors:
+                # The probe only saw that the proxy closed the connection.
+                wrong = f"cannot connect to {host}:{port}: {errors[0].strerror}"
+                raise ConnectionError(
+                    f"{wrong}; start the server, or correct its address"
+                ) from None
+            raise
         assert verdict.ready, verdict.seen
         print(verdict.seen)
     return Recording(name, text, connections, port)
 
 
 def _forward_all(
-    listening: socket.socket, upstream: tuple[str, int], connections: list[list[Step]], tls: TLS
+    listening: socket.socket,
+    upstream: tuple[str, int],
+    connections: list[list[Step]],
+    tls: TLS,
+    errors: list[OSError],
 ) -> None:
     with contextlib.suppress(OSError):
         while True:
             client, peer = listening.accept()
-            server = socket.create_connection(upstream)
+            try:
+                server = socket.create_connection(upstream)
+            except OSError as error:
+                errors.append(error)
+                client.close()
+                continue
             steps: list[Step] = []
             connections.append(steps)
             connection = Connection(client, peer, threading.Event())
@@ -422,5 +441,5 @@ if __name__ == "__main__":
         record(name, text, host, int(port), *more).save()
     except NotReady as error:
         sys.exit(f"not ready: {error.verdict.cause}: {error.verdict.seen}")
-    except OperatorError as error:
+    except (OperatorError, ConnectionError) as error:
         sys.exit(str(error))

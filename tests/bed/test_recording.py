@@ -9,18 +9,32 @@ from pathlib import Path
 import pytest
 
 from tests.bed import recording
+from tests.bed.ports import free_port
 from tests.bed.recording import BEGIN_TLS, Recording, all_recordings
 
 
-def test_a_wrong_name_is_explained() -> None:
-    """The command suggests a name that works, before it connects to the server."""
-    words = ("-m", "tests.bed.recording", "rediss", "rediss://{place}#ca={ca}", "127.0.0.1:1")
+def error_of(*arguments: str) -> str:
+    """Run the command, which must fail, and return its error message."""
+    words = ("-m", "tests.bed.recording", *arguments)
     root = Path(__file__).parents[2]
     done = subprocess.run(
         [sys.executable, *words], cwd=root, capture_output=True, text=True, check=False
     )
     assert done.returncode == 1
-    assert done.stderr.endswith("; write redis or redis-SUFFIX\n")
+    return done.stderr
+
+
+def test_a_wrong_name_is_explained() -> None:
+    """The command suggests a name that works, before it connects to the server."""
+    error = error_of("rediss", "rediss://{place}#ca={ca}", "127.0.0.1:1")
+    assert error.endswith("; write redis or redis-SUFFIX\n")
+
+
+def test_a_server_that_is_down_is_named() -> None:
+    """The message contains the server's address, not that of the recorder's proxy."""
+    address = f"127.0.0.1:{free_port()}"
+    error = error_of("redis-down", "redis://{place}", address)
+    assert error.startswith(f"cannot connect to {address}: Connection refused;")
 
 
 def test_starttls_does_not_replace_the_tls_variant(
