@@ -38,6 +38,7 @@ class Daemon:
         self._inside = sorted(inside, key=lambda wrapper: wrapper.rank)
         self._env = {"PATH": os.environ["PATH"], "LANG": "C.UTF-8"} | dict(env or {})
         self._popen: subprocess.Popen[bytes] | None = None
+        self._guard: subprocess.Popen[bytes] | None = None
 
     def __enter__(self) -> Self:
         self._log = tempfile.TemporaryFile(prefix="bed-log-")
@@ -66,6 +67,22 @@ class Daemon:
             stderr=self._log,
             start_new_session=True,
         )
+        # The kernel clears the death signal if the server changes its user, and children do not inherit it.
+        # So a guard kills the whole group when its input closes, which happens when this process dies.
+        self._end_guard()
+        self._guard = subprocess.Popen(
+            ["/bin/sh", "-c", f"read _; kill -KILL -{self._popen.pid}"],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            start_new_session=True,
+        )
+
+    def _end_guard(self) -> None:
+        guard, self._guard = self._guard, None
+        if guard is not None:
+            guard.kill()
+            guard.communicate()
 
     def wait_end(self, timeout: float = 30.0) -> None:
         """Wait until the program ends on its own."""
@@ -84,6 +101,7 @@ class Daemon:
             popen.wait(10)
         with contextlib.suppress(ProcessLookupError):
             os.killpg(popen.pid, signal.SIGKILL)
+        self._end_guard()
         popen.wait(30)
 
     def signal(self, number: int) -> None:

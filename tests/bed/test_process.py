@@ -190,6 +190,29 @@ def test_daemon() -> None:
             daemon.wait_until(lambda: False)
 
 
+def test_a_daemon_ends_with_a_killed_test_run() -> None:
+    """This also applies to a server that loses its death signal, as it does when it changes its user."""
+    script = (
+        "import time\n"
+        "from tests.bed.daemon import Daemon\n"
+        "words = ('setpriv', '--pdeathsig', 'clear', 'sh', '-c', 'echo $$; exec sleep 60')\n"
+        "with Daemon(*words) as daemon:\n"
+        "    daemon.wait_until(lambda: daemon.log)\n"
+        "    print(daemon.log, flush=True)\n"
+        "    time.sleep(60)"
+    )
+    root = Path(__file__).parents[2]
+    with subprocess.Popen([sys.executable, "-c", script], cwd=root, stdout=subprocess.PIPE) as run:
+        assert run.stdout is not None
+        stat = Path(f"/proc/{int(run.stdout.readline())}/stat")
+        run.kill()
+    end = time.monotonic() + 20
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        while stat.read_text().split()[2] != "Z":
+            assert time.monotonic() < end, "the server is still running"
+            time.sleep(0.01)
+
+
 def test_fixtures(gate: Callable[..., Gate], folder: Path) -> None:
     """The fixture `gate` starts a program. The path in `folder` is short enough for Unix sockets."""
     started = gate(command=WAITER, cwd=folder)
