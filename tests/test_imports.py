@@ -7,6 +7,7 @@ interpreter itself always loads, even with `-I -S`.
 
 from __future__ import annotations
 
+import importlib.util
 import os
 import shutil
 import subprocess
@@ -202,6 +203,11 @@ def test_a_service_loads_what_its_facts_list(
     `facts.py` of its tests. With TLS, it also loads the modules for TLS."""
     expected = recording.loads()
     own, builtin = expected.own - CORE, expected.builtin
+    specs = [spec for spec in map(importlib.util.find_spec, builtin) if spec]
+    in_python = [spec.name for spec in specs if str(spec.origin).endswith((".py", "frozen"))]
+    assert not in_python, (
+        f"{in_python} load slowly, because they are not C modules; do not import them"
+    )
     if recording.speaks_tls:
         own, builtin = own | {"net.tls"}, builtin | {"_ssl"}
         if "net.scram" in own:
