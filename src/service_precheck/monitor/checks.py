@@ -153,7 +153,7 @@ class Checks:
             return Verdict("failed", f"{name} returned False")
         if hasattr(result, "gi_frame") or hasattr(result, "ag_frame"):
             return Verdict("failed", f"{name} returned a generator, whose code has not run")
-        return ready(f"{name} returned")
+        return ready(f"{name} succeeded")
 
     def _awaited(self, name: str, result: Awaitable[object]) -> object:
         """Return what an asynchronous function returns or raises."""
