@@ -33,6 +33,7 @@ class Address:
     path_needs_user: True if the gate cannot check the path without a login.
     needs: options that the target needs if the URL is not enough, each with the mistake if it is missing.
     unknown: the parameters that may change what the driver requires, but that the gate does not know.
+    notes: sentences for the start of the log.
     """
 
     __slots__ = (
@@ -41,6 +42,7 @@ class Address:
         "group",
         "hosts",
         "needs",
+        "notes",
         "options",
         "password",
         "path",
@@ -65,6 +67,7 @@ class Address:
         self.query = ""
         self.needs: dict[str, str] = {}
         self.unknown: list[str] = []
+        self.notes: list[str] = []
 
 
 def split(url: str) -> Address:
@@ -154,6 +157,7 @@ def translated(text: str, findings: Findings) -> str:
         address.options = (
             _without_conflicts(address.options, address.for_queries) + address.for_queries
         )
+    findings.notes.extend(address.notes)
     if address.unknown:
         findings.notes.append(unknown_note(address.unknown, url))
     return _written(name, address, given)

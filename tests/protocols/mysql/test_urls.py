@@ -99,6 +99,13 @@ def test_mistakes(url: str, message: str) -> None:
     assert "hunter22" not in str(mistake)
 
 
+def test_named_settings_for_tls() -> None:
+    """Go's named settings turn TLS on, so the note must not claim that the gate ignores them."""
+    (target,) = leaves(parse(f"{ONE}?tls=custom"))
+    (note,) = target.notes
+    assert note.endswith("the gate requires TLS but does not verify the certificate")
+
+
 def test_the_page_lists_the_parameters_without_effect() -> None:
     """The gate ignores a parameter silently only if the documentation says so."""
     page = Path("docs/schemes/mysql.md").read_text("utf-8")

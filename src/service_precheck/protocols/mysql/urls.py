@@ -185,7 +185,11 @@ def _read_tls(driver: str, given: dict[str, str], address: Address) -> list[str]
             raise Wrong(f"the TLS mode is unknown; use one of {_MODES}")
         # In Go, this is the name of settings that the program contains.
         option = "tls=require" if files["ca"] else "insecure"
-        address.unknown += [] if files["ca"] else ["tls"]
+        if not files["ca"]:
+            address.notes.append(
+                "?tls= names settings that only the application knows; unless an option "
+                "such as #ca=PATH replaces them, the gate requires TLS but does not verify the certificate"
+            )
     if option == "tls=off":
         return [option]
     if option != "tls=require":
