@@ -7,6 +7,9 @@ import pytest
 from service_precheck.targets.grammar import leaves, parse, parse_all
 
 NOTE = "the gate does not know ?magic=, and ignores it"
+MECHANISM = (
+    "the gate ignores ?auth_mechanism=, because it supports only plain, and external with amqps://"
+)
 
 
 @pytest.mark.parametrize(
@@ -20,6 +23,10 @@ NOTE = "the gate does not know ?magic=, and ignores it"
         ("amqps://broker?heartbeat=10&magic=1", (NOTE,)),
         ("pyamqp://broker//?magic=1", (NOTE,)),
         ("amqp://broker?heartbeat=10&auth_mechanism=plain", ()),
+        ("amqp://broker?auth_mechanism=external", (MECHANISM,)),
+        ("amqps://broker?auth_mechanism=bogus", (MECHANISM,)),
+        ("amqps://broker?auth_mechanism=external#cert=/c", ()),
+        ("amqp://broker?auth_mechanism=external&auth_mechanism=PLAIN", ()),
         # A part without a value may be the end of a password.
         ("mongodb://db/?magic=open&sesame", (NOTE,)),
     ],

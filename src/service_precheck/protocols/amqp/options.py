@@ -73,6 +73,11 @@ def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     target.note_unknown((*QUERY, *_HARMLESS))
     spec = Spec(target)
+    mechanisms = {value.lower() for name, value in target.parameters if name.lower() in QUERY}
+    if any(mechanisms) and "plain" not in mechanisms and not spec.external:
+        target.add_note(
+            "the gate ignores ?auth_mechanism=, because it supports only plain, and external with amqps://"
+        )
     path = "a vhost" if spec.vhost != "/" else ""
     errors = [
         *check_login(target, user_alone=spec.external),
