@@ -202,8 +202,8 @@ CAUSES = {
     "overloaded": Advice(
         "The service has too many connections or requests, and rejects new ones. In HTTP, this is status "
         "429.",
-        "Wait. If the service sends a time for the next attempt, the gate respects it. If the problem lasts, "
-        "check the service's limits, and which clients use up its connections.",
+        "Wait. If the service sends a time for the next attempt, the gate respects it, up to five minutes. "
+        "If the problem lasts, check the service's limits, and which clients use up its connections.",
     ),
     "alarm": Advice(
         "The service works, but has raised an alarm, usually about disk space or memory.",

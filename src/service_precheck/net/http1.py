@@ -144,7 +144,12 @@ class Response(Frozen):
         """
         wait = self.retry_after()
         if self.status == 429 and wait:
-            seen = f"{seen}; its Retry-After header requires a pause of {seconds(wait)}"
+            if wait < LONGEST_RETRY:
+                seen += f"; its Retry-After header requires a pause of {seconds(wait)}"
+            else:
+                seen += (
+                    f"; the gate follows its Retry-After header up to the limit of {seconds(wait)}"
+                )
         return blocked(cause, seen, hint, wait)
 
 

@@ -367,6 +367,8 @@ def test_fault_24_retry_after(pages: ScriptedHTTP, ask: Ask) -> None:
         "GET / returned 429 Too Many Requests, expected 2xx; "
         "its Retry-After header requires a pause of 1 min 30 s"
     )
+    pages.on("/", later(9999))
+    assert ask(f"{pages.url}/").seen.endswith("its Retry-After header up to the limit of 5 min")
     for answer in (page(429), later("soon"), later(5, 500)):
         pages.on("/", answer)
         assert ask(f"{pages.url}/").retry_after is None
