@@ -332,7 +332,7 @@ def test_a_secret_variable_is_rejected_where_it_would_be_shown(text: str) -> Non
 
 def test_the_advice_for_a_secret_in_sql_names_the_url() -> None:
     """The words "in a query" would also describe `#query=`, where the gate has just rejected the variable."""
-    with pytest.raises(OperatorError, match=r"in the URL after '\?'"):
+    with pytest.raises(OperatorError, match=r"where the gate masks it, such as .* after '\?'"):
         parse_all([("postgresql://app@db/shop#query=SELECT $(DB_PASSWORD)", "")], SECRETS)
 
 

@@ -105,7 +105,7 @@ def reject_shown_secrets(
         if _is_exempt(name, value, member, after):
             continue
         if _STAND_IN in shown(replaced(before + _STAND_IN + after, environment, Findings())):
-            right = "use it only as a password, in a header or in the URL after '?'"
+            right = "use it where the gate masks it, such as in a password, in a header or in the URL after '?'"
             if member.endswith("-file="):
                 right = f"write the path of a file here, or for a password #password-env={name}"
             elif "?" in member and "#" not in member:
