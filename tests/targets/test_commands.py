@@ -12,7 +12,9 @@ import pytest
 from service_precheck import toolbox
 from service_precheck.cli import understand
 from service_precheck.errors import OperatorError, suggestion
+from service_precheck.targets.commands import recognized
 from service_precheck.targets.grammar import parse_all
+from service_precheck.targets.tools import TOOLS
 from tests.bed.asking import Ask
 
 # Each command, and the arguments that do the same.
@@ -81,6 +83,9 @@ pg_isready -q | postgresql://localhost#unix-socket=PATH
 pg_isready -h localhost | postgresql://localhost
 psql -U app shop | postgresql://localhost/shop#unix-socket=PATH#user=app#password-env=PGPASSWORD
 pg_isready -h db -p 5432 -U app -d shop | postgresql://db:5432
+pg_isready -h db -U $POSTGRES_USER -d $POSTGRES_DB | postgresql://db
+pg_isready -d postgresql://$LOGIN@db/$NAME | postgresql://db
+curl -f -u $NAME:$PW --connect-timeout $LIMIT http://x | http://x#user=$(NAME)#password-env=PW#status=200-399
 pg_isready -p 5433 | postgresql://localhost:5433#unix-socket=PATH
 pg_isready -h /run/postgresql | postgresql://localhost#unix-socket=/run/postgresql/.s.PGSQL.5432
 PGPASSWORD=$WORD psql -h db -U app -d shop -c "select 1;" | postgresql://db/shop#user=app#password-env=WORD
@@ -478,6 +483,14 @@ echo ruok | nc -u zk 2181
 PGPASSWORD=secret99 psql $DATABASE_URL
 AWS_ACCESS_KEY_ID=other aws s3 ls s3://uploads
 pg_isready -d $DATABASE_URL
+pg_isready -d $DB_CONNECTION_STRING
+pg_isready -h db -U $DB_CONN -d $DB_CONN
+curl -f -u "$CREDS" http://api/
+curl -f http://$CREDS@api/
+wget -qO- http://${USER_AND_PASSWORD}@api/
+psql postgresql://$CREDS@db/shop
+redis-cli -u redis://$CREDS@cache ping
+mysqladmin ping --protocol=$PROTOCOL
 clickhouse-client --host clickhouse -q 'select 1'
 etcdctl --endpoints=a:2379,$OTHERS endpoint health
 cub zk-ready $KAFKA_ZOOKEEPER_CONNECT 40
@@ -504,6 +517,45 @@ kubectl wait --for=condition=a --for=condition=b pod/web
 def test_a_translation_loses_nothing(script: str) -> None:
     """If a target would do less than a script, or something else, the message shows none."""
     assert told("sh", "-c", script).endswith("(docs/arriving.md)")
+
+
+# Options whose values need not appear in a target. They set the timing or the output, or contain a password.
+MAY_BE_LOST = {
+    "": "connect-timeout interval request-timeout rpc-timeout",
+    "cqlsh": "password",
+    "curl": "retry retry-delay",
+    "dockerize": "wait-retry-interval",
+    "mysql": "password",
+    "mysqladmin": "user password",
+    "pg_isready": "username",
+    "ping": "count attempt",
+    "redis-cli": "pass",
+    "wait-port": "output",
+    "wait4x": "backoff-policy",
+    "wget": "tries",
+}
+
+
+@pytest.mark.parametrize("tool", sorted(TOOLS.keys() - {"clickhouse-client", "sh"}))
+def test_a_translation_keeps_each_variable(tool: str) -> None:
+    """A variable as the value of any option, or in place of any plain word, appears in the translation if there is one."""
+    commands = [shlex.split(command) for command, _ in PAIRS]
+    commands = [words for words in commands if words[0].removesuffix(".sh") == tool]
+    # The message does not show the application's command.
+    commands = [words for words in commands if "./start" not in words]
+    assert commands
+    harmless = f"{MAY_BE_LOST['']} {MAY_BE_LOST.get(tool, '')}".split()
+    options = {row.partition("/")[0] for row in TOOLS[tool][0].split()}.difference(harmless)
+    variants = [[*words, f"--{name}=$SOME"] for words in commands for name in options]
+    variants += [
+        [*words[:at], "$SOME", *words[at + 1 :]]
+        for words in commands
+        for at in range(1, len(words))
+        # Leave out options and their values.
+        if "-" not in (words[at][0], words[at - 1][0])
+    ]
+    translations = {shlex.join(words): " ".join(recognized(words)[1]) for words in variants}
+    assert {old: new for old, new in translations.items() if new and "SOME" not in new} == {}
 
 
 @pytest.mark.parametrize(

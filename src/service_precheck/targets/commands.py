@@ -16,7 +16,17 @@ from contextlib import suppress
 from ..errors import OperatorError
 from . import schemes
 from .services import program
-from .tools import COMMAND, TOOLS, VARIABLE, Line, Unknown, is_harmless_header, login, time_limit
+from .tools import (
+    COMMAND,
+    TOOLS,
+    VARIABLE,
+    Line,
+    Unknown,
+    is_harmless_header,
+    login,
+    may_be_login,
+    time_limit,
+)
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -221,7 +231,9 @@ def _translate(arguments: Sequence[str], grep: str = "") -> list[str]:
         line.ignore("grep")
     limit = time_limit(line.get("timeout", "0")) if tool in _WAITERS else []
     targets = function(line)
-    if not targets or not line.is_read():
+    if not targets or not line.is_read() or not line.is_kept(targets):
+        raise Unknown
+    if any(map(may_be_login, targets)):
         raise Unknown
     return [*limit, *targets]
 

@@ -5,6 +5,9 @@ Each function here translates one tool, or several that are alike. `TOOLS` lists
 A translation must account for each argument. `Line` notes which arguments a function has read. If any other remains,
 and is not in `_UNIMPORTANT`, the command has no translation. Wrong advice is worse than none, so a function raises
 `Unknown` if in doubt.
+
+A variable may contain anything. So each variable must appear in the targets, unless the function has passed it to
+`Line.ignore` or `Line.drop`.
 """
 
 from __future__ import annotations
@@ -53,6 +56,8 @@ _ANY_QUERY = {
 _SQL_VALUES = r"(?i)(current_|session_|system_)?user|current_(catalog|date|role|schema)|(current_|local)time(stamp)?"
 # A plain variable as shells and Kubernetes write it. `${PORT:-80}`, `$1` and `$(hostname)` have no translation.
 VARIABLE = re.compile(r"\$(?:\{([A-Za-z_]\w*)\}|([A-Za-z_]\w*)|\(([A-Z_][A-Z_\d]*)\))")
+# The usual variables for the name of a database. Others may contain a URL or a connection string.
+_DATABASE_NAME = r"PGDATABASE|POSTGRES(QL)?_(DB|DATABASE)|\w*(DB|DATABASE)_?NAME"
 
 
 class Unknown(ValueError):
@@ -86,6 +91,7 @@ class Line:
         self._given = [(names[name], value) for name, value in given]
         self._given += [("grep", grep)] if grep else []
         self._unread = {pair for pair in self._given if pair[0] not in _UNIMPORTANT}
+        self._variables = _variables(*self._words, *(value for _, value in self._unread))
 
     def __contains__(self, name: str) -> bool:
         """Return True if the command has an option. This reads the option only if it has no value."""
@@ -106,7 +112,17 @@ class Line:
     def ignore(self, *names: str) -> None:
         """Accept options that do not decide whether this tool succeeds."""
         for name in names:
-            self.all(name)
+            self.drop(*self.all(name))
+
+    def drop(self, *parts: str) -> None:
+        """Accept that the targets lack the variables in these parts of the arguments."""
+        for name in _variables(*parts):
+            if name in self._variables:
+                self._variables.remove(name)
+
+    def is_kept(self, targets: Sequence[str]) -> bool:
+        """Return True if the targets contain each variable that may matter."""
+        return set(self._variables) <= set(_variables(*targets))
 
     def take(self, *words: str) -> bool:
         """Read these words if they are the next ones, and return True if they are."""
@@ -138,7 +154,20 @@ class Line:
 
     def login(self, user: str = "") -> str:
         """Return the options for the login, without the password itself. `user` is the default user."""
+        # The options name the password's variable, or have a placeholder for it.
+        self.drop(self.get("password"))
         return login(self.get("user", user), self.get("password") if "password" in self else None)
+
+
+def _variables(*texts: str) -> list[str]:
+    """Return the names of the variables in some texts, once for each use."""
+    return ["".join(names) for text in texts for names in VARIABLE.findall(text)]
+
+
+def may_be_login(word: str) -> bool:
+    """Return True if a URL has a variable before its host that may contain both the user and the password."""
+    names = _variables(*re.findall(r"://([^/:@]*)@", word))
+    return not all(re.search("(?i)user_?(name)?$", name) for name in names)
 
 
 def login(user: str, password: str | None) -> str:
@@ -298,7 +327,9 @@ def _wait_for_it(line: Line) -> list[str]:
 
 
 def _dockerize(line: Line) -> list[str]:
-    return [*line.all("wait"), *([COMMAND] if line.words() else [])]
+    command = line.words()
+    line.drop(*command)
+    return [*line.all("wait"), *([COMMAND] if command else [])]
 
 
 def _postgresql(line: Line, path: str = "") -> str:
@@ -316,8 +347,11 @@ def _pg_isready(line: Line) -> list[str]:
     """Translate `pg_isready`, which does not log in. Its `-d` may also contain the server."""
     line.ignore("user")
     database, limit = line.get("database"), _attempt_limit("postgresql", line.get("attempt"))
-    if url := re.fullmatch(r"\w+://(?:.*@)?([^/?]+)[^?]*", database):
-        return [f"postgresql://{url[1]}{limit}"]
+    if url := re.fullmatch(r"\w+://(.*@|)([^/?]+)([^?]*)", database):
+        line.drop(url[1], url[3])
+        return [f"postgresql://{url[2]}{limit}"]
+    if all(re.fullmatch(_DATABASE_NAME, name) for name in _variables(database)):
+        line.drop(database)
     # With a whole URL, the gate would log in.
     return [] if _is_url(database) or "=" in database else [_postgresql(line) + limit]
 
@@ -332,6 +366,8 @@ def _psql(line: Line) -> list[str]:
             _schemeless(database)
         target = _postgresql(line, _path(database))
         return [] if "=" in database else [target + login(user or "USER", "$PGPASSWORD") + table]
+    if may_be_login(database):
+        raise Unknown
     if not user and (url := re.fullmatch(r"(\w+://)([\w.${}-]+)@([^@]*)", database)):
         # Before the host, the message would mask a user without a password.
         database, user = url[1] + url[3], url[2]
@@ -434,9 +470,10 @@ def _clickhouse(_line: Line) -> list[str]:
     return []
 
 
-def _session(servers: str) -> str:
+def _session(line: Line, servers: str) -> str:
     """Return the target for a tool that only connects to ZooKeeper. The application may create its chroot later."""
-    hosts = servers.partition("/")[0]
+    hosts, _, chroot = servers.partition("/")
+    line.drop(chroot)
     if re.search(r"(?<!:)\$$", VARIABLE.sub("$", hosts)):
         # The variable may end with a chroot.
         raise Unknown
@@ -448,7 +485,7 @@ def _cub(line: Line) -> list[str]:
     command, what, limit = line.word(), line.word(), time_limit(line.word("0"))
     if command == "kafka-ready" and "bootstrap-servers" in line:
         return [*limit, f"kafka://{line.get('bootstrap-servers')}#brokers={what or 1}"]
-    return [*limit, _session(what)] if command == "zk-ready" else []
+    return [*limit, _session(line, what)] if command == "zk-ready" else []
 
 
 def _grpc(line: Line) -> list[str]:
@@ -483,7 +520,7 @@ def _zookeeper(line: Line) -> list[str]:
         raise Unknown
     servers = line.get("server", "localhost")
     if not line.take("ls"):
-        return [_session(servers)]
+        return [_session(line, servers)]
     return [f"zookeeper://{servers}{line.word().removesuffix('/')}"]
 
 
@@ -554,7 +591,11 @@ def _pages(line: Line, statuses: str, limit: str, *, follows: bool) -> list[str]
         if name in line:
             options += f"#{option}={line.get(name)}"
     if "user" in line:
-        user, _, password = line.get("user").partition(":")
+        user, colon, password = line.get("user").partition(":")
+        if "$" in user and not colon:
+            # The variable also contains the password, or curl would prompt for it.
+            raise Unknown
+        line.drop(password)
         options += login(user, password)
     for header in line.all("header"):
         name, _, value = header.partition(":")
@@ -565,7 +606,10 @@ def _pages(line: Line, statuses: str, limit: str, *, follows: bool) -> list[str]
             # `quoted` would encode `$(NAME)`.
             value = VARIABLE.sub(r"${\1\2\3}", value.strip())
             options += f"#header={name}: {quoted(value)}"
-        elif name.lower() == "authorization" and value.strip().lower().startswith("bearer "):
+            continue
+        # The value belongs in a file.
+        line.drop(value)
+        if name.lower() == "authorization" and value.strip().lower().startswith("bearer "):
             options += "#token-file=PATH"
         else:
             options += f"#header-file={name}=PATH"
@@ -654,6 +698,8 @@ def _wait4x(line: Line) -> list[str]:
     elif kind == "exec":
         from .commands import translate_script
 
+        # Each command of a script accounts for its own variables.
+        line.drop(*places)
         places = [target for place in places for target in translate_script(place)]
     elif kind == "influxdb":
         places = [
@@ -701,6 +747,8 @@ def _test(line: Line) -> list[str]:
 def _shell(line: Line) -> list[str]:
     from .commands import translate_script
 
+    # Each command of the script accounts for its own variables.
+    line.drop(line.get("command"))
     return translate_script(line.get("command"))
 
 
