@@ -241,3 +241,9 @@ def test_several_hosts(pod: Path) -> None:
     assert "1. zk-0.zk" in shown
     assert "1. zk-1.zk" in shown
     assert shown.count("DNS servers") == 2
+
+
+def test_another_dns_server() -> None:
+    """With `#server=`, a ready name proves nothing about the DNS settings of this machine."""
+    proof = " ".join(fields(told("db#server=127.0.0.1").stdout)["ready proves"])
+    assert proof.endswith("unless you set #server=")

@@ -142,7 +142,7 @@ SCHEMES = (
         "dns",
         "name",
         probe,
-        proves="the name resolves, with this machine's own DNS settings",
+        proves="the name resolves, with this machine's own DNS settings unless you set #server=",
         not_proves="that a server is running there: a name can have addresses before its pods are ready",
         example="dns://zookeeper-headless.hdfs.svc#min=3",
         gone=("name-not-found", "no-addresses", "missing-object"),
