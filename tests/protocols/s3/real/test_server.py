@@ -70,7 +70,7 @@ def test_the_version_is_listed(store: Store) -> None:
         (LOGIN, "/uploads/reports/today.csv", None, "object reports/today.csv exists"),
         (LOGIN, "/uploads/reports/", None, "bucket uploads has objects below reports/"),
         (LOGIN, "/uploads/reports", "missing-object", "bucket uploads has no object reports"),
-        (LOGIN, "/uploads/repo/", "missing-object", "bucket uploads has no object repo/"),
+        (LOGIN, "/uploads/repo/", "missing-object", "bucket uploads has no objects below repo/"),
         (LOGIN, "/other", "missing-object", "NoSuchBucket"),
         (LOGIN, "/other/reports/", "missing-object", "NoSuchBucket"),
         ("", "/uploads", "auth-required", "AccessDenied"),
