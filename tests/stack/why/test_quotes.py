@@ -158,3 +158,11 @@ def test_an_old_error_of_a_loop_is_not_quoted() -> None:
     """A loop prints its error in each round. If the error has changed, the first one would mislead."""
     log = "nc: Connection refused\nwaiting for db\n" + "nc: timed out\nwaiting for db\n" * 20
     assert last_words(log) == ["nc: timed out", "waiting for db"]
+
+
+@pytest.mark.parametrize("quote", ["", '"', '\\"'])
+def test_the_detail_of_a_constraint_is_not_a_secret(quote: str) -> None:
+    """In PostgreSQL's errors, the word "Key" follows the name of a constraint."""
+    line = f"index {quote}customers_email_key{quote}: Key (email)=(a@example.com) is duplicated"
+    assert masked(line) == line
+    assert "hunter2" not in masked(f"{quote}api_key{quote}: hunter2 (old)")

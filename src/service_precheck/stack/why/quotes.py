@@ -152,8 +152,10 @@ def _assigned(found: re.Match[str]) -> str:
     is_prose = re.match(r"(YES|NO)\)|serviceaccounts$", value) or (
         found["sign"] == ":" and _WRAPPED.match(found.string, found.start("value"))
     )
-    # PostgreSQL's detail follows the name of a constraint: `users_email_key: Key (email)`.
-    is_detail = found[0] == "key: Key" and found.string.startswith(" (", found.end())
+    # PostgreSQL's detail follows the name of a constraint: `"users_email_key": Key (email)`.
+    is_detail = re.fullmatch(r'key(\\?")?: Key', found[0]) and found.string.startswith(
+        " (", found.end()
+    )
     option = re.search(r"#[\w-]+$", word)
     is_advice = option and _ADVICE.match(found.string, found.end("name") - len(option[0]))
     is_harmless = (found["sign"] == ":" and is_address) or is_prose or is_detail or is_advice
