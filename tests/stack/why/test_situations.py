@@ -1330,7 +1330,10 @@ def test_a_job_that_was_deleted_after_its_success() -> None:
 
 def test_a_binding_may_name_the_wrong_account() -> None:
     """A second role would work, but it would leave the mistake in the first binding."""
-    assert "unless kubectl get rolebindings -o wide" in Snapshot.of("67").text()
+    command, _, advice = Snapshot.of("67").text().partition("Next: ")[2].partition("# ")
+    assert command.startswith("kubectl get rolebindings -o wide")
+    assert advice.startswith("correct a binding that names the wrong account, or else apply")
+    assert " kubectl precheck rbac --namespace " in advice
 
 
 @pytest.mark.parametrize("question", ["web", ""])

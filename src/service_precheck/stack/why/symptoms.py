@@ -328,9 +328,9 @@ class Symptoms:
         if cause == "forbidden":
             pod = self._container.pod
             sentence = f"no role lets the service account {pod.account} read {name}"
-            command = rbac_command(pod, target, cluster.stack)
-            bindings = cluster.command(namespace, "get rolebindings -o wide")
-            advice = f"then apply its output, unless {bindings} shows a binding that only names the wrong account; {ASK_AGAIN}"
+            role = f"kubectl {rbac_command(pod, target, cluster.stack)}"
+            command = cluster.command(namespace, "get rolebindings -o wide")
+            advice = f"correct a binding that names the wrong account, or else apply the output of {role} ({ASK_AGAIN})"
             return Cause("permission", sentence, (self._waiter,), command, advice)
         if cause in _OF_OBJECTS and kube_targets.has_recovered(
             cluster, spec, self._waiter, self._last_attempt()
