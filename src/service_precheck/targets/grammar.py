@@ -89,6 +89,10 @@ def parse_all(
         read.append((given, place))
         findings = Findings(environment if probed else None)
         text = given.strip()
+        if "#query=" in text and "%" in text and len(text) <= LONGEST:
+            from .patterns import reject_bare_percent
+
+            reject_bare_percent(text, findings)
         if "$(" in text and len(text) <= LONGEST:
             from .variables import reject_shown_secrets, replaced
 
