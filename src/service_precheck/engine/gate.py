@@ -37,6 +37,10 @@ OPTIONAL_GRACE = 0.2
 LAST_ATTEMPT = 1.0
 # The loop never sleeps for longer than this many seconds, even if nothing happens.
 LONGEST_SLEEP = 60.0
+LONG_PAUSES = (
+    "the pauses between refused logins grow to 30 s; "
+    "if the user is created later and the server does not lock accounts, add #interval=1s"
+)
 
 
 class Settings(Frozen):
@@ -214,6 +218,9 @@ class Gate:
         if self.settings.keep_waiting and verdict.final and not verdict.ready:
             verdict = verdict.replace(final=False)
         known = verdict
+        interval = leaf.interval or self.settings.interval
+        if verdict.cause == "auth-refused" and leaf.refusals >= 2 and interval is None:
+            known = verdict.replace(hint="; ".join(filter(None, (verdict.hint, LONG_PAUSES))))
         if was_ready and not verdict.ready and not verdict.final:
             known = verdict.replace(cause="lost", seen=f"was ready, then lost: {verdict.seen}")
         self._tree.note(leaf, known)
