@@ -12,7 +12,7 @@ from .engine.gate import Gate, Settings
 from .errors import Masked, Mistake, OperatorError, closest
 from .model import Frozen, escaped
 from .report import output
-from .targets import DURATION, FLAG, PATH, Option, Wrong, choice, schemes
+from .targets import DURATION, FLAG, PATH, Option, Target, Wrong, choice, schemes
 from .targets.grammar import TARGETS_VARIABLE, Group, lines, parse_all
 
 TYPE_CHECKING = False
@@ -124,12 +124,34 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     )
     settings = Settings(timeout, interval, options["keep-waiting"] is True)
     signals.open_pipe()
-    outcome = Gate(command.root, settings, shown, on_defect=output.write_traceback).run()
+    outcome = Gate(
+        command.root,
+        settings,
+        shown,
+        on_defect=output.write_traceback,
+        advise=lambda target: _missing_dashes(target, arguments, command.root, environment),
+    ).run()
     if outcome.ready and command.command:
         from .handover import become
 
         return become(command.command)
     return outcome.status
+
+
+def _missing_dashes(
+    target: Target, arguments: list[str], root: Group, environment: Mapping[str, str]
+) -> str:
+    """Return a note if a target is the first name of a program after other targets, as in `db:5432 npm start`."""
+    if not target.bare or target.port or "--" in arguments or target.host not in arguments:
+        return ""
+    folders = environment.get("PATH", "").split(":")
+    for member in root.members[1:]:
+        if not isinstance(member, Target) or not member.bare or member.port:
+            continue
+        if any(net.os.access(f"{one}/{member.host}", net.os.X_OK) for one in folders if one):
+            note = "this is also a program; to run it instead of waiting for a DNS name, put -- before it"
+            return note if member is target else ""
+    return ""
 
 
 def information(words: list[str]) -> str:

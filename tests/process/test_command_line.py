@@ -36,6 +36,21 @@ def test_an_open_gate_exits_with_0() -> None:
     assert done.stdout == ""
 
 
+def test_a_note_about_a_command_without_dashes(tmp_path: Path) -> None:
+    """If a name after a target does not resolve and is a program, one note suggests `--`."""
+    for name in ("run.invalid", "test.invalid"):
+        (tmp_path / name).touch(0o755)
+
+    def log(*words: str) -> str:
+        return run("--timeout=500ms", *words, env={"PATH": str(tmp_path)}).stderr
+
+    text = log(READY, "run.invalid", "test.invalid")
+    assert "note: run.invalid: this is also a program" in text
+    assert text.count("put -- before it") == 1
+    assert "put --" not in log("run.invalid", "other.invalid")
+    assert "put --" not in log(READY, "run.invalid", "--", "true")
+
+
 def test_a_time_limit_exits_with_124(closed: str) -> None:
     """When the time limit passes, the exit status is 124. The output names the dependency that is not
     ready, and the cause."""

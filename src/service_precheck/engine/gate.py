@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from ..net.stream import Shared
+    from ..targets import Target
     from ..targets.groups import Group
     from .reports import Report
     from .tree import Node
@@ -70,12 +71,13 @@ class Gate:
     """One wait. Call `run` once.
 
     If a defect in a probe ends an attempt, the gate passes the exception to `on_defect`, once for each
-    defect. The verdict on the target describes the defect, and the gate keeps waiting.
+    defect. The verdict on the target describes the defect, and the gate keeps waiting. If the first attempt
+    on a target fails, `advise` may return a note about the target.
     """
 
     __slots__ = (
         *("_cancelled", "_deadlines", "_judged", "_patience", "_prober", "_report", "_tree"),
-        *("begun", "settings"),
+        *("_advise", "begun", "settings"),
     )
 
     def __init__(
@@ -87,7 +89,9 @@ class Gate:
         workers: Workers | None = None,
         shared: Shared | None = None,
         on_defect: Callable[[BaseException], None] | None = None,
+        advise: Callable[[Target], str] | None = None,
     ) -> None:
+        self._advise = advise
         self.settings = settings
         self.begun = net.monotonic()
         self._report = report
@@ -223,6 +227,9 @@ class Gate:
             known = verdict.replace(hint="; ".join(filter(None, (verdict.hint, LONG_PAUSES))))
         if was_ready and not verdict.ready and not verdict.final:
             known = verdict.replace(cause="lost", seen=f"was ready, then lost: {verdict.seen}")
+        failed_first = leaf.verdict is None and not verdict.ready
+        if failed_first and self._advise is not None and (note := self._advise(leaf.target)):
+            self._report.noted(leaf.target.name, note)
         self._tree.note(leaf, known)
         # An overloaded server gets the whole pause that it requires.
         longest = FOREVER if verdict.cause == "overloaded" else self._deadlines.longest_pause(leaf)
