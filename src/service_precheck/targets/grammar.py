@@ -316,6 +316,12 @@ def _target(text: str, findings: Findings, *, translated: bool) -> Node | None:
         return None
     if target is not None and findings.environment is not None:
         _check_variables(target, findings.environment, findings)
+        if scheme.name == "postgresql" and any(
+            map(findings.environment.get, ("PGPORT", "PGSSLMODE"))
+        ):
+            from .libpq import note_variables
+
+            note_variables(target, rest, findings.environment)
         # Tools that probe nothing may read masked targets, for example in a log.
         if target.password == "***":  # noqa: S105
             right = (
