@@ -34,6 +34,8 @@ ONE = "mysql://app:pw@db/shop"
         ("jdbc:mysql://address=(protocol=tcp)(host=db)/x?user=app", "mysql://app@db/x"),
         ("r2dbcs:mysql://app:pw@db/shop", f"{ONE}#tls=require"),
         ("jdbc:mysql://app:pw@db/shop?requireSSL=yes", f"{ONE}#insecure"),
+        ("app:pw@tcp(db)/shop?tls=0", f"{ONE}#tls=off"),
+        ("app:pw@tcp(db)/shop?tls=1", f"{ONE}#tls=require"),
         ("app:pw@tcp(db)/shop?tls=custom", f"{ONE}#insecure"),
         ("mysql://app:p%40w@tcp(db:3306)/shop?x-no-lock=1", "mysql://app:p%40w@db/shop"),
         (

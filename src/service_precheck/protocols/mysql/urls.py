@@ -12,6 +12,8 @@ from ...targets.drivers import Address, literal, pairs, split, with_port
 
 # The gate's option for each value of `sslMode`, `ssl-mode` and Go's `tls`, without its hyphens.
 _TLS = {
+    "0": "tls=off",
+    "1": "tls=require",
     "disable": "tls=off",
     "disabled": "tls=off",
     "false": "tls=off",
