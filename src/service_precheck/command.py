@@ -15,7 +15,7 @@ import sys
 
 from . import net, signals
 from .errors import NotReady, blocked
-from .model import keep_secret, percent_decoded
+from .model import Verdict, keep_secret, percent_decoded
 from .net import os
 
 TYPE_CHECKING = False
@@ -223,13 +223,13 @@ class Command:
                 if net.monotonic() >= deadline:
                     # It cannot handle SIGTERM yet.
                     self._send(os.kill, _signal.SIGKILL)
-                    problem = "its supervisor process did not start in time"
-                    raise blocked("local", f"cannot run {path}: {problem}")
+                    raise _shortage(path, "its supervisor process did not start in time")
                 net.wait((report,), (), net.monotonic() + LOOK)
                 report.read()
             report.read()
             if not report.tail:
-                raise blocked("local", f"cannot run {path}: its supervisor process has failed")
+                # The program has not run yet. An interpreter that lacks memory or descriptors ends like this.
+                raise _shortage(path, "its supervisor process has failed")
             if code := int(report.tail.split()[0]):
                 raise _start_error(path, OSError(code, os.strerror(code)), hint)
         except BaseException:
@@ -371,4 +371,10 @@ def _start_error(path: str, error: Exception, hint: str) -> NotReady:
         hint = "a script must begin with a line like #!/bin/sh"
         return blocked("local", f"{path} is not a program", hint)
     reason = os.strerror(code) if code else str(error)
+    if code in net.SHORTAGES or code == errno.EAGAIN:
+        return _shortage(path, reason)
     return blocked("local", f"cannot run {path}: {reason}")
+
+
+def _shortage(path: str, reason: str) -> NotReady:
+    return NotReady(Verdict("local", f"cannot run {path}: {reason}", shortage=True))

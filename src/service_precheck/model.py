@@ -303,9 +303,10 @@ class Verdict(Frozen):
     stale: True if the verdict proves nothing about the dependency itself, because the probe failed or saw only a
         part of it. Such a verdict never makes `not(...)` ready.
     age: how many seconds before the probe another target's probe learned this; 0 if the probe itself did.
+    shortage: True if the probe could not run, because this process lacks descriptors, sockets, memory or processes.
     """
 
-    __slots__ = ("age", "cause", "final", "hint", "retry_after", "seen", "stale")
+    __slots__ = ("age", "cause", "final", "hint", "retry_after", "seen", "shortage", "stale")
     cause: str | None
     seen: str
     hint: str
@@ -313,6 +314,7 @@ class Verdict(Frozen):
     final: bool
     stale: bool
     age: float
+    shortage: bool
 
     def __init__(
         self,
@@ -323,6 +325,7 @@ class Verdict(Frozen):
         final: bool = False,
         stale: bool = False,
         age: float = 0.0,
+        shortage: bool = False,
     ) -> None:
         if cause is not None and cause not in CAUSES:
             raise ValueError(f"no such cause: {cause}")
@@ -334,6 +337,7 @@ class Verdict(Frozen):
             final=final,
             stale=stale,
             age=age,
+            shortage=shortage,
         )
 
     @property

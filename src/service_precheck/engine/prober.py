@@ -239,12 +239,17 @@ class Prober:
                 )
                 return Verdict("local", missing)
             except MemoryError:
-                return Verdict("local", "there is not enough memory for an attempt")
+                return Verdict("local", "there is not enough memory for an attempt", shortage=True)
             except OSError as error:
                 # Without a free file descriptor, an attempt cannot load the modules that it needs.
-                if error.errno not in (EMFILE, ENFILE):
+                if error.errno not in net.SHORTAGES:
                     raise
-                return Verdict("local", "there is no free file descriptor for an attempt")
+                lacking = (
+                    "no free file descriptor"
+                    if error.errno in (EMFILE, ENFILE)
+                    else "not enough memory"
+                )
+                return Verdict("local", f"there is {lacking} for an attempt", shortage=True)
             finally:
                 leaf.kept, leaf.lifetime = attempt.kept, attempt.lifetime
                 leaf.is_slow = net.monotonic() - attempt.started > FRESH

@@ -148,7 +148,9 @@ class Checks:
         if isinstance(result, NotReady):
             return result.verdict
         if isinstance(result, BaseException):
-            return Verdict("failed", f"{name} raised {origin(result, _code(function))}")
+            shortage = _is_shortage(result)
+            seen = f"{name} raised {origin(result, _code(function))}"
+            return Verdict("local" if shortage else "failed", seen, shortage=shortage)
         if result is False:
             return Verdict("failed", f"{name} returned False")
         if hasattr(result, "gi_frame") or hasattr(result, "ag_frame"):
@@ -180,6 +182,34 @@ def _in_gevent_worker() -> bool:
     frame = helpers.caller("gunicorn.arbiter", "spawn_worker")
     worker = frame and frame.f_locals.get("worker")
     return any(base.__module__ == "gunicorn.workers.ggevent" for base in type(worker).__mro__)
+
+
+def _is_shortage(error: BaseException | None) -> bool:
+    """Return True if an exception comes from a lack of file descriptors, memory or processes.
+
+    Drivers wrap such errors in their own, so this also looks at the exceptions that led to this one.
+    """
+    seen = set()
+    while error is not None and id(error) not in seen:
+        seen.add(id(error))
+        if isinstance(error, MemoryError) or (
+            isinstance(error, OSError) and error.errno in net.SHORTAGES
+        ):
+            return True
+        # A process or a thread that cannot start raises one of these. But they have many other meanings.
+        if type(error) in (BlockingIOError, RuntimeError) and not _can_start_thread():
+            return True
+        error = error.__cause__ or error.__context__
+    return False
+
+
+def _can_start_thread() -> bool:
+    """Return False at the limit on processes, which also counts threads."""
+    try:
+        net.spawn(lambda: None, "trial")
+    except RuntimeError:
+        return False
+    return True
 
 
 def _hanging(name: str, duration: float) -> Verdict:

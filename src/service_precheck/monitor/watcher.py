@@ -272,13 +272,16 @@ def _is_busy(target: Target, verdict: Verdict) -> bool:
 
 
 def _is_own_problem(leaf: Leaf) -> bool:
-    """Return True if the last probe could not reach its server because of this process.
+    """Return True if the last probe failed because of this process, and so proves nothing about the dependency.
 
-    For example, there was no free file descriptor. This proves nothing about the server.
+    For a server, this includes a missing password file. But a file, a program or a socket on this machine is itself
+    the dependency. If it is unusable, it is down, unless this process lacks descriptors, memory or processes.
     """
-    verdict = leaf.verdict
-    is_local = verdict is not None and verdict.cause == "local" and not verdict.stale
-    return is_local and bool(leaf.target.host)
+    verdict, target = leaf.verdict, leaf.target
+    if verdict is None or verdict.cause != "local":
+        return False
+    has_server = bool(target.host) or target.scheme.name == "kube"
+    return verdict.shortage or (has_server and not verdict.stale)
 
 
 def _counted(

@@ -482,13 +482,13 @@ def is_writable(descriptor: int) -> bool:
     return bool(poll.poll(0))
 
 
+# These errors mean a lack of file descriptors or memory. EAGAIN means a lack of processes only if it comes from the
+# start of one.
+SHORTAGES = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
 # These errors are about this machine, not about the dependency.
 _LOCAL = frozenset(
     (
-        errno.EMFILE,
-        errno.ENFILE,
-        errno.ENOBUFS,
-        errno.ENOMEM,
+        *SHORTAGES,
         errno.EADDRNOTAVAIL,
         errno.EAFNOSUPPORT,
         errno.EAGAIN,
@@ -570,7 +570,11 @@ def background(function: Callable[[], object], name: str) -> Background:
     try:
         spawn(lambda: result.run(function), name)
     except RuntimeError:
-        result.run(function)
+        pass
+    else:
+        return result
+    # Inside `except`, the RuntimeError would become the context of the function's own exceptions.
+    result.run(function)
     return result
 
 

@@ -12,7 +12,7 @@ import sys
 
 from .. import net
 from ..errors import NotReady, blocked
-from ..model import forget_secrets, printable, seconds
+from ..model import Verdict, forget_secrets, printable, seconds
 from . import os
 
 TYPE_CHECKING = False
@@ -687,7 +687,8 @@ def connect_unix(path: str, attempt: Attempt) -> Stream:
     try:
         sock = net.start_connecting_unix(path)
     except OSError as error:
-        raise blocked(*_unix_failure(path, error)) from error
+        shortage = error.errno in net.SHORTAGES
+        raise NotReady(Verdict(*_unix_failure(path, error), shortage=shortage)) from error
     return Stream(sock, path, attempt)
 
 
@@ -743,4 +744,5 @@ def _not_connected(
     # If several addresses failed, report the one that came closest to a connection.
     rank = ("closed-early", "refused", "connect-timeout", "unreachable", "local")
     cause = min(causes, key=rank.index)
-    return blocked(cause, "; ".join(messages), _PROXY if cause == "closed-early" else "")
+    hint = _PROXY if cause == "closed-early" else ""
+    return NotReady(Verdict(cause, "; ".join(messages), hint, shortage=cause == "local"))

@@ -11,7 +11,7 @@ import time
 
 from ..errors import NotReady, blocked
 from ..model import Verdict, printable, ready, seconds
-from ..net import S_IFMT, S_IFREG, os
+from ..net import S_IFMT, S_IFREG, SHORTAGES, os
 from ..targets import DURATION, FLAG, JSON, SIZE, TEXT, Option, Scheme, Target
 
 TYPE_CHECKING = False
@@ -158,7 +158,8 @@ def _unusable(path: str, error: OSError) -> NotReady:
         if error.errno == errno.EACCES
         else ""
     )
-    return blocked("local", f"cannot read {path}: {os.strerror(error.errno or 0)}", hint)
+    seen = f"cannot read {path}: {os.strerror(error.errno or 0)}"
+    return NotReady(Verdict("local", seen, hint, shortage=error.errno in SHORTAGES))
 
 
 SCHEMES = (

@@ -262,4 +262,5 @@ def _no_answer(name: str, servers: list[Server], failed: dict[Server, tuple[str,
             f"{name} could not be looked up: {', '.join(problems)}",
             "check the DNS service, and network policies for port 53",
         )
-    return blocked("local", f"{name} was not looked up: {', '.join(problems)}")
+    error = blocked("local", f"{name} was not looked up: {', '.join(problems)}")
+    return NotReady(error.verdict.replace(shortage=True))

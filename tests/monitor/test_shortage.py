@@ -1,0 +1,107 @@
+"""A lack of descriptors, memory or processes makes a dependency unknown, whatever its scheme is."""
+
+from __future__ import annotations
+
+import errno
+import socket
+from collections.abc import Callable
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+
+from service_precheck import net
+from service_precheck.monitor.checks import Checks
+from service_precheck.monitor.health import DOWN, UNKNOWN, UP
+from tests.bed.pages import ScriptedHTTP
+from tests.monitor.running import Running, until
+
+
+def outcome(running: Running) -> str:
+    """Return the condition of a failing dependency, once it is no longer doubtful."""
+    until(lambda: running.dependencies[0].condition in (DOWN, UNKNOWN))
+    return running.dependencies[0].condition
+
+
+@pytest.mark.parametrize(
+    ("target", "call", "code", "condition"),
+    [
+        ("exec:///usr/bin/true", "os.pipe", errno.EMFILE, UNKNOWN),
+        ("exec:///usr/bin/true", "os.posix_spawnp", errno.EAGAIN, UNKNOWN),
+        ("exec:///usr/bin/true", "os.posix_spawnp", errno.ENOMEM, UNKNOWN),
+        ("exec:///usr/bin/true", "os.posix_spawnp", errno.EACCES, DOWN),
+        ("file://FOLDER/file#contains=a", "os.open", errno.EMFILE, UNKNOWN),
+        ("file://FOLDER/file#contains=a", "os.open", errno.EACCES, DOWN),
+        ("file://FOLDER/file#contains=a", "os.open", errno.EIO, DOWN),
+        ("unix://FOLDER/s", "start_connecting_unix", errno.ENFILE, UNKNOWN),
+        ("unix://FOLDER/s", "start_connecting_unix", errno.EACCES, DOWN),
+    ],
+)
+def test_on_this_machine(tmp_path: Path, target: str, call: str, code: int, condition: str) -> None:
+    """Only a shortage makes a program, a file or a socket unknown. Other errors make it down."""
+    (tmp_path / "file").write_text("a")
+    with socket.socket(socket.AF_UNIX) as listener:
+        listener.bind(f"{tmp_path}/s")
+        listener.listen()
+        with (
+            Running(target.replace("FOLDER", str(tmp_path))) as running,
+            pytest.MonkeyPatch.context() as patch,
+        ):
+            running.wait_for(UP)
+            owner = net.os if call.startswith("os.") else net
+            patch.setattr(owner, call.removeprefix("os."), Mock(side_effect=OSError(code, "")))
+            assert outcome(running) == condition
+
+
+def test_behind_a_proxy(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Without a descriptor for the connection to the proxy, the page is unknown."""
+    with ScriptedHTTP() as proxy:
+        proxy.on("http://web.invalid/", lambda _: b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
+        with Running(f"http://web.invalid/#proxy=http://{proxy.host}:{proxy.port}") as running:
+            running.wait_for(UP)
+            monkeypatch.setattr(
+                net, "start_connecting", Mock(side_effect=OSError(errno.EMFILE, ""))
+            )
+            assert outcome(running) == UNKNOWN
+
+
+def wrapped() -> Exception:
+    """Return the exception of a driver that found no free descriptor."""
+    error = ValueError("cannot connect")
+    error.__context__ = OSError(errno.EMFILE, "")
+    return error
+
+
+@pytest.mark.parametrize(
+    ("error", "has_threads", "condition"),
+    [
+        (wrapped, True, UNKNOWN),
+        (MemoryError, True, UNKNOWN),
+        (BlockingIOError, False, UNKNOWN),
+        (RuntimeError, False, UNKNOWN),
+        (BlockingIOError, True, DOWN),
+        (RuntimeError, True, DOWN),
+        (PermissionError, False, DOWN),
+    ],
+)
+def test_own_check(
+    monkeypatch: pytest.MonkeyPatch,
+    error: Callable[[], Exception],
+    has_threads: bool,
+    condition: str,
+) -> None:
+    """An exception makes a check unknown only if it comes from a shortage."""
+    errors: list[Exception] = []
+
+    def check() -> None:
+        if errors:
+            raise errors[0]
+
+    checks = Checks()
+    checks.add(check, "mine", ())
+    with Running(root=checks.root()) as running:
+        running.wait_for(UP)
+        if not has_threads:
+            monkeypatch.setattr(net, "spawn", Mock(side_effect=RuntimeError))
+        errors.append(error())
+        assert outcome(running) == condition
