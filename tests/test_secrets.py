@@ -12,6 +12,7 @@ import os
 import re
 import socket
 import sys
+import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
@@ -19,7 +20,12 @@ from pathlib import Path
 
 import pytest
 
+from service_precheck.errors import NotReady
+from service_precheck.model import Secrets
+from service_precheck.net.stream import Attempt, Shared, connect
+from service_precheck.net.tls import Settings
 from service_precheck.targets import VARIABLE, Option, Scheme, schemes
+from tests.bed.asking import probe
 from tests.bed.facts import facts_of
 from tests.bed.pages import Request, ScriptedHTTP
 from tests.bed.process import SOURCE, TOOLBOX, Finished, Gate, run
@@ -531,3 +537,33 @@ def test_the_search_finds_the_canary() -> None:
     assert found(f"a {CANARY[:8]}")
     assert found(BASIC)
     assert not found(re.sub(".", "*", CANARY))
+
+
+@pytest.mark.parametrize(
+    "location",
+    [
+        f"http://{CANARY}.invalid/",
+        f"http://{CANARY.swapcase()}.invalid/",
+        f"http://[fe80::1%{PARTS[0]}]/",
+    ],
+)
+def test_secret_in_a_host_from_a_server(location: str) -> None:
+    """The messages about a host mask a secret in its name, although DNS changes the name to lower case."""
+    with ScriptedHTTP() as pages:
+        reply = f"HTTP/1.1 302 Found\r\nLocation: {location}\r\nContent-Length: 0\r\n\r\n"
+        pages.on("/", lambda _: reply.encode())
+        verdict = probe(f"http://user:{CANARY}@{pages.host}:{pages.port}/#redirects=any", Shared())
+    assert "***" in verdict.seen
+    assert found(verdict.seen + verdict.hint) == []
+
+
+def test_secret_in_a_name_for_tls(authority: Authority) -> None:
+    """The message about a certificate masks a secret in the name that the gate expected."""
+    with ScriptedHTTP(tls=TLS(authority.issue())) as secure, Secrets((CANARY,)):
+        attempt = Attempt(time.monotonic() + 10, Shared())
+        with (
+            connect(secure.host, secure.port, attempt) as connection,
+            pytest.raises(NotReady) as caught,
+        ):
+            connection.upgrade(Settings(ca=str(authority.file)), f"{CANARY}.invalid")
+    assert caught.value.verdict.seen.endswith("is not for ***.invalid")

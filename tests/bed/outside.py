@@ -153,7 +153,7 @@ def outside() -> Iterator[None]:
             (Verdict, "__init__", _checked),
         ):
             patch.setattr(owner, name, change(getattr(owner, name)))
-        # An address cannot contain a secret, even if a server has named it. If the look-up fails, this method
+        # An address cannot contain a secret, even if a server has named it. If the look-up fails, `connect`
         # itself masks the name.
         addresses = Attempt.addresses
         patch.setattr(

@@ -163,16 +163,9 @@ class Attempt:
         """
         if net.is_address(host):
             return (host,)
-        try:
-            return self.resolver.addresses(
-                host, self.deadline, hold, self.sends_login, listed, self.since
-            )
-        except NotReady as error:
-            shown, seen = printable(host) if listed else host, error.verdict.seen
-            if shown == host:
-                raise
-            # The server has put a secret into the name.
-            raise NotReady(error.verdict.replace(seen=seen.replace(host, shown))) from error
+        return self.resolver.addresses(
+            host, self.deadline, hold, self.sends_login, listed, self.since
+        )
 
     def describe(self, host: str, address: str, port: int) -> str:
         """Return `10.0.0.9:3306`, or `db-0.db (10.0.0.9:3306)` if the target has several hosts."""
@@ -388,13 +381,13 @@ class Stream:
             while not channel.shake_hands():
                 self._send(channel.take())
                 channel.feed(self._recv())
-        except NotReady:
+        except NotReady as error:
             # Send the alert, so that the server's log contains the reason too.
             try:
                 net.send(self._sock, channel.take())
             except OSError:
                 pass
-            raise
+            raise _masked(error, host) from None
         self._send(channel.take())
         self._tls = channel
         self.session = channel.session()
@@ -550,9 +543,27 @@ def connect(host: str, port: int, attempt: Attempt, *, listed: bool = False) -> 
             refused.add(key)
         else:
             refused.discard(key)
+        if listed:
+            raise _masked(error, host) from None
         raise
     refused.discard(key)
     return connection
+
+
+def _masked(error: NotReady, host: str) -> NotReady:
+    """Return an error about a host, without any secret that a server has put into the host's name.
+
+    A message may contain the name in lower case, or only some of its labels. So mask all of the text.
+    """
+    shown, lower = printable(host), host.lower()
+    if shown == host and printable(lower) == lower:
+        return error
+    verdict = error.verdict
+    seen, hint = (
+        printable(text.replace(host, lower).replace(lower, shown.lower()))
+        for text in (verdict.seen, verdict.hint)
+    )
+    return NotReady(verdict.replace(seen=seen, hint=hint))
 
 
 def _connect_again(

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from ... import net
 from ...errors import NotReady, blocked, for_shell
-from ...model import Verdict, ready
+from ...model import Verdict, printable, ready
 from ...net import http1, stream
 from ...targets import NOBODY, Scheme, Target
 from ...targets.security import TLS_OPTIONS, tls_settings, try_tls_files
@@ -91,7 +91,8 @@ def _start_tls(
         if response.status == 407:
             raise _proxy_refusal(spec, response)
         if not 200 <= response.status < 300:
-            seen = f"the proxy {connection.peer} returned {response} to CONNECT {location.tunnel}"
+            tunnel = printable(location.tunnel)
+            seen = f"the proxy {connection.peer} returned {response} to CONNECT {tunnel}"
             raise blocked("unreachable", seen)
     try:
         connection.upgrade(_tls_settings(target, trusted), location.host)
