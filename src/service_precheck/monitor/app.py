@@ -34,10 +34,12 @@ class App:
         self._key = f"{pages} {root}"
         # The watcher, if this process probes the port.
         self.watcher: Watcher | None = None
+        # The watcher of the last board. Its results count until the next watcher has its own.
+        self.former: Watcher | None = None
 
     def health(self, board: Board) -> Health:
         """Return what is known about the port."""
-        watcher = self.watcher
+        watcher = self.watcher or self.former
         known = board.read_app(self._key) if watcher is None else watcher.health()
         return known.at(net.monotonic())
 

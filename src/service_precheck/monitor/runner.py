@@ -165,7 +165,7 @@ class Runner:
             board, suspended = self._board, self._suspended
             if board is None:
                 board = self._join()
-                inherited = self._inherit(board, *suspended) if suspended else ()
+                inherited = self._inherit(board, suspended[0]) if suspended else ()
                 roles = (*inherited, *roles, (PROBES, lambda: self._probe(board)))
             if helpers.is_helper():
                 return board
@@ -191,6 +191,9 @@ class Runner:
         workers_user = forks.workers_user()
         self._workers_user = workers_user or self._workers_user
         board = Board(key, checks, _secrets(self.root), self._application, self._workers_user)
+        if self._suspended and self._suspended[1]:
+            # The replica was in service. Record this before another thread can read the new board.
+            board.mark_ready()
         self._board = board
         self._application = board.application
         self._suspended = None
@@ -204,10 +207,8 @@ class Runner:
                 warn(board)
         return board
 
-    def _inherit(self, board: Board, user: int, in_service: bool) -> tuple[Role, ...]:
+    def _inherit(self, board: Board, user: int) -> tuple[Role, ...]:
         """Continue on a new board after `_suspend`. Return the roles that are still to begin."""
-        if in_service:
-            board.mark_ready()
         site = self.site
         if site is None:
             return ()
@@ -310,7 +311,9 @@ class Runner:
 
     def _leave_board(self, board: Board) -> None:
         """Stop everything but the pages. A new user may not be allowed to open their port again."""
-        watchers = self._watchers
+        watchers, app = self._watchers, self.app
+        if app is not None:
+            app.former = app.watcher
         self._suspend(board)
         for watcher in watchers:
             watcher.close()
@@ -339,6 +342,8 @@ class Runner:
         self._forget_board()
         if self.site is not None:
             self.site.server = None
+            if self.site.app is not None:
+                self.site.app.former = None
         if self.checks is not None:
             self.checks.loop = None
         try:
