@@ -365,7 +365,7 @@ def test_refused_login_backs_off(sim: Simulation) -> None:
 
 @pytest.mark.parametrize("option", ["", "#interval=1s"])
 def test_a_hint_explains_long_pauses_after_refused_logins(sim: Simulation, option: str) -> None:
-    """The hint keeps the advice of the probe. It mentions `#interval=` only if there is no interval."""
+    """The hint keeps the advice of the probe. It mentions `#interval=` only if the user has not set an interval."""
     sim.returns("a", Verdict("auth-refused", "login refused", "check the password"))
     verdict = sim.run(f"x://a{option}", timeout=30.0).states[0].verdict
     assert verdict is not None
