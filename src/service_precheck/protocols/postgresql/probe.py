@@ -131,7 +131,9 @@ def _check_without_login(spec: Spec, server: Client) -> Verdict:
             server.end()
             return ready(f"{server.peer} accepts logins without a password ({NO_LOGIN})")
     except ServerError as error:
-        if _explain(spec, error).verdict.cause not in UNKNOWN_USER:
+        # With `auth_type = any`, pgbouncer returns this error for a database that it does not know.
+        is_unknown = error.from_pooler and error.fields.get("M") == "bouncer config error"
+        if not is_unknown and _explain(spec, error).verdict.cause not in UNKNOWN_USER:
             raise
         if error.from_pooler:
             seen = f"{server.peer} is a pooler, and may refuse logins without a server: {error}"

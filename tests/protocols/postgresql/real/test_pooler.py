@@ -119,6 +119,21 @@ def test_a_pooler_that_accepts_everybody(ask: Ask) -> None:
     assert "check the server behind it" in verdict.hint
 
 
+def test_a_pooler_that_accepts_everybody_for_another_database(server: PostgreSQL, ask: Ask) -> None:
+    """Such a pooler reports an unknown database as an error in its configuration.
+
+    Without a user, the probe has chosen this database itself, so the target needs a login.
+    """
+    shop = f"shop = host=127.0.0.1 port={server.port} dbname=postgres user=app password={WORD}"
+    with PgBouncer({}, USERS, "auth_type = any", "[databases]", shop) as pooler:
+        verdict = ask(f"postgresql://{pooler.address}")
+        assert ask(target(pooler, "shop")).ready
+        assert ask(target(pooler, "missing")).cause == "not-ready"
+    assert verdict.cause == "auth-required"
+    assert "bouncer config error" in verdict.seen
+    assert "add a user and a database" in verdict.hint
+
+
 def test_errors_with_one_code(pooler: PgBouncer, ask: Ask) -> None:
     """pgbouncer returns the same code for many errors, so the cause depends on the error's message."""
     wrong = target(pooler).replace(WORD, "wrong-word")
