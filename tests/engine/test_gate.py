@@ -19,7 +19,7 @@ from service_precheck.model import CAUSES, Verdict, ready
 from service_precheck.net.stream import Attempt
 from service_precheck.targets import NOBODY, Target
 from service_precheck.targets.grammar import leaves, parse
-from tests.engine.simulated import DOWN, UP, Simulation
+from tests.engine.simulated import DOWN, UP, Record, Simulation
 
 FINAL = Verdict("failed", "can never become ready", final=True)
 NOWHERE = Verdict("resolver-timeout", "nobody answered")
@@ -371,6 +371,20 @@ def test_a_hint_explains_long_pauses_after_refused_logins(sim: Simulation, optio
     assert verdict is not None
     assert verdict.hint.startswith("check the password")
     assert ("add #interval=1s" in verdict.hint) == (not option)
+
+
+@pytest.mark.parametrize(
+    ("option", "refusals", "notes"), [("", 1, 0), ("", 2, 1), ("", 6, 1), ("#interval=1s", 6, 0)]
+)
+def test_a_note_announces_long_pauses(
+    sim: Simulation, monkeypatch: pytest.MonkeyPatch, option: str, refusals: int, notes: int
+) -> None:
+    """The log shows hints only after 30 s, when the pauses are already long. A note follows the second refusal."""
+    texts: list[str] = []
+    monkeypatch.setattr(Record, "noted", lambda _self, _name, text: texts.append(text))
+    sim.returns("a", *[Verdict("auth-refused", "login refused")] * refusals, UP)
+    assert sim.run(f"x://a{option}").ready
+    assert sum("add #interval=1s" in text for text in texts) == notes
 
 
 def test_retry_in_is_the_pause_after_a_refused_login(sim: Simulation) -> None:
