@@ -144,7 +144,9 @@ def _required_role(member: Member, spec: Spec) -> str:
 def _prove(target: Target, spec: Spec, client: Client, member: Member) -> str:
     """Log in if the target has a user, and send `ping`. Return a description of the results."""
     role = _required_role(member, spec)
-    does = {PRIMARY: "takes writes", SECONDARY: "serves reads"}.get(role, "answers commands")
+    does = {PRIMARY: "reports that it takes writes", SECONDARY: "serves reads"}.get(
+        role, "answers commands"
+    )
     if spec.user:
         from ...targets import credentials
         from .login import log_in

@@ -81,7 +81,9 @@ def test_unix_socket(plain: MongoDB, ask: Ask) -> None:
     """
     verdict = ask(f"mongodb://localhost#role=primary#unix-socket={plain.unix_socket}")
     assert verdict.ready
-    assert verdict.seen.startswith(f"{plain.unix_socket} is a standalone server and takes writes")
+    assert verdict.seen.startswith(
+        f"{plain.unix_socket} is a standalone server and reports that it takes writes"
+    )
     assert ask(f"mongodb://localhost#unix-socket={plain.unix_socket}x").cause == "missing-object"
 
 

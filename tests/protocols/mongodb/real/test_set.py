@@ -133,8 +133,13 @@ def forward(connect: Callable[[], socket.socket]) -> Behaviour:
         ("", "", None, "is the primary of rs0 and answers commands"),
         ("?replicaSet=rs0", "?replicaSet=rs0", None, "is the primary of rs0 and answers commands"),
         ("#replica-set=rs0", "?replicaSet=rs0", None, "is the primary of rs0 and answers commands"),
-        ("#role=primary", "", None, "is the primary of rs0 and takes writes"),
-        ("?REPLICASET=rs0#role=primary", "?replicaSet=rs0", None, "and takes writes"),
+        ("#role=primary", "", None, "is the primary of rs0 and reports that it takes writes"),
+        (
+            "?REPLICASET=rs0#role=primary",
+            "?replicaSet=rs0",
+            None,
+            "and reports that it takes writes",
+        ),
         ("?directConnection=true#role=primary", "?directConnection=true", None, "takes writes"),
         ("?replicaSet=rs0#min-members=3", "?replicaSet=rs0", None, "; 3 members serve clients"),
         (
@@ -166,7 +171,9 @@ def test_primary_is_found(three: Three, ask: Ask) -> None:
         three.elect(leader)
         for hosts in (three.a.place, three.b.place, ",".join(three.places)):
             verdict = ask(f"mongodb://{hosts}/?replicaSet=rs0#role=primary")
-            assert verdict.seen.startswith(f"{leader.place} is the primary of rs0 and takes writes")
+            assert verdict.seen.startswith(
+                f"{leader.place} is the primary of rs0 and reports that it takes writes"
+            )
             assert writes(client(f"mongodb://{hosts}/?replicaSet=rs0"))
 
 
@@ -362,7 +369,7 @@ def test_router(ask: Ask, enter: Enter) -> None:
         # The server becomes the only shard.
         admin.admin.command("transitionFromDedicatedConfigServer")
     verdict = ask(f"mongodb://{place}#role=primary")
-    assert verdict.seen.startswith(f"{place} is a router (mongos) and takes writes")
+    assert verdict.seen.startswith(f"{place} is a router (mongos) and reports that it takes writes")
     assert writes(client(f"mongodb://{place}/"))
     assert ask(f"mongodb://{place}#role=secondary").cause == "not-ready"
     # With another signal, it takes 10 s to end.
