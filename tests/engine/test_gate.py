@@ -363,16 +363,6 @@ def test_refused_login_backs_off(sim: Simulation) -> None:
     assert sim.probed["a"] == pytest.approx([0, 1, 3, 7, 15, 31, 61, 91, 121, 129])
 
 
-@pytest.mark.parametrize("option", ["", "#interval=1s"])
-def test_a_hint_explains_long_pauses_after_refused_logins(sim: Simulation, option: str) -> None:
-    """The hint keeps the advice of the probe. It mentions `#interval=` only if the user has not set an interval."""
-    sim.returns("a", Verdict("auth-refused", "login refused", "check the password"))
-    verdict = sim.run(f"x://a{option}", timeout=30.0).states[0].verdict
-    assert verdict is not None
-    assert verdict.hint.startswith("check the password")
-    assert ("add #interval=1s" in verdict.hint) == (not option)
-
-
 @pytest.mark.parametrize(
     ("option", "refusals", "notes"), [("", 1, 0), ("", 2, 1), ("", 6, 1), ("#interval=1s", 6, 0)]
 )

@@ -223,12 +223,9 @@ class Gate:
             verdict = verdict.replace(final=False)
         known = verdict
         interval = leaf.interval or self.settings.interval
-        if verdict.cause == "auth-refused" and interval is None:
-            if leaf.refusals == 1:
-                # The log shows hints only with its first reminder. By then, the pauses are already long.
-                self._report.noted(leaf.target.name, LONG_PAUSES)
-            elif leaf.refusals > 1:
-                known = verdict.replace(hint="; ".join(filter(None, (verdict.hint, LONG_PAUSES))))
+        if verdict.cause == "auth-refused" and leaf.refusals == 1 and interval is None:
+            # A hint would come too late: the log shows hints only with its first reminder.
+            self._report.noted(leaf.target.name, LONG_PAUSES)
         if was_ready and not verdict.ready and not verdict.final:
             known = verdict.replace(cause="lost", seen=f"was ready, then lost: {verdict.seen}")
         failed_first = leaf.verdict is None and not verdict.ready
