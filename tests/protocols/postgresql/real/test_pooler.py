@@ -196,8 +196,8 @@ def test_query_wait_timeout(ask: Ask) -> None:
     """If the pooler gives up waiting for the server before the attempt ends, the verdict contains the
     pooler's error.
     """
-    settings = (*SETTINGS, "query_wait_timeout = 1", "auth_type = any")
+    settings = (*SETTINGS, "query_wait_timeout = 1")
     with PgBouncer({"dead": free_port()}, USERS, *settings) as pooler:
         verdict = ask(target(pooler, "dead"))
-    assert verdict.cause in ("not-ready", "no-reply")
-    assert "08P01" in verdict.seen
+    assert verdict.cause == "not-ready"
+    assert "08P01: query_wait_timeout" in verdict.seen
