@@ -1230,14 +1230,16 @@ def test_the_log_behind_a_failing_probe() -> None:
 
 @pytest.mark.parametrize("has_probe", [False, True])
 def test_a_young_pod_that_refuses(has_probe: bool) -> None:
-    """A pod that has passed its readiness probe has started, so the answer does not suggest waiting."""
+    """The server may listen only on 127.0.0.1, so the answer does not suggest waiting."""
     snapshot = waiting_for_api("api:80: refused the connection [refused]")
     pod = snapshot.one("Pod", "api")
     condition(pod, "Ready")["lastTransitionTime"] = ago(snapshot, 90)
     pod["spec"]["containers"][0].pop("readinessProbe", None)
     if has_probe:
         pod["spec"]["containers"][0]["readinessProbe"] = {"exec": {"command": ["true"]}}
-    assert first_line(snapshot, "web").endswith("port 80." if has_probe else "port 80 yet.")
+    assert first_line(snapshot, "web").endswith("port 80.")
+    assert "# 127.0.0.1 is not enough" in snapshot.text("web")
+    assert ("if it is only slow" in snapshot.text("web")) != has_probe
 
 
 @pytest.mark.parametrize(

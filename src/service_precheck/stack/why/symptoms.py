@@ -18,7 +18,7 @@ from ..roles import rbac_command
 from . import kube_targets, services
 from .answer import STARTING, Cause, listed, named
 from .cluster import namespace_in
-from .explainer import ASK_AGAIN, STUCK
+from .explainer import ASK_AGAIN
 from .lookups import NO_DNS, NO_NAME, Difference, difference
 from .obstacles import missing
 from .pods import reachable_since, time_of
@@ -367,12 +367,9 @@ def not_listening(cluster: Cluster, pod: Pod, port: int | str = "") -> Cause:
     where = f"its port {next(named_ports, port)}" if port else "its port"
     workload = cluster.subject(pod).workload
     has_probe = any("readinessProbe" in one.spec for one in pod.main)
-    may_start = not has_probe and cluster.now - pod.ready_since < STUCK
-    sentence = (
-        f"{cluster.called(workload)} runs, but nothing listens on {where}{' yet' * may_start}"
-    )
+    sentence = f"{cluster.called(workload)} runs, but nothing listens on {where}"
     other = ASK_AGAIN if has_probe else "if it is only slow, give it a readiness probe"
-    advice = f"it must listen on this port, and on 0.0.0.0, not only on 127.0.0.1; {other}"
+    advice = f"127.0.0.1 is not enough: it must listen on 0.0.0.0; {other}"
     return Cause("port", sentence, (workload,), _logs(cluster, pod.server(port)), advice)
 
 
