@@ -1432,3 +1432,44 @@ def test_a_closed_port_during_a_rollout() -> None:
 def test_a_missing_role_may_have_just_been_added() -> None:
     """The gate's last 403 stays in its log until its next attempt."""
     assert "if you have just fixed something, ask again" in Snapshot.of("67").text("")
+
+
+QUOTA = {"type": "ReplicaFailure", "status": "True", "message": "exceeded quota: q"}
+
+
+@pytest.mark.parametrize("kind", ["rejected", "off", "starting"])
+def test_a_removed_wait_without_a_new_pod(kind: str) -> None:
+    """A cycle counts only as long as the template has the wait. After that, the rollout is the cause."""
+    snapshot = Snapshot.of("33")
+    payments = snapshot.one("Deployment", "payments")
+    del payments["status"]["updatedReplicas"]
+    payments["status"]["conditions"] += [QUOTA] * (kind == "rejected")
+    payments["spec"]["paused"] = kind == "off"
+    assert kinds(snapshot, "shop") == ["cycle"]
+    del payments["spec"]["template"]["spec"]["initContainers"]
+    assert kinds(snapshot, "shop") == kinds(snapshot, "payments") == [kind]
+    assert "has an old pod that has waited" in snapshot.text("shop")
+
+
+def test_a_refusal_in_the_middle_of_a_rollout() -> None:
+    """One new pod is ready. The old one crashes, and a quota refuses its replacement."""
+    snapshot = Snapshot.of("48")
+    orders, old = snapshot.one("Deployment", "orders"), copy.deepcopy(snapshot.one("Pod", "orders"))
+    orders["spec"]["replicas"] = orders["status"]["replicas"] = 2
+    orders["status"]["conditions"].append(QUOTA)
+    old["metadata"].update(name="orders-a1-x", creationTimestamp=ago(snapshot, 86_400))
+    old["metadata"]["labels"]["pod-template-hash"] = "a1"
+    old["metadata"]["ownerReferences"][0]["name"] = "orders-a1"
+    old["status"]["containerStatuses"][0].update(ready=False, state={"terminated": {"exitCode": 1}})
+    snapshot.objects.append(old)
+    assert kinds(snapshot, "orders") == ["rejected"]
+
+
+def test_an_old_pod_of_a_daemon_set() -> None:
+    """With `OnDelete`, somebody must delete the broken pods."""
+    snapshot = Snapshot.of("86")
+    agent = snapshot.one("DaemonSet", "log-agent")
+    agent["spec"]["updateStrategy"] = {"type": "OnDelete"}
+    assert kinds(snapshot, "log-agent") == ["storage"]
+    del agent["status"]["updatedNumberScheduled"]
+    assert kinds(snapshot, "log-agent") == ["outdated"]

@@ -24,7 +24,7 @@ KINDS = {
     "container": "The kubelet cannot create the container, or its command or hook cannot run",
     "crash": "The container keeps exiting, or has run out of memory",
     "probe": "A readiness, liveness or startup probe fails",
-    "outdated": "A StatefulSet has a new template or serviceName, but does not replace its broken pod",
+    "outdated": "A StatefulSet or DaemonSet has a new template or serviceName, but does not replace its broken pod",
     "node": "The node is lost, or the pod is stuck in Terminating",
     "job": "A Job has failed",
     "off": "The workload is scaled to zero, suspended or paused",

@@ -11,7 +11,7 @@ from ..waits import waits
 from . import gates, programs
 from .answer import STARTING, Cause, Step
 from .obstacles import Obstacles, rejected, unlabelled
-from .pods import time_of
+from .pods import controller_of, time_of
 from .problems import WITHOUT_WORDS, Problems
 from .quotes import complaints, fails_to_connect
 from .services import outdated
@@ -58,21 +58,10 @@ def _state(pod: Pod) -> tuple[object, ...]:
 
 
 def _if_outdated(cluster: Cluster, subject: Subject, pod: Pod, found: list[Step]) -> list[Step]:
-    """Return the steps of a broken pod. If its StatefulSet has a newer template, lead them to this cause instead.
-
-    A StatefulSet replaces a pod only after it has become ready, so somebody must delete the pod.
-    """
+    """Return the steps of a broken pod. If it has an old template, lead them to the reason why it still exists."""
     workload = subject.workload
-    newest = text(workload.thing, "status", "updateRevision")
-    kept = number(workload.thing, "spec", "updateStrategy", "rollingUpdate", "partition")
-    if (
-        workload.kind != "StatefulSet"
-        or newest in ("", pod.revision)
-        or pod.name in workload.pods[:kept]
-    ):
+    if not _is_left_over(cluster, subject, pod):
         return found
-    sentence = f"{cluster.called(pod)} still has the old template of its StatefulSet"
-    cause = outdated(cluster, pod, sentence, "template")
     has_old_waits = not _awaited(cluster, pod) <= _awaited(cluster, workload)
 
     def may_be_fixed(step: Step) -> bool:
@@ -82,7 +71,47 @@ def _if_outdated(cluster: Cluster, subject: Subject, pod: Pod, found: list[Step]
         # Another workload is down. It remains the cause if the new template waits for it, too.
         return has_old_waits
 
-    return [replace(one, to=cause) if may_be_fixed(one) else one for one in found]
+    if not any(map(may_be_fixed, found)):
+        return found
+    # A StatefulSet replaces a pod only after it has become ready, so somebody must delete the pod.
+    if workload.kind == "StatefulSet" or _updates_on_delete(workload):
+        sentence = f"{cluster.called(pod)} still has the old template of its {workload.kind}"
+        cause = outdated(cluster, pod, sentence, "template")
+        return [replace(one, to=cause) if may_be_fixed(one) else one for one in found]
+    rollout = _without_pods(cluster, subject)
+    old = (
+        replace(one, text=f"has an old pod that {one.text}", to=rollout.to, choice="", target="")
+        if may_be_fixed(one)
+        else one
+        for one in found
+    )
+    return [*old, rollout]
+
+
+def _is_left_over(cluster: Cluster, subject: Subject, pod: Pod) -> bool:
+    """Return True if a pod has an old template, and its workload has not created a replacement."""
+    workload, status = subject.workload, part(subject.workload.thing, "status")
+    if workload.kind == "StatefulSet":
+        kept = number(workload.thing, "spec", "updateStrategy", "rollingUpdate", "partition")
+        is_new = text(status, "updateRevision") in ("", pod.revision)
+        return not is_new and pod.name not in workload.pods[:kept]
+    if subject.pod or workload.kind not in ("Deployment", "DaemonSet"):
+        return False
+    revisions = [one.revision for one in cluster.current_pods(workload)]
+    is_older = pod.revision != revisions[0]
+    if workload.kind == "DaemonSet":
+        # During a surge, the status counts only the older pod on each node.
+        all_old = len(set(revisions)) == 1 and not number(status, "updatedNumberScheduled")
+        return all_old or (is_older and _updates_on_delete(workload))
+    # The youngest pod may only replace an old one. The condition names the newest ReplicaSet, if any.
+    if f'"{controller_of(pod.thing)[1]}"' in text(workload.condition("Progressing"), "message"):
+        is_older = False
+    is_held = workload.condition("ReplicaFailure") or part(workload.thing, "spec").get("paused")
+    return not number(status, "updatedReplicas") or (is_older and bool(is_held))
+
+
+def _updates_on_delete(workload: Workload) -> bool:
+    return text(workload.thing, "spec", "updateStrategy", "type") == "OnDelete"
 
 
 def _awaited(cluster: Cluster, workload: Workload) -> set[Target]:
@@ -151,7 +180,7 @@ def _ready_too_early(cluster: Cluster, pod: Pod) -> list[Step]:
 
 
 def _without_pods(cluster: Cluster, subject: Subject) -> Step:
-    """Return why a workload lacks pods, although those that it has are ready."""
+    """Return why a workload lacks pods. Those that it has are ready, or have an old template."""
     workload, name = subject.workload, cluster.called(subject.workload)
     first = cluster.subjects(workload)[0]
     if workload.is_ordered and first.pod and first != subject:
