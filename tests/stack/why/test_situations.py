@@ -211,7 +211,7 @@ def many(snapshot: Snapshot, name: str, count: int) -> None:
         snapshot.logs |= {key.replace(f"/{name}-", f"/copy{n}-"): log for n in range(count)}
 
 
-@pytest.mark.parametrize(("stack", "name", "logs"), [("04", "web", 0), ("83", "web", 1)])
+@pytest.mark.parametrize(("stack", "name", "logs"), [("04", "web", 0), ("83", "web", 2)])
 def test_a_hundred_workloads(stack: str, name: str, logs: int) -> None:
     """The number of requests does not grow with the number of gates that wait for the same thing."""
     snapshot = Snapshot.of(stack)
@@ -1473,3 +1473,14 @@ def test_an_old_pod_of_a_daemon_set() -> None:
     assert kinds(snapshot, "log-agent") == ["storage"]
     del agent["status"]["updatedNumberScheduled"]
     assert kinds(snapshot, "log-agent") == ["outdated"]
+
+
+def test_the_errors_of_a_ready_server() -> None:
+    """The log often shows why a page is wrong. The answer quotes each error once, without secrets."""
+    snapshot = waiting_for_api(WRONG_PAGE)
+    pod = snapshot.one("Pod", "api")
+    error = "ERROR cannot connect to amqp://app:hunter2@mq:5672/"
+    key = f"shop/{pod['metadata']['name']}/{pod['spec']['containers'][0]['name']}"
+    snapshot.logs[key] = f"03:00:01 {error}\n03:00:02 {error}\nGET /health\n"
+    (step,) = snapshot.answer("web").findings[0].steps
+    assert step.quotes[1:] == ("api logs: 03:00:02 ERROR cannot connect to amqp://***@mq:5672/",)

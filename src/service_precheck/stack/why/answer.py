@@ -69,6 +69,7 @@ class Cause:
     command: the next step: a command that only reads. A command that changes something belongs in the advice.
     advice: the words after this command.
     evidence: what shows that two workloads fail for the same thing, although their sentences name each of them.
+    quotes: the errors in the log of a ready server, without secrets. Such a server has no step of its own.
     """
 
     kind: str
@@ -77,6 +78,7 @@ class Cause:
     command: str = field(compare=False)
     advice: str = field(default="", compare=False)
     evidence: tuple[str, ...] = field(default=(), compare=False)
+    quotes: tuple[str, ...] = field(default=(), compare=False)
 
 
 @dataclass(frozen=True)

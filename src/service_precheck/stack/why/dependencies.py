@@ -157,7 +157,8 @@ class Dependencies:
         # In a line about Kubernetes, a name follows the word "secret".
         words = line.text.removeprefix(f"{line.name}: ").removesuffix(f" [{line.cause}]")
         (words,) = [words] if line.name.startswith("kube:") else self._container.quoted([words])
-        return Lead(name, to, (f"{words} [{line.cause}]",) if is_news else (), cause=line.cause)
+        quotes = (f"{words} [{line.cause}]", *(to.quotes if isinstance(to, Cause) else ()))
+        return Lead(name, to, quotes if is_news else (), cause=line.cause)
 
     def _blockers(self, target: Target, line: Line | None) -> list[Subject | Cause]:
         if target.scheme.name == "kube":

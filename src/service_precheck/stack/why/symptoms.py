@@ -22,7 +22,7 @@ from .explainer import ASK_AGAIN
 from .lookups import NO_DNS, NO_NAME, Difference, difference
 from .obstacles import missing
 from .pods import reachable_since, time_of
-from .quotes import fails_to_connect
+from .quotes import errors_in, fails_to_connect, last_words
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -136,7 +136,13 @@ class Symptoms:
             command = _logs(self._cluster, server)
         if cause == "starting":
             return Cause(STARTING, sentence, (), command)
-        return Cause("dependency", sentence, (owner,), command)
+        quotes: tuple[str, ...] = ()
+        if server:
+            lines = server.quoted(last_words(self._cluster.requests.log(server, spare=True)))
+            # Lines that differ only in their time appear once.
+            errors = {error: line for line in lines for error in errors_in([line])}
+            quotes = tuple(f"{owner.name} logs: {line}" for line in errors.values())
+        return Cause("dependency", sentence, (owner,), command, quotes=quotes)
 
     def _missed(self, service: Service, found: Difference, *, is_ready: bool) -> Cause:
         """Return the cause that the name of a Service does not lead the container to this Service."""
