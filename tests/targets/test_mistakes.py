@@ -60,7 +60,7 @@ def told(*texts: str) -> list[str]:
         (
             "mysql://app:hunter22@h/db?ssl-mode=REQUIERD&x=y",
             (
-                "the TLS mode is unknown ('mysql://app:***@h/db?ssl-mode=***&x=***'); "
+                "the TLS mode is unknown ('mysql://app:***@h/db?ssl-mode=REQUIERD&x=***'); "
                 "use one of DISABLED, PREFERRED, REQUIRED, VERIFY_CA, VERIFY_IDENTITY"
             ),
         ),
@@ -568,3 +568,29 @@ def test_the_rest_of_an_option_is_not_a_valid_member() -> None:
     first, second = told("any(http://a/#header=X-Forwarded-For: 10.0.0.1, 10.0.0.2, b:1)")
     assert "write ***:PORT" in first
     assert second.endswith("if it belongs to the option, write %2C")
+
+
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        ("postgresql://app@db/shop?sslmode=require#tls=true", "use prefer, require or off"),
+        ("postgresql://app@db/shop?target_session_attrs=primary#role=master", "#role=primary"),
+        ("jdbc:postgresql://h/d?user=a&targetServerType=primary#max-lag=1s", "#role=primary"),
+        ("postgresql://h?password=hunter2&user=a&sslmode=require#tls=true", "prefer, require or"),
+        (
+            "host=db user=a target_session_attrs=primary password=hunter2#max-lag=1s",
+            "#role=primary",
+        ),
+        ("mysql://app:hunter2@db/shop?ssl-mode=require#tls=true", "prefer, require or"),
+        ("rediss://h?ssl_check_hostname=false&password=hunter2", "ssl_check_hostname=false"),
+        (
+            "psql 'postgresql://app:hunter2@h/shop?target_session_attrs=standby' -c 'select 1'",
+            "?target_session_attrs=standby",
+        ),
+    ],
+)
+def test_a_setting_that_the_scheme_reads_is_not_masked(text: str, words: str) -> None:
+    """Its value is not a secret, and a mask would hide the same word in the correction."""
+    message = " ".join(told(text))
+    assert words in message
+    assert "hunter2" not in message

@@ -171,7 +171,7 @@ class Scheme(Frozen):
     gone: the causes that prove that the target is gone, which `not(...)` waits for. For a scheme with a host, the
         default is NOBODY. For others, the default is empty, and the parser rejects `not(...)`. If a server of the
         target accepted a connection, the causes in NOBODY prove nothing.
-    query: the parameters of a URL's query that the probe reads. Their values are not secrets.
+    query: the parameters of a URL's query that the scheme reads, except the login. Their values are not secrets.
     plain: for a scheme that always uses TLS, the name of the same scheme without TLS.
     translate: returns the target that a text means which is written for another tool, such as
         `kube://job/migrate` for `kubectl wait job/migrate`, or "" if it means none. Only messages show it.

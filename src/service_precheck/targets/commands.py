@@ -103,11 +103,11 @@ _HOSTS = (
 _MOST_WORDS, _LONGEST = 500, 4096
 # An argument that contains a secret, or that comes before one.
 _SECRET = re.compile(r"(?i)pass|secret|token|://.*@|^-p.")
-# Parameters of PostgreSQL, and of the health pages of Elasticsearch and Vault. Their values are not secret, so a
+# Parameters of the health pages of Elasticsearch and Vault. Their values are not secret, so a
 # translation shows them.
 _HARMLESS_PARAMETERS = frozenset(
     (
-        *("?sslmode", "?timeout", "?wait_for_status"),
+        *("?timeout", "?wait_for_status"),
         *("?perfstandbyok", "?sealedcode", "?standbycode", "?standbyok", "?uninitcode"),
     )
 )

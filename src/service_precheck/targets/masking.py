@@ -130,7 +130,7 @@ def mask(text: str, harmless: Collection[str] = ()) -> Masked:
             if any(word in pair[0].lower() for word in _SECRET_NAMES):
                 return Masked(f"{mask(text[: pair.start()], harmless)}{pair[0]}***")
     if "://" not in address:
-        text = f"{_mask_string(address)}{mark}{after}"
+        text = f"{_mask_string(address, harmless)}{mark}{after}"
     elif start := password_start(address.partition("?")[0]):
         # The password may contain any character. If an @ follows, the name may be part of a login, too.
         text = text[:start] + ("***@***" if "@" in text[start:] else "***")
@@ -242,7 +242,7 @@ def _mask_front(text: str, harmless: Collection[str]) -> str:
     return f"{''.join(pieces)}{mark}{masked_query(query, known)}"
 
 
-def _mask_string(text: str) -> str:
+def _mask_string(text: str, harmless: Collection[str]) -> str:
     """Mask a connection string such as `host=db password=x`, from the first value on that may be a secret."""
     if text.startswith("jdbc:oracle:thin:") and "@" not in text:
         return "jdbc:oracle:thin:***"
@@ -252,7 +252,7 @@ def _mask_string(text: str) -> str:
         name = before.rstrip().rpartition(" ")[2]
         if name.lower() in ("password", "pwd"):
             return f"{text[: equals + 1]}***"
-        if name.lower() not in _IN_STRINGS:
+        if name.lower() not in _IN_STRINGS and f"?{name}" not in harmless:
             # The name may be the start of a password that contains an =.
             return f"{text[: len(text[:equals].rstrip()) - len(name)]}***"
         equals = text.find("=", equals + 1)

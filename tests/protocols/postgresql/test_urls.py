@@ -120,7 +120,7 @@ def test_a_connection_string_in_a_variable() -> None:
             "host=db:x user=app password=hunter22",
             "'x' is not a port ('host=db:x user=app password=***')",
         ),
-        ("host=db user=app sslmode=hunter22", "the TLS mode is unknown"),
+        ("host=db user=app sslmode=requier password=hunter22", "the TLS mode is unknown"),
         ("a=b", "a host name cannot contain '='"),
         ("jdbc:oracle:thin:@//db:1521/x", "write db:1521 to check only the port"),
         ("jdbc:h2:mem:x", "nothing has to wait for it"),

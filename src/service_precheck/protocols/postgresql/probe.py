@@ -213,6 +213,12 @@ SCHEMES = (
         ),
         gone=(*NOBODY, "missing-object"),
         options=OPTIONS,
+        query=(
+            *("host", "hostaddr", "port", "dbname", "database"),
+            *("target_session_attrs", "targetServerType", "currentSchema", "schema", "search_path"),
+            *("ssl", "sslmode", "sslMode", "sslaccept", "sslfactory"),
+            *("sslrootcert", "sslcert", "sslkey", "channel_binding", "channelBinding"),
+        ),
         port=5432,
         databases=True,
         floor=0.05,

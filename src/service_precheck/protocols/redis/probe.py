@@ -201,7 +201,10 @@ _REDIS = Scheme(
         "unsupported",
     ),
     gone=(*NOBODY, "missing-object"),
-    query=("db",),
+    query=(
+        *("db", "virtual_host", "master_name", "sentinel_service_name"),
+        *("ssl_cert_reqs", "ssl_check_hostname", "ssl_ca_certs", "ssl_certfile", "ssl_keyfile"),
+    ),
     options=OPTIONS,
     port=6379,
     databases=True,
