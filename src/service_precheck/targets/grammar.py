@@ -573,7 +573,10 @@ def _options(
             _option_explainer(whole, findings, scheme).option(text, table)
             continue
         if not option.many and any(known == name for known, _ in given):
-            findings.add(f"#{name}", f"#{name} is given twice", "keep one of them")
+            right = "keep one of them"
+            if scheme is not None and option not in COMMON:
+                right += ", or write one target for each to check both"
+            findings.add(f"#{name}", f"#{name} is given twice", right)
             continue
         before = len(findings.found)
         value = _decoded(encoded, f"#{name}={'***' if option.secret else encoded}", findings)
