@@ -651,6 +651,7 @@ def test_no_secret_is_shown(place: str) -> None:
 @given(st.sampled_from(PLACES), MUTATIONS, st.sampled_from([CANARY, CHOPPED]))
 @example("http://{}@host/", [(0.0, "/"), (0.625, "?"), (0.625, ":")], CANARY)
 @example("host=host user=u password='{}' dbname=db", [(0.0, "?"), (0.6875, "&")], CANARY)
+@example("host=host user=u password='{}' dbname=db", [(0.0, "@")], CHOPPED)
 def test_no_mutation_shows_a_secret(
     place: str, mutations: list[tuple[float, str]], canary: str
 ) -> None:

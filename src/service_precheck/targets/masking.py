@@ -302,7 +302,13 @@ def _fragments(secret: str) -> set[str]:
     parts = {secret[cuts[i] + 1 : end] for i in range(len(cuts)) for end in cuts[i + 1 :]}
     # A space around a part may belong to the message.
     parts = {part.strip() if len(part.strip()) > 2 else part for part in parts}
-    return {form for part in parts if len(part) > 2 for form in (part, repr(part)[1:-1])}
+    # A message may quote a part for Python or for a shell.
+    return {
+        form
+        for part in parts
+        if len(part) > 2
+        for form in (part, repr(part)[1:-1], part.replace("'", "'\\''"))
+    }
 
 
 class _View:
