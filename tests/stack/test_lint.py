@@ -862,3 +862,26 @@ def test_a_known_address_with_unknown_values(target: str, rules: list[str]) -> N
     """A value from a Secret does not hide the host and the port."""
     found = findings(graph_of(with_secrets(target), workload("b"), A, B))
     assert [one.rule for one in found] == rules
+
+
+@pytest.mark.parametrize(
+    ("script", "rules"),
+    [
+        ("until nc -z b 81; do sleep 1; done; exec app", ["port"]),
+        ("until nc -z b 80; do sleep 1; done; exec app", []),
+        ('if [ "$ROLE" = x ]; then until nc -z b 81; do :; done; fi; exec app', []),
+        ("# This runs until the pod ends.\ncurl http://b:81/hello\nexec app", []),
+    ],
+)
+def test_the_script_of_a_main_container(script: str, rules: list[str]) -> None:
+    """A wait in a script from a ConfigMap counts like a wait in the command."""
+    scripts = {
+        "apiVersion": "v1",
+        "kind": "ConfigMap",
+        "metadata": {"name": "c"},
+        "data": {"start.sh": script},
+    }
+    main = shell("/c/start.sh") | {"volumeMounts": [{"name": "c", "mountPath": "/c"}]}
+    volumes = [{"name": "c", "configMap": {"name": "c"}}]
+    thing = with_pod(workload("a"), containers=[main], volumes=volumes)
+    assert [one.rule for one in findings(graph_of(thing, scripts, workload("b"), B))] == rules

@@ -122,7 +122,7 @@ def waits(workload: Workload, stack: Stack) -> Iterator[Wait]:
         if is_gate(container):
             for node in _gate_targets(container, workload, stack):
                 yield Wait(node, where, name, is_gate=True)
-        elif where == INIT or (where == MAIN and _starts_with_wait(container, workload)):
+        elif where == INIT or (where == MAIN and _starts_with_wait(container, stack, workload)):
             yield from _guessed(container, where, stack, workload)
         if where != INIT:
             yield from _of_probe(container, "startupProbe", STARTUP, stack, workload)
@@ -164,9 +164,11 @@ def late_listener(workload: Workload, waiter: str, port: int | None) -> tuple[st
     return wrong, f"make {name} a native sidecar: {move}"
 
 
-def _starts_with_wait(container: Json, workload: Workload) -> bool:
-    """Return True if the command of a main container waits before it does its work."""
-    words = " ".join(command(container))
+def _starts_with_wait(container: Json, stack: Stack, workload: Workload) -> bool:
+    """Return True if the command of a main container, or its script, waits before it does its work."""
+    script = re.sub(r"(?m)^[ \t]*#.*", "", _script(container, stack, workload))
+    # Workloads often share a script, and each takes its own branch.
+    words = " ".join(command(container)) if _BRANCHES.search(script) else script
     if workload.kind == "Job":
         return bool(_WAITS.search(words))
     return bool(re.search(r"\buntil |\bwhile ! |wait-for|dockerize|precheck (?!monitor)", words))
