@@ -169,6 +169,11 @@ class Service(Object):
         return text(self.thing, "spec", "clusterIP") == "None"
 
     @property
+    def has_cluster_ip(self) -> bool:
+        """True if the Service has its own address, which forwards only the Service's ports."""
+        return not (self.is_headless or self.external_name)
+
+    @property
     def is_external(self) -> bool:
         """True if Kubernetes does not choose the Service's pods."""
         return text(self.thing, "spec", "type") == "ExternalName" or not self.selector

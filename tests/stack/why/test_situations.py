@@ -1484,3 +1484,12 @@ def test_the_errors_of_a_ready_server() -> None:
     snapshot.logs[key] = f"03:00:01 {error}\n03:00:02 {error}\nGET /health\n"
     (step,) = snapshot.answer("web").findings[0].steps
     assert step.quotes[1:] == ("api logs: 03:00:02 ERROR cannot connect to amqp://***@mq:5672/",)
+
+
+def test_a_wrong_port_of_a_service_without_a_selector() -> None:
+    """Such a Service also forwards only its own ports."""
+    snapshot = Snapshot.of("17")
+    for one in snapshot.objects:
+        if one["kind"] == "Service":
+            del one["spec"]["selector"]
+    assert [one.cause.kind for one in snapshot.answer().findings] == ["port"]

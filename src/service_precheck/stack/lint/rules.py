@@ -213,21 +213,20 @@ def _host(workload: Workload, target: Target, graph: Graph, *, is_gate: bool) ->
             what = f"service {place.service}"
             yield _missing(workload, text, what, near, is_sure=is_sure and stack.is_complete)
         return
-    if not (service.is_headless or service.external_name) and _needs_several_addresses(target):
+    if service.has_cluster_ip and _needs_several_addresses(target):
         wrong = (
             f"it waits for several addresses of {text}, but {service} has only one, its cluster IP"
         )
         right = "use a headless Service (clusterIP: None), which has an address for each ready pod"
         yield Finding(ERROR, "addresses", workload, wrong, right)
         return
-    if service.is_external:
-        yield from _alias(service, workload, target, stack)
-        return
     behind = stack.behind(service)
-    if target.port is not None and not service.is_headless and target.port not in service.ports:
+    if service.has_cluster_ip and target.port is not None and target.port not in service.ports:
         ports = ", ".join(map(str, service.ports))
         wrong = f"it waits for {text}, but {service} does not have this port"
         yield Finding(ERROR, "port", workload, wrong, f"use {ports}")
+    elif service.is_external:
+        yield from _alias(service, workload, target, stack)
     elif finding := _no_pods(service, workload, text, stack) or _target_port(
         service, target, stack
     ):

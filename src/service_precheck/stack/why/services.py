@@ -35,10 +35,10 @@ def blockers(cluster: Cluster, place: Place, port: int, waiter: Workload) -> lis
     service = cluster.service(place)
     if service is None:
         return [_no_service(cluster, place, waiter)]
+    if port > 0 and service.has_cluster_ip and port not in service.ports:
+        return [_no_port(cluster, service, port, waiter)]
     if service.is_external or (port == NAME and not service.is_headless):
         return []
-    if port > 0 and not service.is_headless and port not in service.ports:
-        return [_no_port(cluster, service, port, waiter)]
     workloads = cluster.behind(service)
     if not workloads:
         return [_no_pods(cluster, service)]
