@@ -392,7 +392,11 @@ def _mysql(line: Line) -> list[str]:
     if "execute" not in line:
         raise Unknown
     query = line.get("execute")
-    database = _used(query) or line.word() or line.get("database")
+    word = "" if _used(query) else line.word()
+    if word and "password" in line and not line.get("password"):
+        # In `-p WORD`, mysql reads the word as the database. But it is usually the password.
+        raise Unknown
+    database = _used(query) or word or line.get("database")
     table = "" if _used(query) else _table("mysql", query)
     return [_mysql_server(line, _path(database)) + line.login("USER") + table]
 
