@@ -236,7 +236,7 @@ def test_chart_renders(charts: Path) -> None:
     other = gate(
         'gate.targets=["a:1", "http://b#json=x: \\"y\\""]',
         'gate.args=["--output=json"]',
-        'gate.name="first"',
+        'gate.name="{{ .Release.Name }}-first"',
         'gate.image="mirror.example/{{ .Release.Name }}:1"',
         'gate.imagePullPolicy="Always"',
         'gate.env=[{"name": "A", "value": "{{ .Release.Name }}-db"}]',
@@ -246,7 +246,7 @@ def test_chart_renders(charts: Path) -> None:
         'gate.securityContext={"runAsUser": 1}',
     )
     assert other == {
-        "name": "first",
+        "name": "shop-first",
         "image": "mirror.example/shop:1",
         "imagePullPolicy": "Always",
         "args": ["--output=json", "a:1", 'http://b#json=x: "y"'],
@@ -273,6 +273,24 @@ def test_chart_renders(charts: Path) -> None:
     found = gate(f"gate.env={env}", f"word={json.dumps(word)}")["env"]
     assert found == [{"name": "A", "value": word}, secret]
     assert "Error" not in program("helm", "lint", str(charts))
+
+
+@pytest.mark.parametrize(
+    ("value", "message"),
+    [
+        ('targets="cache:80"', "targets is not a list"),
+        ('targets=["a:1", {"cache": 80}]', "item 2 of targets is not a text"),
+        ('args="--output=json"', "args is not a list"),
+        ('env={"A": "b"}', "env is not a list"),
+        ('envFrom={"secretRef": {"name": "s"}}', "envFrom is not a list"),
+        ('volumeMounts={"name": "v"}', "volumeMounts is not a list"),
+        ('name="{{ .Values.no }}"', "name is empty"),
+    ],
+)
+def test_chart_with_a_wrong_value(charts: Path, value: str, message: str) -> None:
+    """The error names the value."""
+    error = program("helm", "template", str(charts), "--set-json", f"gate.{value}", fails=True)
+    assert f"precheck: {message}" in error
 
 
 def test_chart_with_a_conditional_target(charts: Path) -> None:

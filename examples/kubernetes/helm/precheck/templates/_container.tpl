@@ -7,8 +7,16 @@ The gate's init container. Takes a list of two: the chart's scope, and the value
 {{- if not (kindIs "string" ($gate.image | default "")) -}}
 {{- fail "precheck: image is not a text; write it as REPOSITORY:TAG" -}}
 {{- end -}}
+{{- range $key := list "targets" "args" "env" "envFrom" "volumeMounts" -}}
+{{- if not (kindIs "slice" (get $gate $key | default list)) -}}
+{{- fail (printf "precheck: %s is not a list; write each item on its own line, after a hyphen" $key) -}}
+{{- end -}}
+{{- end -}}
 {{- $targets := list -}}
-{{- range $gate.targets -}}
+{{- range $at, $_ := $gate.targets -}}
+{{- if not (kindIs "string" .) -}}
+{{- fail (printf "precheck: item %d of targets is not a text; write it in quotes, as in \"cache:80\"" (add1 $at)) -}}
+{{- end -}}
 {{- $target := tpl . $scope | trim -}}
 {{- if not $target -}}
 {{- fail (printf "precheck: the target %q is empty; set its value, or add the target only if you need it, as the chart's README shows" .) -}}
@@ -18,7 +26,7 @@ The gate's init container. Takes a list of two: the chart's scope, and the value
 {{- if not $targets -}}
 {{- fail "precheck: targets is empty; list at least one target, or remove the gate" -}}
 {{- end -}}
-- name: {{ $gate.name | default "precheck" }}
+- name: {{ tpl ($gate.name | default "precheck" | toString) $scope | required "precheck: name is empty; set its value" | quote }}
   image: {{ tpl ($gate.image | default "service-precheck") $scope | required "precheck: image is empty; set its value" | quote }}
   imagePullPolicy: {{ $gate.imagePullPolicy | default "IfNotPresent" }}
   args:
