@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.errors import OperatorError
+from service_precheck.model import Secrets, printable
 from service_precheck.targets import Target
 from service_precheck.targets.grammar import leaves, parse_all
 from service_precheck.targets.groups import Group
@@ -381,3 +382,26 @@ def test_a_command_masks_every_secret_variable(
             patch.setenv(name, value)
             group = parse_all([(f"exec:///bin/echo#arg=$({name})", "")], {name: value})
             assert [str(node) for node in group.members] == ["exec:///bin/echo#arg=***"], name
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        'a:1#send={"token":"$(API_TOKEN)"}',
+        "a:1#send=x|$(API_TOKEN)|y",
+        "http://a#header=X-A: v1.$(API_TOKEN).x",
+        "http://a/?q=x|$(API_TOKEN)|y",
+        "not(a:1#send=x|$(API_TOKEN)|y)",
+    ],
+)
+def test_a_secret_variable_is_masked_by_its_own_value(text: str) -> None:
+    """A server may repeat the value without the text around it."""
+    (target,) = leaves(parse_all([(text, "")], {"API_TOKEN": "Zq7xK9mWv3Tp"}))
+    with Secrets(target.secrets, str(target)):
+        assert printable("bad Zq7xK9mWv3Tp") == "bad ***"
+
+
+def test_the_address_in_a_secret_variable_is_not_masked() -> None:
+    """Only the password of the target's own URL is a secret."""
+    (target,) = leaves(parse_all([("$(URL)", "")], {"URL": "redis://app:s3cr3t@cache"}))
+    assert target.secrets == ("s3cr3t",)

@@ -29,7 +29,7 @@ from .values import (
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator
+    from collections.abc import Callable, Collection, Iterable, Iterator
 
     from ..net.stream import Attempt
 
@@ -477,6 +477,10 @@ class Target(Frozen):
     def set_apart(self, common: Collection[tuple[str, object]]) -> None:
         """Show options in the name: all except those that are `common` to the targets with this address."""
         self._set(apart=tuple(pair for pair in self.given if pair not in common))
+
+    def add_secrets(self, values: Iterable[str]) -> None:
+        """Mask more secrets in the replies to this target."""
+        self._set(secrets=tuple({*self.secrets, *values}))
 
     def add_note(self, text: str) -> None:
         """Add a sentence for the start of the log."""

@@ -108,6 +108,10 @@ def parse_all(
             mistakes += [mistake.at(place) for mistake in _explained(given, text, findings)]
         elif node is not None:
             members.append(node)
+            if "$(" in given:
+                from .variables import keep_secrets
+
+                keep_secrets(given.strip(), environment, node)
         if len(members) > MOST_TARGETS or len(mistakes) > MOST_MISTAKES:
             break
     if len(members) > MOST_TARGETS:

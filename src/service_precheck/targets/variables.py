@@ -12,7 +12,7 @@ from __future__ import annotations
 from ..errors import similar
 from ..net import is_address, secret_problem
 from . import IN_PATH, password_start, quoted, schemes
-from .groups import ECHO_ADDS_LINE_BREAK, GROUPS, LONGEST, Findings, as_member
+from .groups import ECHO_ADDS_LINE_BREAK, GROUPS, LONGEST, Findings, Node, as_member, leaves
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -96,14 +96,7 @@ def reject_shown_secrets(
 
     `shown` returns the masked text of a target, or the mistakes in it. So the rule needs no list of places.
     """
-    for start, end, name in _variables(text):
-        value = environment.get(name, "")
-        if not _is_secret(name, value):
-            continue
-        before, after = text[:start], text[end:]
-        member, _ = _last_member(replaced(before, environment, Findings()))
-        if _is_exempt(name, value, member, after):
-            continue
+    for name, before, member, after in _secret_variables(text, environment):
         if _STAND_IN in shown(replaced(before + _STAND_IN + after, environment, Findings())):
             right = "use it where the gate masks it, such as in a password, in a header or in the URL after '?'"
             if member.endswith("-file="):
@@ -113,6 +106,28 @@ def reject_shown_secrets(
             wrong = f"the variable {name} looks like a secret, and the output would show it here"
             findings.add(text, wrong, f"{right}; if it is not a secret, use another variable")
             return
+
+
+def keep_secrets(text: str, environment: Mapping[str, str], node: Node) -> None:
+    """Make the values of the secret variables in a text secrets of its targets, whatever surrounds them."""
+    values = {environment[name] for name, *_ in _secret_variables(text, environment)}
+    for leaf in leaves(node):
+        # As in `keep_secret`, almost every text contains a shorter value.
+        leaf.add_secrets(value for value in values if len(value) >= 3)
+
+
+def _secret_variables(
+    text: str, environment: Mapping[str, str]
+) -> Iterator[tuple[str, str, str, str]]:
+    """Yield each variable that must be masked: its name, the text before it, its target so far, and the rest."""
+    for start, end, name in _variables(text):
+        value = environment.get(name, "")
+        if not _is_secret(name, value):
+            continue
+        before, after = text[:start], text[end:]
+        member, _ = _last_member(replaced(before, environment, Findings()))
+        if not _is_exempt(name, value, member, after):
+            yield name, before, member, after
 
 
 def _is_secret(name: str, value: str) -> bool:
