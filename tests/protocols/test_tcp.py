@@ -297,6 +297,28 @@ def test_sent_text_is_never_shown(ask: Ask) -> None:
         assert "c4n4ry" not in verdict.seen
 
 
+@pytest.mark.parametrize(
+    "text",
+    [
+        'tcp://{}#send=a LOGIN app "Zq7xK9mWv3Tp"\\r\\n#expect=OK',
+        'tcp://{}#send=CONNECT {{"verbose":false,"nickname":"Zq7xK9mWv3Tp"}}#expect=OK',
+        "tcp://{}#send=<a><nickname>Zq7xK9mWv3Tp</nickname></a>#expect=OK",
+        "tcp://{}#send=<a x='1' nickname='Zq7xK9mWv3Tp'/>#expect=OK",
+        'http://{}/#header=X-A: {{"nickname":"Zq7xK9mWv3Tp"}}',
+        "http://{}/?a=%7B%22nickname%22:%22Zq7xK9mWv3Tp%22%7D",
+    ],
+)
+def test_a_secret_in_quotes_or_tags_is_masked(text: str, ask: Ask) -> None:
+    """A server may repeat such a secret alone. The names around it stay readable."""
+    reply = b"bad nickname Zq7xK9mWv3Tp, verbose is false"
+    if text.startswith("http"):
+        head = b"HTTP/1.1 500 X\r\nContent-Type: text/plain\r\nContent-Length: %d\r\n\r\n"
+        reply = head % len(reply) + reply
+    with Server(say(reply)) as server:
+        verdict = ask(text.format(server.address), timeout=0.3)
+    assert "bad nickname ***, verbose is false" in verdict.seen
+
+
 def test_a_full_connection_queue_is_a_timeout(ask: Ask) -> None:
     """If a server's queue of connections is full, the attempt times out (fault 7).
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from ..errors import NotReady, blocked
 from ..model import Verdict, keep_secret, printable, ready, seconds
 from ..net import stream
-from ..targets import DURATION, FLAG, Kind, Option, Scheme, Target, Wrong
+from ..targets import DURATION, FLAG, Kind, Option, Scheme, Target, Wrong, enclosed
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -44,7 +44,8 @@ def _unescaped(text: str) -> bytes:
 
 def _read_send(text: str) -> str:
     # Servers may repeat the text that they receive, so mask its words in their replies, too.
-    for word in _unescaped(text).decode("utf-8", "replace").split():
+    plain = _unescaped(text).decode("utf-8", "replace")
+    for word in (*plain.split(), *enclosed(plain)):
         if len(word) > 5:
             keep_secret(word)
     return text

@@ -568,7 +568,26 @@ def _secrets_in(query: str, harmless: Collection[str]) -> Iterator[str]:
         secret = value if value.strip("=") else key
         if len(secret) > SHORT and not (equals and key in harmless):
             yield secret
-            yield percent_decoded(secret.replace("+", " "))
+            yield (plain := percent_decoded(secret.replace("+", " ")))
+            yield from enclosed(plain)
+
+
+def enclosed(text: str) -> Iterator[str]:
+    """Yield the words of a secret text that touch quotes or tags, because a server may repeat them alone.
+
+    Leave out short words, and the names of fields, tags and attributes. Ordinary replies contain them, too.
+    """
+    for word in text.split():
+        parts = word.replace("'", '"').replace(">", '"').replace("<", '"<').split('"')
+        if len(parts) == 1:
+            continue
+        if parts[0].endswith("=") and parts[1][:1].isalnum():
+            # This is the name of an attribute, not the end of base64.
+            del parts[0]
+        for part, after in zip(parts, (*parts[1:], ""), strict=True):
+            is_name = part.startswith("<") or after.startswith(":")
+            if not is_name and len(value := part.strip("\\:,;()[]{}")) > SHORT:
+                yield value
 
 
 def cut_password(authority: str, query: str) -> str:

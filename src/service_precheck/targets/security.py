@@ -8,7 +8,7 @@ from __future__ import annotations
 from ..errors import NotReady
 from ..model import keep_secret
 from ..net import host_port, is_address, is_name
-from . import COUNT, FLAG, PATH, TEXT, VARIABLE, Kind, Option, Target, Wrong, choice
+from . import COUNT, FLAG, PATH, TEXT, VARIABLE, Kind, Option, Target, Wrong, choice, enclosed
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -312,6 +312,8 @@ def mask_header(value: str) -> str:
     # Cookies and parameters, as in `a=X; b=Y` and `Token token="X", nonce="Y"`.
     for part in (*value.split(";"), *value.replace(";", ",").split(",")):
         keep_secret(part.split("=", 1)[-1].strip(' "'))
+    for part in enclosed(value):
+        keep_secret(part)
     if scheme.strip().lower() == "basic":
         from binascii import a2b_base64
 
