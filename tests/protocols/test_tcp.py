@@ -274,6 +274,18 @@ def test_binary_requests_and_replies(ask: Ask) -> None:
             grammar.parse(text)
 
 
+@pytest.mark.parametrize("value", ["Zq7xK\\tv3Tp", "Zq7xK\\\\v3Tp", "Zq7xK\\v3Tp", "Zq7xK\\"])
+@pytest.mark.parametrize("form", ["{}", "tcp://{}", "any(x:1, tcp://{})"])
+def test_a_variable_contains_no_escapes(value: str, form: str, ask: Ask) -> None:
+    """In `send` and `expect`, the value of a variable is only text."""
+    exact = "".join(f"\\x{byte:02x}" for byte in value.encode())
+    with Server(echo) as server:
+        for options in (f"#send=$(X)\\n#expect={exact}\\n", f"#send={exact}\\n#expect=$(X)\\n"):
+            text = form.format(server.address + options)
+            *_, target = grammar.leaves(grammar.parse_all([(text, "")], {"X": value}))
+            assert ask(target.spelled(), timeout=2).ready
+
+
 def test_an_invalid_escape_is_an_error() -> None:
     """If `send` contains an invalid escape, the error does not show the text (fault 68).
 

@@ -84,6 +84,8 @@ def replaced(text: str, environment: Mapping[str, str], findings: Findings) -> s
                 f"the environment variable {name} starts or ends with white space or a line break"
             )
             findings.add(text, wrong, f"remove it from the value; {ECHO_ADDS_LINE_BREAK}")
+        if _has_escapes(member):
+            value = value.replace("\\", "\\\\")
         value = _in_address(value, member) if special is None else quoted(value, special)
         done += as_member(value) if in_group else value
     return done + text[at:]
@@ -186,6 +188,14 @@ def _last_member(text: str) -> tuple[str, bool]:
 def _ends_in_argument(text: str) -> bool:
     """Return True if the start of a target ends inside an argument of `exec:`."""
     return text.rpartition("#")[2].startswith("arg=")
+
+
+def _has_escapes(text: str) -> bool:
+    """Return True if the start of a target ends inside an option in which a backslash starts an escape."""
+    front, *options = text.split("#")
+    name, separator, _ = front.lower().partition("://")
+    is_tcp = not separator or schemes.ALIASES.get(name, name) == "tcp"
+    return is_tcp and bool(options) and options[-1].startswith(("send=", "expect="))
 
 
 def _special_characters(before: str, after: str) -> bytes | None:
