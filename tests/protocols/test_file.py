@@ -248,3 +248,14 @@ def test_a_text_after_the_limit_is_not_gone(tmp_path: Path, ask: Ask) -> None:
         for place in (f"file://{tmp_path}/long", f"http://{server.address}/"):
             verdict = ask(f"{place}#contains=running")
             assert (verdict.cause, verdict.stale) == ("unexpected-body", True)
+
+
+@pytest.mark.parametrize(("encoding", "is_unknown"), [("utf-16", True), ("utf-8", False)])
+def test_a_file_with_null_bytes_proves_nothing(
+    encoding: str, is_unknown: bool, tmp_path: Path, ask: Ask
+) -> None:
+    """The text may be there in UTF-16, so `not(...)` must not count it as gone."""
+    (tmp_path / "file").write_text("LOCK" if is_unknown else "free", encoding)
+    verdict = ask(f"file://{tmp_path}/file#contains=LOCK")
+    assert verdict.cause == "unexpected-body"
+    assert verdict.stale == is_unknown

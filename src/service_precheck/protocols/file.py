@@ -93,6 +93,11 @@ def probe(target: Target, attempt: Attempt) -> Verdict:  # noqa: ARG001 (it neve
             seen = f"{path} does not contain '{printable(text, 80)}'"
             if found.st_size > MOST:
                 raise _unreadable(f"the first 1 MiB of {seen}")
+            if any(b"\0" in piece for piece in _pieces(path, MOST)):
+                hint = (
+                    "write this file in UTF-8: it contains null bytes, as UTF-16 and binary data do"
+                )
+                raise _unreadable(seen, hint)
             raise blocked("unexpected-body", seen)
         facts.append(f"contains '{printable(text, 80)}'")
     if rules:
