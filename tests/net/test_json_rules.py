@@ -217,3 +217,13 @@ def test_any_rule(text: str) -> None:
 def test_the_whole_document(text: str, good: bytes, bad: bytes) -> None:
     """`$` and `.` mean the whole document, as in JSONPath and jq."""
     assert [values(page, (text,))[0][2] for page in (good, bad)] == [True, False]
+
+
+def test_a_text_in_quotes_is_not_a_number() -> None:
+    """Only an alternative without quotes is equal to another spelling of the same number."""
+    assert not accepts('load:"1.50"')
+    assert not accepts('load:2|"1.50"')
+    assert accepts('load:!"1.50"')
+    assert accepts('load:"1.5"')
+    assert accepts('load:"2"|1.50')
+    assert not accepts("ready:1")

@@ -25,10 +25,12 @@ class Rule(Frozen):
 
     `path` is the text that leads to the value, and `steps` contains its names and indexes. `sign` is `=`, `!=`,
     `<`, `<=`, `>` or `>=`, or empty if the value only has to exist. `texts` contains the alternatives to compare
-    the value with. For `<` and `>`, this is one number.
+    the value with. For `<` and `>`, this is one number. `numbers` contains the alternatives that are numbers
+    without quotes.
     """
 
-    __slots__ = ("path", "sign", "steps", "texts")
+    __slots__ = ("numbers", "path", "sign", "steps", "texts")
+    numbers: tuple[int | float, ...]
     path: str
     sign: str
     steps: tuple[str | int, ...]
@@ -48,11 +50,12 @@ class Rule(Frozen):
         if rest and rest[0] != ":" and not written:
             raise ValueError(f"a dot or a colon is missing before {rest!r}")
         sign = {"": "=" if rest else "", "==": "=", "!": "!="}.get(written, written)
-        texts = _read_texts(comparison.removeprefix(written).strip()) if sign else ()
+        texts, bare = _read_texts(comparison.removeprefix(written).strip()) if sign else ((), ())
         if sign[:1] in ("<", ">") and (len(texts) > 1 or _number(texts[0]) is None):
             literal = f'for a text that starts with {sign[0]}, write {path}:"{comparison}"'
             raise ValueError(f"{sign} needs a number; {literal}")
-        self._set(path=path, steps=steps, sign=sign, texts=texts)
+        numbers = tuple(number for number in map(_number, bare) if number is not None)
+        self._set(path=path, steps=steps, sign=sign, texts=texts, numbers=numbers)
 
     def look(self, value: object) -> object:
         """Return the value at the path in a JSON document. Raises LookupError if there is none."""
@@ -72,7 +75,9 @@ class Rule(Frozen):
         if not self.sign:
             return value is not None and value is not False
         if self.sign in ("=", "!="):
-            is_equal = any(_is_equal(value, text) for text in self.texts)
+            is_equal = shown(value) in self.texts or (
+                not isinstance(value, bool) and value in self.numbers
+            )
             # Null, a list and an object differ from every text, so this shows nothing about the state.
             is_comparable = isinstance(value, str | int | float)
             return is_equal if self.sign == "=" else not is_equal and is_comparable
@@ -184,9 +189,9 @@ def _read_name(text: str) -> tuple[str, str]:
     return name, text[end:]
 
 
-def _read_texts(text: str) -> tuple[str, ...]:
-    """Return the texts between the `|` in a text. In quotes, all characters are literal."""
-    texts = []
+def _read_texts(text: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return the texts between the `|` in a text, and those without quotes. In quotes, all characters are literal."""
+    texts, bare = [], []
     while True:
         if text.startswith(_QUOTES):
             literal, quote, rest = text[1:].partition(text[0])
@@ -201,10 +206,11 @@ def _read_texts(text: str) -> tuple[str, ...]:
             if literal.startswith(tuple("=~!(")) or any(map(literal.__contains__, _OPERATORS)):
                 right = "write A|B for A or B, !A|B for neither, or put the text in quotes"
                 raise ValueError(f"{literal!r} contains an operator that is not supported; {right}")
+            bare.append(literal)
         texts.append(literal)
         text = text.lstrip()
         if not more:
-            return tuple(texts)
+            return tuple(texts), tuple(bare)
 
 
 def _number(text: str) -> int | float | None:
@@ -214,9 +220,3 @@ def _number(text: str) -> int | float | None:
         return int(text) if text.isdecimal() and len(text) < 40 else float(text)
     except ValueError:
         return None
-
-
-def _is_equal(value: object, text: str) -> bool:
-    if shown(value) == text:
-        return True
-    return isinstance(value, int | float) and not isinstance(value, bool) and value == _number(text)
