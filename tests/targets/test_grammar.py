@@ -678,6 +678,10 @@ def test_no_mutation_shows_a_secret(
         "host:{}",
         "[::1]:{}",
         ":mysql:host=host;db#name=db;password={}",
+        ":mysql:host=host;db#name=db;pass/word={}",
+        ":mysql:host=host;db#name=db;pass,word={}",
+        "@jdbc:mysql://host/db?#user=u&password={}&ss:lMode=REQUIRED",
+        "\0host=host #user=u pass-word='{}' dbname=db",
     ],
 )
 @pytest.mark.parametrize("secret", [CANARY, CHOPPED, "q-7\\x-y2"])

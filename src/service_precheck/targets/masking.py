@@ -104,7 +104,7 @@ _FILTER = re.compile(r"(#json(?:path)?=[^#@]*\[\?\()@(?=\.)")
 # A variable in place of a port. In this form, even a name with lower-case letters is not a secret.
 _PORT_VARIABLE = re.compile(r":\$\([A-Za-z_]\w*\)(?![^/,;) ])")
 # The rest of a query or a connection string.
-_PARAMETERS = re.compile(r"(?is)(&|[; ]\w*(?:passw|pwd)\w*\s*=).*")
+_PARAMETERS = re.compile(r"(?is)(&|;[^;=]*=|^user=[^=]*=| \w*(?:passw|pwd)\w*\s*=).*")
 # A value in a masked part, such as `x` in `x;encrypt=true`, in `sslmode=require password='x'` and in `app/x`.
 _VALUE = re.compile(r"""(?:^|(?<=[=/]))(?=\s*['"{]?([^;&\s'"}]+))""")
 
@@ -157,7 +157,7 @@ def mask(text: str, harmless: Collection[str] = ()) -> Masked:
         user, is_login, _ = option[:end].replace("%3A", ":").replace("%3a", ":").partition(":")
         if name == "user" and is_login:
             # Some people write `user:password` as the value.
-            shown.append(f"{user}:***")
+            shown.append(_PARAMETERS.sub(r"\1***", f"{user}:***", count=1))
         elif (
             name in harmless
             and name.endswith("-env")
@@ -166,8 +166,8 @@ def mask(text: str, harmless: Collection[str] = ()) -> Masked:
             shown.append(f"{name}=***")
         elif name in harmless or option[:end] in harmless:
             # The # may belong to a URL's query or a connection string, and further parameters may follow.
-            value = _PARAMETERS.sub(r"\1***", option[:end], count=1)
-            shown.append(value + _mask_front(option[end:], harmless))
+            value = option[:end] + _mask_front(option[end:], harmless)
+            shown.append(_PARAMETERS.sub(r"\1***", value, count=1))
         elif equals:
             # If the name is not a word, it may be the rest of a secret that contained a `#`.
             word = name.replace("-", "")
