@@ -652,6 +652,7 @@ def test_no_secret_is_shown(place: str) -> None:
 @example("http://{}@host/", [(0.0, "/"), (0.625, "?"), (0.625, ":")], CANARY)
 @example("host=host user=u password='{}' dbname=db", [(0.0, "?"), (0.6875, "&")], CANARY)
 @example("host=host user=u password='{}' dbname=db", [(0.0, "@")], CHOPPED)
+@example("http://host/p?a=1&token={}&b=2", [(0.8, "#")], CHOPPED)
 def test_no_mutation_shows_a_secret(
     place: str, mutations: list[tuple[float, str]], canary: str
 ) -> None:

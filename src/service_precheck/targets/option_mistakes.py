@@ -121,7 +121,9 @@ class OptionExplainer(Explainer):
         names = [option.name for option in table]
         name, _, preset = _usual_name(given, names).partition("=")
         scheme = self._scheme
-        wrong = f"{'a group' if scheme is None else f'{scheme.name}://'} has no option #{given}"
+        # With an &, the name may be the end of a secret in a query, as in `?token=a#b&page=2`.
+        missing = "no such option" if "&" in given else f"no option #{given}"
+        wrong = f"{'a group' if scheme is None else f'{scheme.name}://'} has {missing}"
         if given in names:
             wrong = f"#{given} needs a = before its value"
         elif given.lower() in _FOR_REQUEST_BODY and "contains" in names:
