@@ -103,8 +103,13 @@ _NEXT_URL = re.compile(r"(, ?)(?=[a-z+]{2,20}://)")
 _FILTER = re.compile(r"(#json(?:path)?=[^#@]*\[\?\()@(?=\.)")
 # A variable in place of a port. In this form, even a name with lower-case letters is not a secret.
 _PORT_VARIABLE = re.compile(r":\$\([A-Za-z_]\w*\)(?![^/,;) ])")
-# The rest of a query or a connection string.
-_PARAMETERS = re.compile(r"(?is)(&|;[^;=]*=|^user=[^=]*=| \w*(?:passw|pwd)\w*\s*=).*")
+# The rest of a query or a connection string. `q` and `charset` are parameters of media types.
+_PARAMETERS = re.compile(
+    r"(?is)(&|;(?! ?q=| ?charset=)[^;=]*=|^user=[^=]*=| \w*(?:passw|pwd)\w*\s*=).*"
+)
+# A parameter whose value mixes both cases with digits, and is not a path. In an invalid target, even a setting may
+# contain a secret.
+_LIKE_A_TOKEN = re.compile(r"(?:^|&)([\w-]+)=(?=[^&/]*\d)(?=[^&/]*[a-z])(?=[^&/]*[A-Z])")
 # A value in a masked part, such as `x` in `x;encrypt=true`, in `sslmode=require password='x'` and in `app/x`.
 _VALUE = re.compile(r"""(?:^|(?<=[=/]))(?=\s*['"{]?([^;&\s'"}]+))""")
 
@@ -238,7 +243,8 @@ def _mask_front(text: str, harmless: Collection[str]) -> str:
         ]
         start = end
     pieces.append(path[start:])
-    known = [name[1:] for name in harmless if name.startswith("?")]
+    doubtful = _LIKE_A_TOKEN.findall(query)
+    known = [name[1:] for name in harmless if name.startswith("?") and name[1:] not in doubtful]
     return f"{''.join(pieces)}{mark}{masked_query(query, known)}"
 
 
