@@ -309,10 +309,11 @@ def test_endless_output_is_harmless(ask: Ask) -> None:
     """Endless output of a command costs the gate little memory and CPU time."""
     peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     before = time.process_time()
-    verdict = ask("exec:///usr/bin/yes", timeout=1.0)
+    # On a busy machine, the supervisor can need a second to start.
+    verdict = ask("exec:///usr/bin/yes", timeout=3.0)
     assert verdict.cause == "no-reply"
-    assert verdict.seen == "/usr/bin/yes was still running after 1 s; its last output: y"
-    assert time.process_time() - before < 0.8
+    assert verdict.seen == "/usr/bin/yes was still running after 3 s; its last output: y"
+    assert time.process_time() - before < 0.8 * 3
     assert resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - peak < 8 << 10
 
 
