@@ -441,7 +441,7 @@ def test_which_scheme_a_bare_target_has() -> None:
         ("a#timeout=0", "must be greater than zero", "use a value like 500ms, 30s, 5m or 1h30m"),
         ("a#min=0", "0 is out of range", "use a number from 1 to 1000000"),
         ("a#min", "the value is missing", "write #min=N"),
-        ("a#min=1#min=2", "#min is given twice", "keep one of them"),
+        ("a#min=1#min=2", "#min appears twice", "keep one of them"),
         ("a#type=MX", "'MX' is not a valid value", "use A, AAAA, CNAME, NS, SRV or TXT"),
         ("any()", "any() has no members", "write any(TARGET, ...)"),
         ("any(a", "any( is not closed", "write 'any(a)'"),

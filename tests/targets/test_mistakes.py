@@ -599,6 +599,6 @@ def test_a_setting_that_the_scheme_reads_is_not_masked(text: str, words: str) ->
 def test_the_advice_for_a_repeated_option_keeps_both_checks() -> None:
     """Removing one of two tables would drop a check."""
     (message,) = told("postgresql://a@h/d#table=a#table=b")
-    assert message.endswith("or write one target for each to check both")
+    assert message.endswith("or write two targets to check both")
     (message,) = told("postgresql://a@h/d#name=a#name=b")
     assert message.endswith("keep one of them")

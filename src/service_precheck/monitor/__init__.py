@@ -188,7 +188,7 @@ class Monitor:
             raise _mistake(
                 f"check {name}",
                 "the monitor is already running",
-                "declare all checks before you call `serve` or `wrap`, or read a result",
+                "declare all checks before you call `serve` or `wrap`, and before you read a result",
             )
         if name in self._names():
             raise _mistake(

@@ -579,8 +579,8 @@ def _options(
         if not option.many and any(known == name for known, _ in given):
             right = "keep one of them"
             if scheme is not None and option not in COMMON:
-                right += ", or write one target for each to check both"
-            findings.add(f"#{name}", f"#{name} is given twice", right)
+                right += ", or write two targets to check both"
+            findings.add(f"#{name}", f"#{name} appears twice", right)
             continue
         before = len(findings.found)
         value = _decoded(encoded, f"#{name}={'***' if option.secret else encoded}", findings)
