@@ -89,16 +89,17 @@ def parse_all(
         read.append((given, place))
         findings = Findings(environment if probed else None)
         text = given.strip()
+        secrets: set[str] = set()
         if "#query=" in text and "%" in text and len(text) <= LONGEST:
             from .patterns import reject_bare_percent
 
             reject_bare_percent(text, findings)
         if "$(" in text and len(text) <= LONGEST:
-            from .variables import reject_shown_secrets, replaced
+            from .variables import replaced, secret_values
 
             text = replaced(text, environment, findings)
             if not findings.found:
-                reject_shown_secrets(given.strip(), environment, findings, _shown)
+                secrets = secret_values(given.strip(), environment, findings, _shown)
         node = None if findings.found else _read(text, findings)
         if not findings.found and given.endswith("\n") and "#" not in given and "(" not in given:
             # Kubernetes or a shell may have put a variable here, which the application gets untrimmed.
@@ -108,10 +109,8 @@ def parse_all(
             mistakes += [mistake.at(place) for mistake in _explained(given, text, findings)]
         elif node is not None:
             members.append(node)
-            if "$(" in given:
-                from .variables import keep_secrets
-
-                keep_secrets(given.strip(), environment, node)
+            for leaf in leaves(node) if secrets else ():
+                leaf.add_secrets(secrets)
         if len(members) > MOST_TARGETS or len(mistakes) > MOST_MISTAKES:
             break
     if len(members) > MOST_TARGETS:

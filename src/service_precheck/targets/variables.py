@@ -12,7 +12,7 @@ from __future__ import annotations
 from ..errors import similar
 from ..net import is_address, secret_problem
 from . import IN_PATH, password_start, quoted, schemes
-from .groups import ECHO_ADDS_LINE_BREAK, GROUPS, LONGEST, Findings, Node, as_member, leaves
+from .groups import ECHO_ADDS_LINE_BREAK, GROUPS, LONGEST, Findings, as_member
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -91,13 +91,14 @@ def replaced(text: str, environment: Mapping[str, str], findings: Findings) -> s
     return done + text[at:]
 
 
-def reject_shown_secrets(
+def secret_values(
     text: str, environment: Mapping[str, str], findings: Findings, shown: Callable[[str], str]
-) -> None:
-    """Add a mistake if a secret variable is in a part of the text that the gate does not mask.
+) -> set[str]:
+    """Return the values of the secret variables in a text. Add a mistake if the gate would not mask one of them.
 
     `shown` returns the masked text of a target, or the mistakes in it. So the rule needs no list of places.
     """
+    values = set()
     for name, before, member, after in _secret_variables(text, environment):
         if _STAND_IN in shown(replaced(before + _STAND_IN + after, environment, Findings())):
             right = "use it where the gate masks it, such as in a password, in a header or in the URL after '?'"
@@ -107,15 +108,10 @@ def reject_shown_secrets(
                 right = "remove it, because the gate masks neither a setting that it reads nor a parameter's name"
             wrong = f"the variable {name} looks like a secret, and the output would show it here"
             findings.add(text, wrong, f"{right}; if it is not a secret, use another variable")
-            return
-
-
-def keep_secrets(text: str, environment: Mapping[str, str], node: Node) -> None:
-    """Make the values of the secret variables in a text secrets of its targets, whatever surrounds them."""
-    values = {environment[name] for name, *_ in _secret_variables(text, environment)}
-    for leaf in leaves(node):
-        # As in `keep_secret`, almost every text contains a shorter value.
-        leaf.add_secrets(value for value in values if len(value) >= 3)
+            break
+        values.add(environment[name])
+    # As in `keep_secret`, almost every text contains a shorter value.
+    return {value for value in values if len(value) >= 3}
 
 
 def _secret_variables(
