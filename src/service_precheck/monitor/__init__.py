@@ -18,7 +18,7 @@ from ..targets import ON_LOST, PORT
 from ..targets.grammar import TARGETS_VARIABLE, leaves, lines, parse_all
 from . import family
 from .health import Health
-from .runner import Runner, Site
+from .runner import Runner, Site, warn
 from .watcher import read_until
 
 TYPE_CHECKING = False
@@ -273,7 +273,7 @@ class Monitor:
         if serving is None:
             board = self._runner.serve(self._site(port, host, app))
             if board.waits_for_old_targets:
-                _warn(OLD_TARGETS.format(port=port))
+                warn(OLD_TARGETS.format(port=port))
         elif serving.given == (port, host, app):
             # A child process inherits the pages, but may have found its event loop only now.
             self._runner.start()
@@ -400,16 +400,7 @@ def described(dependency: Dependency) -> list[str]:
 def _log_change(dependency: Dependency) -> None:
     # By default, Python shows warnings, but not what is less urgent. People must also see that a dependency is up again.
     for line in described(dependency):
-        _warn(line)
-
-
-def _warn(line: str) -> None:
-    import logging
-
-    logger = logging.getLogger("service_precheck")
-    # By default, `dictConfig` and `fileConfig` disable all loggers that exist. Ours would exist only after an outage.
-    logger.disabled = False
-    logger.warning("%s", line)
+        warn(line)
 
 
 def _is_complete(health: Health) -> bool:

@@ -202,9 +202,9 @@ class Runner:
         if self.checks is not None:
             self.checks.leaves_root = bool(workers_user)
             if board.problem and not self._must_check:
-                from .unshared import warn
+                from .unshared import explanation
 
-                warn(board)
+                warn(explanation(board))
         return board
 
     def _inherit(self, board: Board, user: int) -> tuple[Role, ...]:
@@ -384,6 +384,16 @@ class Runner:
             site.server.close()
         if board is not None:
             board.leave()
+
+
+def warn(line: str) -> None:
+    """Write a line to the application's log."""
+    import logging
+
+    logger = logging.getLogger("service_precheck")
+    # By default, `dictConfig` and `fileConfig` disable all loggers that exist. Ours would exist only after an outage.
+    logger.disabled = False
+    logger.warning("%s", line)
 
 
 def _secrets(root: Group) -> str:

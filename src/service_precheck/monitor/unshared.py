@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from ..net import os
-from . import _warn
 from .board import FOLDER
 
 TYPE_CHECKING = False
@@ -11,15 +10,15 @@ if TYPE_CHECKING:
     from .board import Board
 
 
-def warn(board: Board) -> None:
-    """Log why this process cannot use the folder of the board, and what to do."""
+def explanation(board: Board) -> str:
+    """Return why this process cannot use the folder of the board, and what to do."""
     if os.access(board.path, os.F_OK) and board.path != FOLDER:
         advice = "remove the folder"
     else:
         advice = f"mount a writable {FOLDER}"
     if board.user != os.geteuid():
         advice += ", make sure that the master has the capabilities CHOWN and DAC_OVERRIDE,"
-    _warn(
+    return (
         f"the monitor cannot use the folder {board.path} ({board.problem}), "
         "so the master cannot see the checks of its workers and will never report ready; "
         f"{advice} and restart the server"
