@@ -429,6 +429,12 @@ MALFORMED = [
     *("http://{c}:{c}@web:99999/", "http://u:{c}@{c}:99999/{c}", "mysql://u:{c}@h/{c}/x"),
     *("redis://u:{c}@h#tls", "redis://h#ca={c}@x", "postgresql://u@h/x?sslmode={c}"),
     *("mysql://u@h/x/y?tls={c}", "u:{c},b:1", "u:{c}@a,b:1"),
+    *(
+        "https://{c}@a,https://other@b",
+        "https://{c}@a:1,https://{c}@b:1",
+        "nats://{c}@a:1,nats://t@b",
+    ),
+    *("https://{c}@a:1/ postgresql://u:p@b/x", "redis://{c}@a:1,redis://{c}@b:1"),
     "http://user:{c}@" + "w" * 70_000,
     "http://web/?token={c}&x=" + "w" * 70_000,
     "any(" * 40 + "http://user:{c}@web",

@@ -139,12 +139,14 @@ def mask(text: str, harmless: Collection[str] = ()) -> Masked:
     elif start := password_start(address.partition("?")[0]):
         # The password may contain any character. If an @ follows, the name may be part of a login, too.
         text = text[:start] + ("***@***" if "@" in text[start:] else "***")
-    at = _FILTER.sub(r"\1_", text).rfind("@")
-    if at >= 0:
+    unfiltered = _FILTER.sub(r"\1_", text)
+    if (at := unfiltered.rfind("@")) >= 0:
+        # The text may contain several logins. The mask starts in the first one.
+        first = unfiltered.find("@")
         colon = _colon(text)
-        slashes = text.rfind("://", 0, at)
+        slashes = text.rfind("://", 0, first)
         # A user without a password may be a token.
-        has_password = colon >= 0 and any(map(str.isalnum, text[colon:at]))
+        has_password = colon >= 0 and any(map(str.isalnum, text[colon:first]))
         start = colon + 1 if has_password else slashes + 3 if slashes >= 0 else 0
         host = text[at + 1 :]
         if not _BEFORE_OPTIONS.isdisjoint(text[:at]):
