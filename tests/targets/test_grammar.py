@@ -385,6 +385,12 @@ def test_which_scheme_a_bare_target_has() -> None:
             "several targets",
             "write http://a#status=204 http://b#status=204 as separate arguments or lines",
         ),
+        ("redis://a,redis://b", "these are several targets", "'any(redis://a, redis://b)'"),
+        (
+            "postgresql://u:pw@a/x,postgresql://u:pw@b/x",
+            "these are several targets",
+            "a line of its own",
+        ),
         ("a:80,http://b", "these are several targets", "or 'any(a:80, http://b)' if one is enough"),
         ("http://a/x,http://b/x", "several targets", "write http://a/x http://b/x as separate"),
         ("http://a/x, http://b/x", "several targets", "write http://a/x http://b/x as separate"),

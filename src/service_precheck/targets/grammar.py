@@ -373,9 +373,11 @@ def _is_for_driver(name: str, rest: str, *, bare: bool) -> bool:
         return name.startswith("jdbc:") or ("(" in name and " " not in name.partition("(")[0])
     if ":" in name or "+" in name:
         return True
+    if _precedes_url(rest, ",;| "):
+        # Several URLs are a mistake, which the parser explains.
+        return False
     name = name.lower()
     if name in schemes.OF_KOMBU:
-        # Several URLs are a mistake, which the parser explains.
         return "://" not in rest
     has_driver = schemes.ALIASES.get(name, name) in schemes.DRIVERS
     return has_driver and any(mark in rest for mark in "?,(")
