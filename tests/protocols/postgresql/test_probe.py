@@ -169,6 +169,24 @@ def test_errors_that_the_real_tests_cannot_cause() -> None:
     assert explain("57P03", D="Hot standby mode is disabled.").hint
 
 
+@pytest.mark.parametrize(
+    ("code", "words"),
+    [
+        ("58P01", "a file is missing"),
+        ("58030", "I/O error"),
+        ("XX001", "data is corrupted"),
+        ("XX002", "an index is corrupted"),
+    ],
+)
+def test_a_query_that_meets_damaged_storage(code: str, words: str) -> None:
+    """The verdict describes the damage. It leaves out the message, because a file's name may come from a row."""
+    fields = {"V": "ERROR", "C": code, "M": 'could not open file "hunter2"'}
+    returned = ServerError("db:5432", fields, encrypted=False)
+    seen = errors.explain(returned, tls_off=True, of_query=True).verdict.seen
+    assert words in seen
+    assert "hunter2" not in seen
+
+
 def test_a_server_that_cannot_start_a_process(ask: Ask) -> None:
     """If a server cannot start a process for the client, it replies in plain text.
 

@@ -52,6 +52,10 @@ _DESCRIPTIONS = {
     "22012": "division by zero",
     "22": "a value is invalid or out of range",
     "42601": "the syntax of a value is invalid",
+    "58P01": "a file is missing on the server",
+    "58": "the server had a system error, such as an I/O error",
+    "XX001": "data is corrupted",
+    "XX002": "an index is corrupted",
     "P0": "a function raised an exception",
 }
 
