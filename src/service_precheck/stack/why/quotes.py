@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import re
 
+from ...model import CAUSES
+
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -172,7 +174,9 @@ def _following(found: re.Match[str]) -> str:
     value = found["value"]
     # Most keys in messages are those of tables and settings, so only a value with a digit counts.
     is_name = found["name"].lower().startswith("key") and not re.search(r"\d|[A-Za-z]{20}", value)
-    if is_name or _PROSE.match(value):
+    # The gate and the monitor end a line with its cause: `refused the credentials [auth-refused]`.
+    is_cause = found.end() == len(found.string) and value in (f"[{one}]" for one in CAUSES)
+    if is_name or is_cause or _PROSE.match(value):
         return found[0]
     return _without_value(found)
 
