@@ -5,7 +5,14 @@ from __future__ import annotations
 import pytest
 
 from tests.stack.snapshot import Json, Snapshot
-from tests.stack.why.test_situations import ago, condition, crashing_with, first_line, with_log
+from tests.stack.why.test_situations import (
+    ago,
+    condition,
+    crashing_with,
+    first_line,
+    waiting_for_api,
+    with_log,
+)
 
 TRACEBACK = 'Traceback (most recent call last):\n  File "/app/main.py", line 9\n    connect()\n'
 NC = "nc: can't connect to remote host (ADDRESS): Connection refused\n"
@@ -272,3 +279,24 @@ def test_a_probe_just_after_the_server_became_ready(log: str, seconds: int, kind
         state={"running": {"startedAt": ago(snapshot, 900)}}, lastState={}, started=True
     )
     assert [one.cause.kind for one in snapshot.answer("worker").findings] == [kind]
+
+
+@pytest.mark.parametrize(
+    ("policy", "is_recent", "kind"),
+    [("None", True, "lookup"), ("None", False, "unknown"), ("ClusterFirst", True, "unknown")],
+)
+def test_a_loop_that_cannot_resolve_a_ready_service(
+    policy: str, is_recent: bool, kind: str
+) -> None:
+    """The answer quotes the failed lookup. It names the pod's DNS settings only if the lookup still fails."""
+    snapshot = waiting_for_api("api:80: unused")
+    spec = snapshot.one("Pod", "web")["spec"]
+    loop = "until wget -q http://api:80/; do echo waiting for api; sleep 4; done"
+    spec["initContainers"][0].update(image="busybox", command=["sh", "-c", loop], args=[])
+    spec["dnsPolicy"] = policy
+    (key,) = (key for key in snapshot.logs if key.endswith("/precheck"))
+    snapshot.logs[key] = "wget: bad address 'api:80'\nwaiting for api\n" * 3
+    if not is_recent:
+        snapshot.logs[f"{key} --since-time"] = "waiting for api\n"
+    assert snapshot.answer("web").findings[0].cause.kind == kind
+    assert "wget: bad address 'api:80'" in snapshot.text("web")

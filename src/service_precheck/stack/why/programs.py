@@ -87,9 +87,27 @@ def waiting(cluster: Cluster, container: Container) -> list[Step]:
     # If the log names some of the hosts, these are the ones that the loop has reached.
     targets = [one for one in targets if one.host and one.host in log] or targets
     quotes = container.quoted(last_words(log))
-    leads = [lead for target in targets for lead in dependencies.suspected(target)]
+    leads = []
+    for target in targets:
+        is_unresolved = _is_unresolved(cluster, container, target)
+        failed = dependencies.failed(target, "name-not-found") if is_unresolved else []
+        leads += failed or dependencies.suspected(target)
     leads = [replace(lead, quotes=quotes) for lead in leads]
     return dependencies.steps(leads) or [problems.unexplained(container, quotes, targets)]
+
+
+def _is_unresolved(cluster: Cluster, container: Container, target: Target) -> bool:
+    """Return True if a loop's last failure is the lookup of a target, although the target's pods were ready."""
+
+    def shows_it(log: str) -> bool:
+        last = next((line for line in complaints(log) if failure(line, log)), "")
+        words = re.findall(r"[\w.-]*\w", last[:500])
+        return target.host in words and failure(last, log) == "name-not-found"
+
+    log, pods = cluster.requests.log, _ready_pods(cluster, container, target)
+    if not pods or not shows_it(log(container)):
+        return False
+    return shows_it(log(container, since=reachable_since(pods)))
 
 
 def in_command(cluster: Cluster, container: Container) -> list[Step]:

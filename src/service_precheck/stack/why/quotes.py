@@ -103,6 +103,10 @@ _FAILURES = {
         "name-not-found": r"no such host|unknown.{0,15}host|bad address|\bENOTFOUND|not (?:resolve|translate) host",
     }.items()
 }
+# These failures to connect contain none of the usual words for an error.
+_NO_WAY = re.compile(
+    rf"{_FAILURES['name-not-found'].pattern}|no route to host|is unreachable", re.IGNORECASE
+)
 # After one of these, an earlier failure to connect is not the program's problem.
 _UNRELATED = re.compile(
     r"syntax ?error|no such file|(?:file|module|class) ?not ?found|ENOENT|cannot find module|out ?of ?memory"
@@ -188,7 +192,7 @@ def _without_value(found: re.Match[str]) -> str:
 def last_words(log: str) -> list[str]:
     """Return at most three lines from the end of a log: its last errors, and its last line. They are not masked."""
     lines = _messages(_last_rounds(log))
-    errors = [line for line in lines if _ERROR.search(line)]
+    errors = [line for line in lines if _ERROR.search(line) or _NO_WAY.search(line[:LONGEST])]
     chosen = {*errors[-2:], *lines[-1:]}
     return [line for line in lines if line in chosen]
 
