@@ -300,3 +300,9 @@ def test_a_loop_that_cannot_resolve_a_ready_service(
         snapshot.logs[f"{key} --since-time"] = "waiting for api\n"
     assert snapshot.answer("web").findings[0].cause.kind == kind
     assert "wget: bad address 'api:80'" in snapshot.text("web")
+
+
+def test_a_failing_probe_blames_nobody() -> None:
+    """A failing probe does not prove that the application or the probe needs a change."""
+    advice = Snapshot.of("65").answer("web").findings[0].cause.advice
+    assert advice.startswith("look for the reason there; if the application works, check the probe")

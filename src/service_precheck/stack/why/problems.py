@@ -195,7 +195,8 @@ class Problems(Explainer):
             sentence = (
                 f"{self._name} runs, but its {probe} probe finds nothing on port {refused[1]}"
             )
-        advice = f"then correct the application, or the probe in {self._workload}"
+        # The application, something that it needs, or the probe itself may be at fault.
+        advice = f"look for the reason there; if the application works, check the probe in {self._workload}"
         if refused:
             # The application may be in a pause between two attempts to reach a dependency.
             advice += f"; {ASK_AGAIN}"
