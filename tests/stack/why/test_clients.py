@@ -306,3 +306,13 @@ def test_a_failing_probe_blames_nobody() -> None:
     """A failing probe does not prove that the application or the probe needs a change."""
     advice = Snapshot.of("65").answer("web").findings[0].cause.advice
     assert advice.startswith("look for the reason there; if the application works, check the probe")
+
+
+@pytest.mark.parametrize("is_over", [False, True])
+def test_a_full_disk(is_over: bool) -> None:
+    """The first line mentions a full disk, unless the application has gone on."""
+    snapshot = Snapshot.of("65")
+    log = "error writing '/data/wal': No space left on device\n" + "listening\n" * is_over
+    with_log(snapshot, "api", log)
+    assert ("No space left on device" in first_line(snapshot, "web")) != is_over
+    assert ("a disk may be full" in snapshot.text("web")) != is_over

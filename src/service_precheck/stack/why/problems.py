@@ -201,8 +201,13 @@ class Problems(Explainer):
             # The application may be in a pause between two attempts to reach a dependency.
             advice += f"; {ASK_AGAIN}"
         words = f"has run for {duration(runs)}, but is not ready{which}"
-        cause = self._cause("probe", sentence, advice, logs)
         lines = container.quoted(last_words(self._cluster.requests.log(container)))
+        if "no space left on device" in " ".join(lines[-1:]).lower():
+            sentence += ', and its log ends with "No space left on device"'
+            advice = (
+                f"a disk may be full: check the volumes of {self._workload}, and the node's disk"
+            )
+        cause = self._cause("probe", sentence, advice, logs)
         quotes = (*(f"its log: {line}" for line in lines), *self._addresses(lines))
         return self._step(words, cause, message, _probe_command(container, probe), *quotes)
 
