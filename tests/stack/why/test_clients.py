@@ -316,3 +316,40 @@ def test_a_full_disk(is_over: bool) -> None:
     with_log(snapshot, "api", log)
     assert ("No space left on device" in first_line(snapshot, "web")) != is_over
     assert ("a disk may be full" in snapshot.text("web")) != is_over
+
+
+@pytest.mark.parametrize(
+    ("option", "was_ready", "end", "is_cause"),
+    [
+        ("", False, "", True),
+        ("", False, "2026-12-25T03:00:09Z up: stock: GET / returned 200\n", False),
+        ("#optional", False, "", False),
+        ("", True, "", False),
+        ("#on-lost=leave", True, "", True),
+    ],
+)
+def test_a_monitor_whose_login_fails(
+    option: str, was_ready: bool, end: str, is_cause: bool
+) -> None:
+    """The monitor's latest line about a dependency is the cause, if this dependency can fail its probe."""
+    snapshot = waiting_for_api("api:80: unused")
+    pod = snapshot.one("Pod", "web")
+    pod["spec"]["initContainers"] = pod["status"]["initContainerStatuses"] = []
+    spec, status = pod["spec"]["containers"][0], pod["status"]["containerStatuses"][0]
+    spec.update(
+        command=["precheck", "monitor"],
+        args=["127.0.0.1:80#name=self", f"http://api:80/#name=stock{option}"],
+        readinessProbe={"httpGet": {"path": "/readyz", "port": 8081}},
+    )
+    status.update(started=True, state={"running": {"startedAt": ago(snapshot, 200)}})
+    condition(pod, "Initialized")["status"] = "True"
+    condition(pod, "Ready")["lastTransitionTime"] = ago(snapshot, 100 if was_ready else 201)
+    snapshot.logs[f"shop/{pod['metadata']['name']}/{spec['name']}"] = (
+        "2026-12-25T03:00:00Z down: self: 127.0.0.1:80 refused the connection [refused]\n"
+        "2026-12-25T03:00:00Z down: stock: 10.0.0.1:80 refused the connection [refused]\n"
+        f"2026-12-25T03:00:05Z down: stock: GET / returned 401 [auth-refused]\n{end}"
+    )
+    reason = (
+        "stock refuses the login" if is_cause else "the readiness probe of web fails at /readyz"
+    )
+    assert first_line(snapshot, "web") == f"web is not up: {reason}."

@@ -36,7 +36,7 @@ KINDS = {
     "target": "The gate rejects its arguments",
     "cycle": "Workloads wait for each other, or one waits for itself",
     "back-off": "The dependency is ready now, but the kubelet has not restarted the container yet",
-    "dependency": "The pods are ready, but the gate cannot use them, for example because a login fails",
+    "dependency": "The pods are ready, but the gate or the monitor cannot use them, for example because a login fails",
     "outside": "The host is outside the cluster, or in a namespace that you may not read",
     "unknown": "A pod is stuck, and neither its log nor the cluster shows why",
     STARTING: "Nothing is broken, it only takes time",

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
 _TIME = r"\d{4}-\d\d-\d\dT[\d:]{8}Z "
 _CHANGE = re.compile(rf"{_TIME}(ready|waiting|failed|optional): (.+?)(?: \(attempt \d+\))?$")
+_OF_MONITOR = re.compile(rf"{_TIME}(up|doubtful|down|unknown): (.+)")
 _REMINDER = re.compile(rf"{_TIME}still waiting after [^:]+: (.+?)(; and \d+ more)?$")
 _CAUSE = re.compile(rf" \[({'|'.join(CAUSES)})\]$")
 _GAVE_UP = re.compile(rf"{_TIME}  +(.+)")
@@ -43,6 +44,16 @@ class Line:
 def read(log: str) -> list[Line]:
     """Return the latest line about each dependency. For the log of another program, the list is empty."""
     return list({line.name: line for row in log.splitlines() for line in _lines(row)}.values())
+
+
+def read_monitor(log: str) -> list[Line]:
+    """Return the latest line about each dependency that is down, from the log of `precheck monitor`."""
+    latest = {}
+    for change in filter(None, map(_OF_MONITOR.match, log.splitlines())):
+        cause = _CAUSE.search(change[2]) if change[1] == "down" else None
+        line = _line(change[2], cause[1] if cause else "")
+        latest[line.name] = line
+    return [line for line in latest.values() if line.cause]
 
 
 def read_termination_log(log: str) -> list[Line]:

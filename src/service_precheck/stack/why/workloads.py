@@ -8,7 +8,7 @@ from ...kubernetes.objects import number, part, text
 from ...targets.groups import leaves
 from ..objects import as_selector
 from ..waits import waits
-from . import gates, programs
+from . import gates, monitors, programs
 from .answer import STARTING, Cause, Step
 from .obstacles import Obstacles, rejected, unlabelled
 from .pods import controller_of, time_of
@@ -261,7 +261,8 @@ def _container(cluster: Cluster, container: Container) -> list[Step]:
     log, wrong = cluster.requests.log(container), problems.wrong_probe(container)
     # An application may serve the probe's page only after it has connected.
     if not wrong or ("statuscode" in wrong and fails_to_connect(log)):
-        found = programs.in_log(cluster, container, log, "is not ready")
+        found = monitors.not_ready(cluster, container, log)
+        found = found or programs.in_log(cluster, container, log, "is not ready")
         found = found or programs.just_ready(cluster, container, log)
         found = [replace(one, quotes=(*one.quotes, wrong)) if wrong else one for one in found]
     return found or [problems.not_ready(container)]
