@@ -353,3 +353,14 @@ def test_a_monitor_whose_login_fails(
         "stock refuses the login" if is_cause else "the readiness probe of web fails at /readyz"
     )
     assert first_line(snapshot, "web") == f"web is not up: {reason}."
+
+
+def test_a_ready_workload_with_broken_neighbours() -> None:
+    """A ready workload may need a broken one, so a note names the causes. The verdict does not change."""
+    snapshot = Snapshot.of("48")
+    assert snapshot.text("orders") == "orders is up.\n"
+    snapshot.objects += [
+        one for one in Snapshot.of("09").objects if "search" in one["metadata"]["name"]
+    ]
+    assert snapshot.text("orders").startswith("orders is up.\n\nBroken in this namespace: search ")
+    assert snapshot.answer("orders").verdict == "up"

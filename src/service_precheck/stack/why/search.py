@@ -43,7 +43,8 @@ def why(cluster: Cluster, question: str) -> Answer:
     # If something is broken, leave out what is only slow.
     findings = [one for one in findings if one.cause.kind != STARTING] or findings
     notes = tuple(cluster.requests.notes())
-    if question and any(_is_unexplained(one.cause) for one in findings):
+    # A workload may stay ready although it has lost a dependency.
+    if question and (not findings or any(_is_unexplained(one.cause) for one in findings)):
         notes = (*_other_causes(cluster, findings), *notes)
     if any(one.cause.kind == "unknown" for one in findings):
         notes = (*_switched_off(cluster, findings), *notes)
@@ -64,7 +65,7 @@ def _other_causes(cluster: Cluster, findings: list[Finding]) -> list[str]:
         if one.cause.kind != STARTING and explained.isdisjoint(one.workloads)
     ]
     sentences = [one.sentence for one in sorted(others, key=_is_unexplained)]
-    return _note("Also broken in this namespace", sentences)
+    return _note(f"{'Also broken' if findings else 'Broken'} in this namespace", sentences)
 
 
 def _switched_off(cluster: Cluster, findings: list[Finding]) -> list[str]:
