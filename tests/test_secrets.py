@@ -25,6 +25,7 @@ from service_precheck.model import Secrets
 from service_precheck.net.stream import Attempt, Shared, connect
 from service_precheck.net.tls import Settings
 from service_precheck.targets import VARIABLE, Option, Scheme, schemes
+from service_precheck.targets.security import PASSWORD_OPTIONS
 from tests.bed.asking import probe
 from tests.bed.facts import facts_of
 from tests.bed.pages import Request, ScriptedHTTP
@@ -199,9 +200,10 @@ SECRET = {
 
 def secrets(scheme: Scheme, secret: Path, place: str) -> Iterator[str]:
     """Generate each option that can lead to a secret, with the canary as the secret."""
+    user = "#user=user" if scheme.option("user") else ""
     for option in scheme.options:
         if is_secret(option):
-            login = "#user=user" if option.name.startswith(("password-", "session-")) else ""
+            login = user if option.name.startswith(("password-", "session-")) else ""
             login += "#password-env=THE_PASSWORD" if option.name.startswith("session-") else ""
             yield f"{login}#{option.name}={SECRET[option.kind.shape].format(secret=secret, place=place)}"
 
@@ -535,6 +537,22 @@ def test_a_traceback() -> None:
     assert "RuntimeError: while probing with http://user:***@" in done.stderr
     assert "\\x1b[2J\n\\x3a:error::no\n" in done.stderr
     assert found(done.stderr) == []
+
+
+def test_the_targets_of_a_scheme_without_users() -> None:
+    """If a scheme has no option `user`, its targets in these tests contain only the password."""
+    scheme = Scheme(
+        *("search", "url", scheme_of("tcp").probe),
+        proves="it is there",
+        not_proves="more",
+        example="search://a",
+        options=PASSWORD_OPTIONS,
+    )
+    assert login_with_canary(scheme) == f":{CANARY}"
+    assert list(secrets(scheme, Path("/secret"), "a:1")) == [
+        "#password-file=/secret",
+        "#password-env=THE_PASSWORD",
+    ]
 
 
 def test_the_search_finds_the_canary() -> None:
