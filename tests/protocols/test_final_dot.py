@@ -14,6 +14,7 @@ from tests.bed.asking import probe
 from tests.bed.facts import protocol_of
 from tests.bed.names import ScriptedDNS
 from tests.bed.pages import ScriptedHTTP, page, redirect
+from tests.bed.recording import all_recordings
 from tests.bed.sockets import Connection, Server
 from tests.net.dns.simulated import Set
 
@@ -23,7 +24,11 @@ OVER_TLS = {name for name in schemes.BUILT_IN if getattr(schemes.load(name), "pl
 NAMED = OVER_TLS | {
     name for name in schemes.BUILT_IN if protocol_of(name) in ("http", "grpc", "tls")
 }
-# An empty SETTINGS frame of HTTP/2. The client sends its request after it. It is not a greeting of MySQL.
+# The clients of these schemes wait for data from the server.
+GREETED = {name for name in schemes.BUILT_IN if protocol_of(name) == "grpc"} | {
+    one.scheme.name for one in all_recordings() if one.connections[0][0][0] == "server"
+}
+# An empty SETTINGS frame of HTTP/2. A gRPC client sends its request after it. Other clients reject it.
 SETTINGS = b"\0\0\0\4\0\0\0\0\0"
 
 
@@ -40,7 +45,7 @@ def test_every_scheme_accepts_a_final_dot(names: ScriptedDNS, scheme: str) -> No
 
     def read_request(connection: Connection) -> None:
         """Read until the client has sent the name, or anything if it never sends the name."""
-        if protocol_of(scheme) in ("grpc", "mysql") and scheme not in OVER_TLS:
+        if scheme in GREETED and scheme not in OVER_TLS:
             connection.write(SETTINGS)
         wanted = b"db.example.com" if scheme in NAMED else b""
         while connection.read() and wanted not in connection.received:
@@ -51,6 +56,7 @@ def test_every_scheme_accepts_a_final_dot(names: ScriptedDNS, scheme: str) -> No
         where = "db.example.com." if scheme == "dns" else f"db.example.com.:{server.port}"
         verdict = probe(f"{scheme}://{where}", pod(names), timeout=20)
         assert verdict.ready == (scheme in ("dns", "tcp")), verdict
+        assert verdict.cause != "no-reply", "the client and the server waited for each other"
         assert {query.name for query in names.queries} == {"db.example.com."}
         if scheme == "dns":
             return
