@@ -60,8 +60,30 @@ def test_nothing_is_sent(
         out = capsys.readouterr().out
         found = fields(out)
         assert found["parts"][0].startswith(f"scheme {name}")
-        assert found["ready proves"] == [scheme.proves]
-        assert found["does not prove"] == [scheme.not_proves]
+        scope = "by default: " if "note" in found else ""
+        assert found["ready proves"] == [scope + scheme.proves]
+        assert found["does not prove"] == [scope + scheme.not_proves]
+
+
+@pytest.mark.parametrize(
+    "target",
+    [
+        "https://a#insecure",
+        "rediss://cache?ssl_cert_reqs=none",
+        "postgresql://app@db/shop?sslmode=require",
+        "mongodb://db/?directConnection=true",
+        "tls://a#insecure",
+        "file:///x#absent",
+        "kube://pod/x#absent",
+        "kube://secret/x#exists",
+    ],
+)
+def test_options_take_precedence_over_the_proof(target: str) -> None:
+    """An option can reverse what ready proves, so the output marks the scheme's text as the default."""
+    found = fields(told(target).stdout)
+    assert found["ready proves"][0].startswith("by default: ")
+    assert found["does not prove"][0].startswith("by default: ")
+    assert found["note"] == ["your options take precedence over these defaults"]
 
 
 def test_a_host_and_a_port(pod: Path) -> None:

@@ -106,8 +106,12 @@ def _target(target: Target, files: Files) -> Iterator[str]:
     scheme = target.scheme
     yield str(target)
     yield _line("parts", ", ".join(_parts(target)))
-    yield _line("ready proves", scheme.proves)
-    yield _line("does not prove", scheme.not_proves)
+    # Both texts describe the scheme. An option can weaken or reverse them, as #insecure and #absent do.
+    scope = "by default: " if target.given or target.query else ""
+    yield _line("ready proves", f"{scope}{scheme.proves}")
+    yield _line("does not prove", f"{scope}{scheme.not_proves}")
+    if scope:
+        yield _line("note", "your options take precedence over these defaults")
     yield from _options(target)
     yield from _schedule(target)
     if not _goes_elsewhere(target):
