@@ -209,7 +209,9 @@ def test_what_not_proves(pod: Path) -> None:
     shown = fields(told("--resolv-conf", str(pod), "not(db:5432)").stdout)
     assert shown["proof"][0].endswith("name-not-found, no-addresses, refused")
     assert shown["does not prove"][1].endswith("wait for not(kube://pod/NAME)")
-    assert "kube://pod/NAME" not in told("--resolv-conf", str(pod), "not(kube://pod/db-0)").stdout
+    about_pod = told("--resolv-conf", str(pod), "not(kube://pod/db-0)").stdout
+    assert "kube://pod/NAME" not in about_pod
+    assert fields(about_pod)["proof"][0] == "an attempt ends with the cause missing-object"
 
 
 def test_a_host_that_needs_no_dns_query(pod: Path) -> None:

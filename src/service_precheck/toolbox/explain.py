@@ -91,7 +91,8 @@ def _condition(group: Group) -> str:
 def _absence(group: Group) -> Iterator[str]:
     """Yield what proves that the member of a `not` group is gone, and what this does not prove."""
     causes = dict.fromkeys(cause for leaf in leaves(group) for cause in leaf.scheme.gone)
-    yield _line("proof", f"a verdict with one of the causes {', '.join(causes)}")
+    which = "the cause" if len(causes) == 1 else "one of the causes"
+    yield _line("proof", f"an attempt ends with {which} {', '.join(causes)}")
     if "refused" in causes:
         reason = "a Service also refuses connections while its pods are not ready"
         yield _line("does not prove", f"that the server has stopped: {reason}")
