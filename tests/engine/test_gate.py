@@ -190,7 +190,9 @@ def test_not_reports_when_a_whole_group_is_gone(sim: Simulation) -> None:
     sim.returns("b", DOWN)
     assert sim.run("not(any(x://a, x://b))").status == OPEN
     assert {call.state.target for call in sim.record.changes} == {"not(any(x://a, x://b))"}
-    assert sim.record.changes[-1].state.ready
+    assert sim.record.changes[-1].state.verdict == ready(
+        "0 of 2 ready (x://a: refused the connection; x://b: refused the connection), so it is gone"
+    )
 
 
 def test_not_explains_that_its_member_is_still_there(sim: Simulation) -> None:

@@ -6,10 +6,7 @@ Both are immutable and contain no secrets. Reports, JSON, metrics and the librar
 from __future__ import annotations
 
 from ..model import Frozen, Verdict
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ..targets.groups import Group
+from ..targets.groups import Group
 
 # Exit statuses.
 OPEN, FAILED, MISTAKE, TIMED_OUT = 0, 1, 2, 124
@@ -127,7 +124,12 @@ def group_verdict(group: Group, ready: bool, members: tuple[State, ...]) -> Verd
         (verdict,) = (member.verdict for member in known)
         assert verdict is not None
         if ready:
-            return Verdict(None, f"{verdict.seen.removesuffix(' yet')}, so it is gone")
+            # Nobody waits for the member, so the text has neither "yet" nor "needed".
+            seen = verdict.seen.removesuffix(" yet")
+            (inner,) = group.members
+            if isinstance(inner, Group):
+                seen = seen.replace(f", {inner.need} needed", "", 1)
+            return Verdict(None, f"{seen}, so it is gone")
         if verdict.ready:
             return Verdict("not-ready", f"{verdict.seen}, so it is still there", verdict.hint)
         return verdict.replace(seen=f"{verdict.seen}, so it may still be there")
