@@ -226,8 +226,8 @@ SCHEMES = (
         "kube",
         "object",
         probe,
-        proves="the object exists, and Kubernetes reports it as ready; for a service, enough endpoints "
-        "are ready",
+        proves="the object exists, and is ready if its kind has a rule for that; for a service, enough "
+        "endpoints are ready",
         not_proves="anything that the application's readiness probe does not check",
         example="kube://shop/job/migrate",
         cost="one request for a list, then one watch that stays open",
