@@ -70,7 +70,10 @@ def server(
         ("zk/a/../b", "contains . or ..; write the path from the root"),
         ("zk/a%00b", "the path contains a control character"),
         ("zk?x=1", "a ZooKeeper target has no query"),
-        ("zk#voters=2#mode=leader", "#voters= counts only leaders and followers; remove #mode="),
+        (
+            "zk#voters=2#mode=leader",
+            "#voters= counts all leaders and followers, so it cannot be combined with #mode=; remove one of them",
+        ),
         ("10.0.0.1,10.0.0.2#voters=3", "#voters=3 needs 3 servers, but the target has 2"),
         ("me%3Ayou:secret@zk/a", "the user contains a colon"),
         ("me:secret@zk/a#user=you", "has a user before the host and in #user="),

@@ -61,7 +61,9 @@ def check(target: Target) -> tuple[str, ...]:
     if target.query:
         wrong.append("a ZooKeeper target has no query; remove the part after ?")
     if spec.voters and spec.mode != "any":
-        wrong.append("#voters= counts only leaders and followers; remove #mode=")
+        wrong.append(
+            "#voters= counts all leaders and followers, so it cannot be combined with #mode=; remove one of them"
+        )
     # A host name may have the addresses of several servers, so check the number only if all hosts are
     # addresses.
     names = len(target.hosts)
