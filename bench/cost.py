@@ -45,9 +45,7 @@ def cost(field: Field, *, quick: bool) -> Iterator[Row]:
         # Even a program that needs no memory seems to use this much, because it inherits the peak of the
         # process that starts it.
         floor = scene.launcher.run(FLOOR).peak * MEBI
-        note = (
-            f"The measuring process itself uses {floor:.1f} MiB. Smaller values cannot appear here."
-        )
+        note = f"The measuring process itself uses {floor:.1f} MiB. A value near that is only an upper limit."
         for key, (title, (rivals, env), cpu_goal, memory_goal) in found.items():
             cpu, peak = measured(scene.launcher, rivals, env, rounds)
             yield Row(f"cpu/{key}", f"CPU time to check {title}", "ms", cpu, *cpu_goal)

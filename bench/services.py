@@ -243,9 +243,7 @@ def cost(field: Field, *, quick: bool) -> Iterator[Row]:
     rounds = 5 if quick else 25
     with Launcher() as launcher, Authority() as authority:
         floor = launcher.run(FLOOR).peak * MEBI
-        note = (
-            f"The measuring process itself uses {floor:.1f} MiB. Smaller values cannot appear here."
-        )
+        note = f"The measuring process itself uses {floor:.1f} MiB. A value near that is only an upper limit."
         for name, service in (services() | dearer(authority)).items():
             with service.server as server:
                 service.prepare(server)
