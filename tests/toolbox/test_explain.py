@@ -181,6 +181,14 @@ def test_secrets_of_a_url_are_masked(pod: Path) -> None:
     assert "query key=***&***" in parts
 
 
+def test_a_password_without_a_user(pod: Path) -> None:
+    """The output does not show an empty name if the URL has only a password."""
+    done = told("--resolv-conf", str(pod), "redis://:hunter22@cache/3")
+    assert "hunter" not in done.stdout
+    (parts,) = fields(done.stdout)["parts"]
+    assert "a password without a user" in parts
+
+
 def test_a_user_without_a_password_is_masked(pod: Path) -> None:
     """A user without a password is often a token, so `explain` masks it.
 

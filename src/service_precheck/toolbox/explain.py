@@ -133,7 +133,7 @@ def _parts(target: Target) -> Iterator[str]:
     """Yield the parts of a target without its secrets."""
     yield f"scheme {target.scheme.name}"
     if target.password:
-        yield f"user {target.user} with a password"
+        yield f"user {target.user} with a password" if target.user else "a password without a user"
     elif target.user:
         yield f"user {target.user if target.has_password() else '***'}"
     if len(target.hosts) > 1:
