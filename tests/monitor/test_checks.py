@@ -140,6 +140,27 @@ def test_asynchronous_checks(
         assert loop.is_running()
 
 
+def test_a_check_whose_cleanup_hangs_is_called_again(
+    loop: asyncio.AbstractEventLoop, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """After a silent failover, asyncpg's pool waits for the old server even when the query is cancelled."""
+    monkeypatch.setattr(checks, "PATIENCE", 0.3)
+    cleaning = threading.Event()
+
+    async def query() -> None:
+        if cleaning.is_set():
+            return
+        try:
+            await asyncio.Event().wait()
+        finally:
+            cleaning.set()
+            await asyncio.Event().wait()
+
+    with watched_in(loop, query) as running:
+        assert cleaning.wait(30)
+        running.wait_for(UP)
+
+
 def test_a_hanging_asynchronous_check_has_the_same_cause_as_a_plain_one(
     loop: asyncio.AbstractEventLoop, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -162,13 +162,25 @@ class Checks:
         import asyncio
 
         async def finish() -> object:
-            limit = asyncio.timeout(PATIENCE)
+            task, loop = asyncio.current_task(), asyncio.get_running_loop()
+            assert task is not None
+            overdue = 0.0
+
+            def cancel() -> None:
+                # A driver's cleanup may hang, too: asyncpg's pool waits for the silent server to confirm.
+                nonlocal overdue, timer
+                overdue += PATIENCE
+                timer = loop.call_later(PATIENCE, cancel)
+                task.cancel()
+
+            timer = loop.call_later(PATIENCE, cancel)
             try:
-                async with limit:
-                    return await result
+                return await result
             except BaseException as error:
                 # SystemExit would end the application's event loop.
-                return NotReady(_hanging(name, PATIENCE)) if limit.expired() else error
+                return NotReady(_hanging(name, overdue)) if overdue else error
+            finally:
+                timer.cancel()
 
         if self.loop is None or self.loop.is_closed():
             if asyncio.iscoroutine(result):
