@@ -364,3 +364,58 @@ def test_a_ready_workload_with_broken_neighbours() -> None:
     ]
     assert snapshot.text("orders").startswith("orders is up.\n\nBroken in this namespace: search ")
     assert snapshot.answer("orders").verdict == "up"
+
+
+def monitoring(log: str, *args: str, listed: str = "") -> Snapshot:
+    """Return a stack in which `web` is a monitor that has been ready. It also gets variables from a Secret."""
+    snapshot = waiting_for_api("api:80: unused")
+    pod = snapshot.one("Pod", "web")
+    pod["spec"]["initContainers"] = pod["status"]["initContainerStatuses"] = []
+    spec, status = pod["spec"]["containers"][0], pod["status"]["containerStatuses"][0]
+    spec.update(
+        command=["precheck", "monitor"],
+        args=list(args),
+        env=[{"name": "PRECHECK_TARGETS", "value": listed}] if listed else [],
+        envFrom=[{"secretRef": {"name": "needs"}}],
+        readinessProbe={"httpGet": {"path": "/readyz", "port": 8081}},
+    )
+    status.update(started=True, state={"running": {"startedAt": ago(snapshot, 200)}})
+    condition(pod, "Initialized")["status"] = "True"
+    condition(pod, "Ready")["lastTransitionTime"] = ago(snapshot, 100)
+    snapshot.logs[f"shop/{pod['metadata']['name']}/{spec['name']}"] = "".join(
+        f"2026-12-25T03:00:00Z down: {line}\n" for line in log.splitlines()
+    )
+    return snapshot
+
+
+STOCK = "api:80/#name=stock#on-lost=leave"
+REFUSED_LOGIN = "stock: GET / returned 401 [auth-refused]"
+
+
+@pytest.mark.parametrize(
+    ("args", "listed"),
+    [
+        ([f"http://web:$$(TOKEN)@{STOCK}"], ""),
+        (["--every", "5s", "--port=8081", f"http://web:$(TOKEN)@{STOCK}"], ""),
+        ([], f"http://{STOCK}"),
+    ],
+)
+def test_a_monitor_with_variables(args: list[str], listed: str) -> None:
+    """The spec shows the host and the options, so a target from a Secret does not get the blame."""
+    log = f"{REFUSED_LOGIN}\nmail: GET / returned 500 [unexpected-status]"
+    snapshot = monitoring(log, *args, listed=listed)
+    assert first_line(snapshot, "web") == "web is not up: stock refuses the login."
+
+
+@pytest.mark.parametrize("args", [[], ["--from", "/etc/needs"], ["$(STOCK)"]])
+def test_a_monitor_whose_targets_only_its_log_shows(args: list[str]) -> None:
+    """Targets from Secrets and files count, too."""
+    snapshot = monitoring(REFUSED_LOGIN, *args)
+    assert first_line(snapshot, "web") == "web is not up: stock refuses the login."
+
+
+@pytest.mark.parametrize("args", [[], ["127.0.0.1:80#name=self#on-lost=leave"]])
+def test_a_monitor_whose_application_is_down(args: list[str]) -> None:
+    """The application explains the failing probe, so a shared dependency does not get the blame."""
+    log = f"{REFUSED_LOGIN}\nself: 127.0.0.1:80 refused the connection [refused]"
+    assert "readiness probe of web fails" in first_line(monitoring(log, *args), "web")

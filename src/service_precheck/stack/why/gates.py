@@ -26,6 +26,7 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ...kubernetes.objects import Json
     from ...targets.groups import Node
     from .cluster import Cluster
     from .gate_log import Line
@@ -91,9 +92,10 @@ def later(cluster: Cluster, container: Container) -> list[Step]:
     return dependencies.steps(leads, "will then wait for {}")
 
 
-def nodes_of(cluster: Cluster, container: Container) -> Sequence[Node]:
-    """Return the targets and groups that the spec of a gate shows."""
-    return gate(container.spec, container.pod, cluster.stack).targets
+def nodes_of(cluster: Cluster, container: Container, spec: Json | None = None) -> Sequence[Node]:
+    """Return the targets and groups whose addresses the spec of a gate shows. `spec` replaces the container's."""
+    found = gate(spec or container.spec, container.pod, cluster.stack)
+    return found.targets + found.partial
 
 
 def follow(
@@ -103,7 +105,7 @@ def follow(
     dependencies = Dependencies(cluster, container, lines)
     leads = dependencies.follow_all(nodes)
     known = [name for node in nodes for name in _names(node)]
-    others = {line: _node(line) for line in lines if not any(map(line.is_about, known))}
+    others = {line: node_in(line) for line in lines if not any(map(line.is_about, known))}
     members = [name for node in others.values() if node for name in _names(node)[1:]]
     for line, node in others.items():
         if line.cause and not any(map(line.is_about, members)):
@@ -139,7 +141,7 @@ def _names(node: Node) -> list[str]:
     return [node.name, *(name for member in members for name in _names(member))]
 
 
-def _node(line: Line) -> Node | None:
+def node_in(line: Line) -> Node | None:
     """Return the target or group that a line is about, or None if the line does not show it."""
     words = line.name
     if not re.search(r"[:(.]", words):

@@ -4,17 +4,21 @@ from __future__ import annotations
 
 from ...kubernetes.objects import parts, text
 from ...targets.groups import leaves
-from ..containers import command, variables
-from ..mentions import expanded, valid_targets
+from ..containers import command
 from ..names import LOCAL
-from . import gate_log
+from . import gate_log, gates
 from .dependencies import Dependencies
 from .pods import time_of
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ...kubernetes.objects import Json
+    from ...targets.groups import Node
     from .answer import Step
     from .cluster import Cluster
+    from .gate_log import Line
     from .pods import Container
 
 
@@ -24,20 +28,46 @@ def not_ready(cluster: Cluster, container: Container, log: str) -> list[Step]:
     is_monitor = [word.rpartition("/")[2] for word in words[:2]] == ["precheck", "monitor"]
     if not is_monitor or text(container.spec, "readinessProbe", "httpGet", "path") != "/readyz":
         return []
-    values = variables(container.spec, container.pod, cluster.stack)
-    lines, was_ready = gate_log.read_monitor(log), _was_ready(container)
-    nodes = [
-        node
-        for node in valid_targets([expanded(word, values) for word in words[2:]])
-        if any(line.is_about(node.name) for line in lines)
-        # Once the monitor has been ready, it stays ready without the other dependencies.
-        and (not was_ready or node.option("on-lost") == "leave")
-        # The application's own container explains why it does not answer.
-        and not any(target.host in LOCAL for target in leaves(node))
-    ]
-    dependencies = Dependencies(cluster, container, lines)
+    nodes = gates.nodes_of(cluster, container, _as_gate(container))
+    down = {line: _source(line, nodes) for line in gate_log.read_monitor(log)}
+    if _was_ready(container):
+        # Now only a target with `#on-lost=leave` can fail the probe. The log does not show this option, so the
+        # targets from Secrets and files count only if no other target explains the failure.
+        leaving = {
+            line: node
+            for line, node in down.items()
+            if (node.option("on-lost") == "leave" if node else _is_local(line, node))
+        }
+        down = leaving or {line: node for line, node in down.items() if node is None}
+    # The application's own container explains why it does not answer.
+    down = {line: node for line, node in down.items() if not _is_local(line, node)}
+    leads = gates.follow(cluster, container, [node for node in down.values() if node], list(down))
     state = "is not ready, and its monitor reports that {} is down"
-    return dependencies.steps(dependencies.follow_all(nodes), state)
+    return Dependencies(cluster, container).steps(leads, state)
+
+
+def _as_gate(container: Container) -> Json:
+    """Return the spec of a gate that gets the same targets as a monitor."""
+    words, kept = iter(command(container.spec)[2:]), []
+    for word in words:
+        if not word.startswith("--") or word.partition("=")[0] == "--from":
+            kept.append(word)
+        elif "=" not in word:
+            # Each option of the monitor takes a value.
+            next(words, "")
+    return {**container.spec, "command": ["precheck"], "args": kept}
+
+
+def _source(line: Line, nodes: Sequence[Node]) -> Node | None:
+    """Return the target or group in the spec that a line is about, or None if only the log shows it."""
+    about = [node for node in nodes if line.is_about(node.name)]
+    return max(about, key=lambda node: len(node.name), default=None)
+
+
+def _is_local(line: Line, node: Node | None) -> bool:
+    """Return True if a line is about a server in the monitor's own pod."""
+    node = node or gates.node_in(line)
+    return node is not None and any(target.host in LOCAL for target in leaves(node))
 
 
 def _was_ready(container: Container) -> bool:
