@@ -419,3 +419,25 @@ def test_a_monitor_whose_application_is_down(args: list[str]) -> None:
     """The application explains the failing probe, so a shared dependency does not get the blame."""
     log = f"{REFUSED_LOGIN}\nself: 127.0.0.1:80 refused the connection [refused]"
     assert "readiness probe of web fails" in first_line(monitoring(log, *args), "web")
+
+
+def quorum_loop() -> Snapshot:
+    """Return a stack in which the main container of zk-0 runs, and waits for a peer that does not exist."""
+    snapshot = Snapshot.of("71")
+    pod = snapshot.one("Pod", "zk-0")
+    pod["spec"]["initContainers"] = pod["status"]["initContainerStatuses"] = []
+    script = "httpd -p 2888; until nc -z zk-1.zk 2888; do sleep 3; done; httpd -f -p 2181"
+    pod["spec"]["containers"][0].update(
+        command=["sh", "-c", script], readinessProbe={"tcpSocket": {"port": 2181}}
+    )
+    running = {"running": {"startedAt": ago(snapshot, 200)}}
+    pod["status"]["containerStatuses"][0].update(started=True, state=running)
+    condition(pod, "Initialized")["status"] = "True"
+    return snapshot
+
+
+def test_a_published_pod_that_is_not_ready() -> None:
+    """Without the gate's log, the search still goes on at the pod."""
+    snapshot = waiting_for_api("zk-0.zk:2181: refused the connection [refused]")
+    snapshot.objects += [one for one in quorum_loop().objects if "zk" in one["metadata"]["name"]]
+    assert "OrderedReady" in snapshot.text("web", logs=False).partition("\n")[0]

@@ -115,6 +115,19 @@ class Dependencies:
 
     def suspected(self, target: Target) -> list[Lead]:
         """Return the likely reason why a program that reports no cause waits for a target without blockers."""
+        cluster = self._cluster
+        place = cluster.place(target.host, self._waiter.namespace) if target.port else None
+        service = cluster.service(place)
+        # Such a Service also leads to pods that are not ready. Peers may use each other before they are ready.
+        if (
+            place
+            and service
+            and service.publishes_early
+            and not service.selects(self._container.pod)
+        ):
+            pods = cluster.selected(service, place.pod)
+            if pods and not any(pod.is_ready(cluster.now) for pod in pods):
+                return [Lead(described(target), one) for one in cluster.down_behind(service)]
         found = self._symptoms.explain(target, "")
         return [Lead(described(target), found)] if found else []
 
