@@ -441,3 +441,13 @@ def test_a_published_pod_that_is_not_ready() -> None:
     snapshot = waiting_for_api("zk-0.zk:2181: refused the connection [refused]")
     snapshot.objects += [one for one in quorum_loop().objects if "zk" in one["metadata"]["name"]]
     assert "OrderedReady" in snapshot.text("web", logs=False).partition("\n")[0]
+
+
+def test_only_an_init_container_must_drop_the_port_of_its_peers() -> None:
+    """A server's own wait for a quorum can succeed once its peers exist."""
+    text = quorum_loop().text("zk")
+    assert "podManagementPolicy: Parallel" in text
+    assert "without a port" not in text
+    snapshot = Snapshot.of("71")
+    snapshot.one("Pod", "zk-0")["spec"]["initContainers"][0]["args"] = ["zk-1.zk:2888"]
+    assert "without a port" in snapshot.text("zk")

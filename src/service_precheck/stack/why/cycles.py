@@ -76,9 +76,13 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Cause:
     )
     hidden = next((one for one in services if not one.publishes_early), None)
     changes = [f"set publishNotReadyAddresses: true in {hidden}"] if hidden else []
-    changes += [] if only_names else ["wait only for their names, without a port"]
     # Only the order of a StatefulSet gives a step without a target.
-    if not all(step.target for step in steps):
+    is_ordered = not all(step.target for step in steps)
+    # A server that already runs may open its port first, and then wait for a quorum.
+    pods = (pod for pod in cluster.pods if cluster.subject(pod).workload == first)
+    may_listen = is_ordered and any(one.running_since for pod in pods for one in pod.main)
+    changes += [] if only_names or may_listen else ["wait only for their names, without a port"]
+    if is_ordered:
         advice = listed((f"then set podManagementPolicy: Parallel in {immutable(first)}", *changes))
         return Cause(
             "cycle",
