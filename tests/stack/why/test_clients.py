@@ -12,6 +12,7 @@ from tests.stack.why.test_situations import (
     first_line,
     waiting_for_api,
     with_log,
+    with_loop,
 )
 
 TRACEBACK = 'Traceback (most recent call last):\n  File "/app/main.py", line 9\n    connect()\n'
@@ -451,3 +452,16 @@ def test_only_an_init_container_must_drop_the_port_of_its_peers() -> None:
     snapshot = Snapshot.of("71")
     snapshot.one("Pod", "zk-0")["spec"]["initContainers"][0]["args"] = ["zk-1.zk:2888"]
     assert "without a port" in snapshot.text("zk")
+
+
+@pytest.mark.parametrize(
+    ("line", "is_quoted"), [("waiting", False), ("Terminated", False), ("bad address 'api'", True)]
+)
+def test_a_diagnosis_quotes_only_the_errors_of_a_loop(line: str, is_quoted: bool) -> None:
+    """The loop's other lines add nothing to a cause that the cluster shows."""
+    script = "until nc -z api 80; do sleep 3; done"
+    snapshot = with_loop(waiting_for_api("api:80: unused"), "web", script, f"{line}\n")
+    snapshot.one("Pod", "web")["spec"]["dnsPolicy"] = "Default"
+    text = snapshot.text("web")
+    assert "dnsPolicy: Default" in text
+    assert (line in text) == is_quoted

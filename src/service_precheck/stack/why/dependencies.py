@@ -35,6 +35,11 @@ _TOO_FEW = ("too-few", "no-leader", "no-quorum")
 _DIAGNOSES = ("lookup", "policy", "port")
 
 
+def is_diagnosis(found: Subject | Cause) -> bool:
+    """Return True if the cluster itself shows why a connection to a ready Service fails."""
+    return isinstance(found, Cause) and found.kind in _DIAGNOSES
+
+
 @dataclass(frozen=True)
 class Lead:
     """Something in the way of a target. `group` is the kind of the target's group if it needs only some members.

@@ -16,11 +16,11 @@ from ..containers import command, variables
 from ..mentions import expanded, valid_targets
 from ..waits import PROBE, STARTUP
 from . import gate_log, gates
-from .dependencies import Dependencies
+from .dependencies import Dependencies, is_diagnosis
 from .lookups import NO_NAME
 from .pods import reachable_since, time_of
 from .problems import Problems
-from .quotes import complaints, failure, last_words, setbacks
+from .quotes import complaints, errors_in, failure, last_words, setbacks
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -92,7 +92,9 @@ def waiting(cluster: Cluster, container: Container) -> list[Step]:
         is_unresolved = _is_unresolved(cluster, container, target)
         failed = dependencies.failed(target, "name-not-found") if is_unresolved else []
         leads += failed or dependencies.suspected(target)
-    leads = [replace(lead, quotes=quotes) for lead in leads]
+    # If the cluster shows the cause, only errors add to it. A line such as "waiting" does not.
+    errors = container.quoted(x for x in last_words(log) if errors_in([x]) or failure(x, log))
+    leads = [replace(lead, quotes=errors if is_diagnosis(lead.to) else quotes) for lead in leads]
     return dependencies.steps(leads) or [problems.unexplained(container, quotes, targets)]
 
 
