@@ -218,6 +218,8 @@ CAUSES = {
         "The service runs, but refuses the login.",
         "Compare the user and the password with those of the service. Often somebody changed the "
         "password on only one side, or the variable with the password ends with a line break. "
+        "A variable from a Secret keeps its old value until the pod restarts, so restart the pods "
+        "that are older than the last change of the Secret. "
         "The user may also not exist yet. The gate retries after 1 s, then after longer and longer "
         "delays of up to 30 s, because many logins can lock an account. The option --interval limits "
         "these delays. The gate retries at once when the password file changes.",
