@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from service_precheck.errors import OperatorError
 from service_precheck.targets.grammar import leaves, parse, parse_all
 
 NOTE = "the gate does not know ?magic=, and ignores it"
@@ -49,3 +50,41 @@ def test_no_names_after_a_password(query: str, note: str) -> None:
     """The rest of a password after a bare & looks like a parameter. The note only counts these parameters."""
     (target,) = leaves(parse(f"jdbc:postgresql://db/shop?user=app&{query}"))
     assert target.notes == (f"the gate does not know {note}",)
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "mongodb://app:hunter22@db/?retryWrites=true?replicaSet=rs1",
+        "mongodb://app:hunter22@db/?tls=true?w=1",
+        "mongodb+srv://app:hunter22@db.example.org/?appName=x?tls=true",
+        "postgresql://app:hunter22@db/shop?application_name=x?sslmode=require",
+        "jdbc:postgresql://db/shop?user=app?password=hunter22",
+        "mysql://app:hunter22@db/shop?charset=utf8?ssl=true",
+        "app:hunter22@tcp(db)/shop?parseTime=true?tls=true",
+        "redis://db?timeout=5?password=hunter22",
+        "amqp://app:hunter22@db/?heartbeat=5?auth_mechanism=external",
+        "pyamqp://app:hunter22@db/?heartbeat=5?ssl=1",
+    ],
+)
+def test_a_second_question_mark(url: str) -> None:
+    """A parameter must not vanish in the value of the one before it."""
+    with pytest.raises(OperatorError) as caught:
+        parse(url)
+    (mistake,) = caught.value.mistakes
+    assert "the URL contains a second ?" in str(mistake)
+    assert "hunter22" not in str(mistake)
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "jdbc:mariadb://db/shop?user=app&password=a?b=c",
+        "postgresql://app@db/shop?application_name=who?&sslmode=require",
+        "mongodb://db/?appName=a%3Fb=c",
+        "http://web/login?next=/cart?item=1",
+    ],
+)
+def test_a_question_mark_in_a_value(url: str) -> None:
+    """Passwords and the URLs of pages may contain any text. Other values may contain a ? that starts no parameter."""
+    assert len([*leaves(parse(url))]) == 1

@@ -597,6 +597,16 @@ def cut_password(authority: str, query: str) -> str:
     return "the password contains a ? that is not encoded; write %3F" if is_cut else ""
 
 
+def second_query(query: str) -> str:
+    """Return the mistake if a URL's query contains `?NAME=`, as after a template has appended parameters, or ""."""
+    for pair in query.split("&"):
+        before, _, after = pair.partition("?")
+        # A password may contain any text, and some drivers do not decode it.
+        if "=" in after and not password_start(before):
+            return "the URL contains a second ?; write & between parameters, or %3F in a value"
+    return ""
+
+
 def is_usual_name(text: str) -> bool:
     """Return True if a text looks like the name of a variable. Any other text may be the secret itself."""
     return text.isidentifier() and (text.isupper() or text.islower())

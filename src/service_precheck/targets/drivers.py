@@ -10,7 +10,7 @@ import sys
 
 from ..errors import split_advice
 from ..model import percent_decoded
-from . import Wrong, cut_password, quoted, schemes, unknown_note
+from . import Wrong, cut_password, quoted, schemes, second_query, unknown_note
 from .groups import GROUP_OPTIONS, as_member
 from .security import CUT_LOGIN
 
@@ -92,8 +92,11 @@ def split(url: str) -> Address:
 
 
 def pairs(url: str) -> list[tuple[str, str]]:
-    """Return the names and decoded values of all parameters in the query of a URL."""
-    given = (pair.partition("=") for pair in url.partition("?")[2].split("&") if pair)
+    """Return the names and decoded values of all parameters in the query of a URL. Raises Wrong."""
+    query = url.partition("?")[2]
+    if wrong := second_query(query):
+        raise Wrong(wrong)
+    given = (pair.partition("=") for pair in query.split("&") if pair)
     return [(percent_decoded(name), percent_decoded(value)) for name, _, value in given]
 
 

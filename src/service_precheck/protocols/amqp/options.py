@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from ...model import Frozen, percent_decoded
-from ...targets import FLAG, TEXT, Option, Target, choice
+from ...targets import FLAG, TEXT, Option, Target, choice, second_query
 from ...targets.security import (
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
@@ -71,6 +71,8 @@ class Spec(Frozen):
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
+    if mistake := second_query(target.query):
+        return (mistake,)
     target.note_unknown((*QUERY, *_HARMLESS))
     spec = Spec(target)
     mechanisms = {value.lower() for name, value in target.parameters if name.lower() in QUERY}

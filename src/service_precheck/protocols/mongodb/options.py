@@ -8,7 +8,7 @@ connect, such as `w`.
 from __future__ import annotations
 
 from ...model import Frozen, percent_decoded
-from ...targets import FLAG, NUMBER, PATH, TEXT, Option, Target, choice, security
+from ...targets import FLAG, NUMBER, PATH, TEXT, Option, Target, choice, second_query, security
 from .member import MOST_MEMBERS, PRIMARY, SECONDARY, HostPort, comparable
 
 # The parameters that the gate uses. Drivers ignore the case of their names, and so does the gate.
@@ -143,6 +143,8 @@ def _parameters(target: Target) -> dict[str, str]:
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
+    if mistake := second_query(target.query):
+        return (mistake,)
     target.note_unknown((*QUERY, *_HARMLESS, *_REPLACED))
     spec, query = Spec(target), _parameters(target)
     # If the gate does not support the login mechanism, the user may not need a password.
