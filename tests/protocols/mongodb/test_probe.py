@@ -369,6 +369,8 @@ def test_connection_strings(rest: str, expected: dict[str, Any]) -> None:
         ("mongodb://a,b/#unix-socket=/run/m.sock", "#unix-socket= checks one server only"),
         ("mongodb://a/?directConnection=yes", "the value of ?directConnection= is unknown"),
         ("mongodb://a/?w=1;replicaSet=other", "write & between parameters"),
+        ("mongodb://a/?replicaSet=", "?replicaSet= is empty"),
+        ("mongodb+srv://u:pw@a.example.org/?authsource=&w=1", "?authSource= is empty"),
         ("mongodb://u:pw@a/?readPreference=any", "the value of ?readPreference= is unknown"),
         ("mongodb://a/?replicaSet=rs0#replica-set=rs1", "name different sets"),
         (

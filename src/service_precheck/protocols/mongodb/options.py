@@ -161,6 +161,11 @@ def check(target: Target) -> tuple[str, ...]:
         for name in ("tls", "ssl", "directConnection")
         if query.get(name.lower(), "true") not in ("true", "false")
     ]
+    wrong += [
+        f"?{name}= is empty; add a value, or remove the parameter"
+        for name in ("authSource", "replicaSet")
+        if query.get(name.lower()) == ""
+    ]
     if "%00" in target.path + target.query:
         wrong.append("the database or a parameter contains a NUL character; remove %00")
     if ";" in target.query:
