@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from ..errors import blocked
 
-# PostgreSQL's false, the same as a text, MySQL's BIT(1), and the value of a setting.
-_FALSE = ("f", "false", "\0", "off")
+# PostgreSQL's false, the same as a text, and the value of a setting.
+_FALSE = ("f", "false", "off")
 
 
 def check_row(peer: str, row: tuple[str | None, ...] | None) -> None:
@@ -21,6 +21,9 @@ def check_row(peer: str, row: tuple[str | None, ...] | None) -> None:
     elif row[0] is None:
         found = "NULL"
     elif (value := row[0].rstrip(" ")).lower() in _FALSE:
+        found = "false"
+    elif set(row[0]) == {"\0"}:
+        # MySQL sends BIT(n) as bytes.
         found = "false"
     elif set(value.removeprefix("-").replace(".", "", 1)) == {"0"}:
         found = "0"

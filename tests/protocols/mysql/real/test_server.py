@@ -272,6 +272,9 @@ def test_nothing_is_written(ask: Ask, db: MariaDB, query: str) -> None:
         ("0.00", "0"),
         ("NULL", "NULL"),
         ("b'0'", "false"),
+        ("b'0000000000000000'", "false"),
+        ("b'0000000100000000'", ""),
+        ("b'0000000000100000'", ""),
         *((value, "") for value in ("1 = 1", "10", "0.01", "'0.0.0'", "''", "0, NULL")),
     ],
 )
