@@ -124,7 +124,7 @@ def targets(draw: st.DrawFn, common: tuple[Option, ...]) -> Target:
         parts["password"] = draw(st.just("") | TEXTS)
     given = draw(given_options((*scheme.options, *common)))
     target = Target(scheme, given=given, **parts)  # type: ignore[arg-type]
-    assume(scheme.check is None or not scheme.check(target))
+    assume(not scheme.mistakes(target))
     return target
 
 

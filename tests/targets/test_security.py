@@ -248,3 +248,66 @@ def test_the_tls_variant_of_a_scheme_that_has_tls_options(tls: Option) -> None:
     expected = (*security.LOGIN_OPTIONS, security.ON_AUTH_REFUSED, *security.TLS_OPTIONS)
     assert secure.options == expected
     assert secure.proves.startswith("the server has a trusted TLS certificate; ")
+
+
+def forgetful(*options: Option) -> Scheme:
+    """Return a scheme that has these options, but no `check`."""
+    return Scheme(
+        *("own", "url", probe),
+        proves="it is there",
+        not_proves="more",
+        example="own://a",
+        options=options,
+    )
+
+
+TLS_MISTAKES = {
+    "#server-name=.a": "#server-name= is neither a name nor an address",
+    "#insecure#ca=/ca.pem": "#insecure accepts any certificate",
+}
+
+
+@pytest.mark.parametrize(
+    ("own", "tail", "wrong"),
+    [
+        *(
+            (forgetful().over_tls("own", "own://a", security.TLS_OPTIONS), *pair)
+            for pair in TLS_MISTAKES.items()
+        ),
+        (forgetful(*security.TLS_OPTIONS_BESIDE_KEY), "#cert-key=/k.pem", "needs a certificate"),
+        (forgetful(security.TLS, *security.TLS_OPTIONS), "#tls=false#ca=/ca.pem", "turns TLS off"),
+        (
+            forgetful(*security.LOGIN_OPTIONS),
+            "#password-file=/p#password-env=P",
+            "more than one password",
+        ),
+        (scheme("own", security.TLS), "#key=/k.pem", "needs a certificate"),
+    ],
+)
+def test_shared_options_bring_their_checks(
+    own: Scheme, tail: str, wrong: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A scheme cannot forget the checks of the shared options. If it calls them, too, a mistake appears once."""
+    monkeypatch.setattr(schemes, "load", {"own": own}.get)
+    with pytest.raises(OperatorError) as caught:
+        parse(f"own://a:1{tail}")
+    assert len(caught.value.mistakes) == 1
+    assert reports(caught.value, wrong)
+
+
+def test_a_part_of_a_shared_table(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A scheme with a driver may take only the shared options that the driver supports."""
+    own = forgetful(security.TLS_OPTIONS[0], security.PASSWORD_OPTIONS[0])
+    monkeypatch.setattr(schemes, "load", {"own": own}.get)
+    parse("own://a:1#ca=/ca.pem#password-file=/p")
+
+
+@pytest.mark.parametrize(
+    "name", [name for name in schemes.BUILT_IN if (one := schemes.load(name)) and one.option("ca")]
+)
+@pytest.mark.parametrize(("tail", "wrong"), TLS_MISTAKES.items())
+def test_every_scheme_checks_its_tls_options(name: str, tail: str, wrong: str) -> None:
+    """Every scheme with `#ca` rejects TLS options that cannot work."""
+    with pytest.raises(OperatorError) as caught:
+        parse(f"{name}://a:1{tail}")
+    assert reports(caught.value, wrong)

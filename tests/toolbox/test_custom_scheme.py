@@ -128,7 +128,7 @@ def test_a_package_that_does_not_load(tmp_path: Path, module: str, words: str) -
     ("defect", "words"),
     [
         ("check=lambda target: {}[target.host]", "KeyError in {}/broken.py, line 4"),
-        ("check=lambda target: None", "TypeError in targets/grammar.py, line "),
+        ("check=lambda target: None", "TypeError in targets/__init__.py, line "),
         (
             "options=(Option('key', Kind('N', lambda text: int(text)), '', secret=True),)",
             "ValueError in {}/broken.py, line 4",

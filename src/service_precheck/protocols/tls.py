@@ -11,7 +11,7 @@ from .. import net
 from ..model import Verdict, ready
 from ..net import stream
 from ..targets import Scheme, Target
-from ..targets.security import TLS_OPTIONS, check_tls, tls_settings, try_tls_files
+from ..targets.security import TLS_OPTIONS, tls_settings, try_tls_files
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -53,6 +53,5 @@ SCHEMES = (
         options=TLS_OPTIONS,
         port=443,
         floor=0.1,
-        check=check_tls,
     ),
 )

@@ -67,16 +67,17 @@ class Option(Frozen):
 
     `meaning` explains it in one sentence without a full stop. `default` is its value if it is not given.
     An option with `many` may be repeated, and its value is a tuple. The value of a `secret` option is
-    masked.
+    masked. `check` is like a scheme's `check`, and runs for every scheme that has this option.
     """
 
-    __slots__ = ("default", "kind", "many", "meaning", "name", "secret")
+    __slots__ = ("check", "default", "kind", "many", "meaning", "name", "secret")
     name: str
     kind: Kind
     meaning: str
     default: object
     many: bool
     secret: bool
+    check: Callable[[Target], tuple[str, ...]] | None
 
     def __init__(
         self,
@@ -87,10 +88,19 @@ class Option(Frozen):
         *,
         many: bool = False,
         secret: bool = False,
+        check: Callable[[Target], tuple[str, ...]] | None = None,
     ) -> None:
         if many and default is None:
             default = ()
-        self._set(name=name, kind=kind, meaning=meaning, default=default, many=many, secret=secret)
+        self._set(
+            name=name,
+            kind=kind,
+            meaning=meaning,
+            default=default,
+            many=many,
+            secret=secret,
+            check=check,
+        )
 
     def read(self, text: str) -> tuple[object, ...]:
         """Return the values in a text. Raises Wrong.
@@ -159,7 +169,7 @@ class Scheme(Frozen):
     watch: replaces `probe` if the server reports changes. It yields a verdict for each change, and raises
         NotReady if it must start again. The deadline limits its requests, but not the waiting.
     check: returns the mistakes in a target, each as "what is wrong; what to write instead". The parser has
-        already checked the value of each option.
+        already checked the value of each option. The shared options for TLS and logins bring their own checks.
     proves: what "ready" means.
     not_proves: completes the sentence "It does not prove ...".
     cost: what an attempt costs the server.
@@ -306,6 +316,11 @@ class Scheme(Frozen):
         row["options"] = tuple(unique.values())
         row |= {"name": name, "example": example, "plain": self.name, "floor": 0.1, **changes}
         return Scheme(**row)
+
+    def mistakes(self, target: Target) -> tuple[str, ...]:
+        """Return the mistakes that the checks of this scheme and of its options find, each only once."""
+        checks = (self.check, *(option.check for option in self.options))
+        return tuple(dict.fromkeys(found for check in checks if check for found in check(target)))
 
     def option(self, name: str) -> Option | None:
         """Return the option with this name, or None if the scheme does not have it."""

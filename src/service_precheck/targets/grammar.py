@@ -400,7 +400,7 @@ def _target_of(
         return None
     notes, findings.notes = findings.notes, []
     target = Target(scheme, given=given, bare=bare, secrets=secrets.values, notes=notes, **parts)  # type: ignore[arg-type]
-    for problem in scheme.check(target) if scheme.check is not None else ():
+    for problem in scheme.mistakes(target):
         # The scheme's check cannot judge an option whose value could not be read.
         if not any(f"#{option}" in problem for option in findings.unread):
             _explainer(text, findings, scheme).check(problem)

@@ -146,7 +146,7 @@ class GroupReader:
             secrets=target.secrets,
             notes=target.notes,
         )
-        for mistake in scheme.check(target) if scheme.check else ():
+        for mistake in scheme.mistakes(target):
             self._wrong(text, *split_advice(mistake.replace(f"#{flag}", "not()")))
         return target
 

@@ -21,8 +21,30 @@ HARMLESS_HEADERS = frozenset(
     ("accept", "accept-language", "cache-control", "content-type", "host", "range", "user-agent")
 )
 
+
+def _has(target: Target, table: tuple[Option, ...]) -> bool:
+    """Return True if the scheme has the whole table. A scheme that takes only some rows checks them itself."""
+    return all(target.scheme.option(row.name) is row for row in table)
+
+
+def _check_tls_options(target: Target) -> tuple[str, ...]:
+    whole = _has(target, TLS_OPTIONS) or _has(target, TLS_OPTIONS_BESIDE_KEY)
+    return check_tls_choice(target) if whole else ()
+
+
+def _check_password_options(target: Target) -> tuple[str, ...]:
+    # Only the scheme knows whether a login needs both a user and a password.
+    whole = _has(target, PASSWORD_OPTIONS)
+    return check_login(target, user_alone=True, password_alone=True) if whole else ()
+
+
 TLS_OPTIONS = (
-    Option("ca", PATH, "a file of CA certificates to trust instead of the system's"),
+    Option(
+        "ca",
+        PATH,
+        "a file of CA certificates to trust instead of the system's",
+        check=_check_tls_options,
+    ),
     Option(
         "server-name",
         TEXT,
@@ -70,7 +92,9 @@ def _read_user(text: str) -> str:
 
 # The login options of services that have a password, but no users.
 PASSWORD_OPTIONS = (
-    Option("password-file", PATH, "a file that contains the password"),
+    Option(
+        "password-file", PATH, "a file that contains the password", check=_check_password_options
+    ),
     Option("password-env", VARIABLE, "an environment variable that contains the password"),
 )
 LOGIN_OPTIONS = (
@@ -174,7 +198,7 @@ def _cert_key(target: Target) -> str:
     return "key" if target.scheme.option("cert-key") is None else "cert-key"
 
 
-def check_tls(target: Target) -> tuple[str, ...]:
+def _check_tls(target: Target) -> tuple[str, ...]:
     """Return what is wrong with the TLS options of a target."""
     wrong = []
     if target.text(_cert_key(target)) and not target.text("cert"):
@@ -293,7 +317,7 @@ def wants_tls(target: Target) -> bool:
 
 
 def check_tls_choice(target: Target) -> tuple[str, ...]:
-    """Return what is wrong with the TLS options of a target whose scheme has the option `TLS` or `STARTTLS`."""
+    """Return what is wrong with the TLS options of a target, including `#tls`. The parser calls this."""
     given = [value for name, value in target.given if name == "tls"]
     if given and given[0] in (False, "off", "prefer") and wants_tls(target):
         if given[0] == "prefer":
@@ -301,7 +325,7 @@ def check_tls_choice(target: Target) -> tuple[str, ...]:
                 "#tls=prefer does not check the certificate, but another TLS option does; remove #tls=prefer",
             )
         return ("#tls= turns TLS off, but another TLS option needs it; remove one of them",)
-    return check_tls(target)
+    return _check_tls(target)
 
 
 def mask_header(value: str) -> str:

@@ -10,7 +10,6 @@ from ...targets.security import (
     TLS_OPTIONS,
     check_login,
     check_needs_login,
-    check_tls,
 )
 
 OPTIONS = (
@@ -99,8 +98,6 @@ def check(target: Target) -> tuple[str, ...]:
         for what, name in names
         if len(name.encode("utf-8", "surrogateescape")) > 255
     ]
-    if target.scheme.plain:
-        errors += check_tls(target)
     if spec.external:
         if not target.text("cert"):
             errors.append("the mechanism external needs a client certificate; add #cert=PATH")

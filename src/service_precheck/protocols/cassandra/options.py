@@ -10,7 +10,6 @@ from ...targets.security import (
     TLS,
     TLS_OPTIONS,
     check_login,
-    check_tls_choice,
 )
 from .client import LEVELS
 
@@ -69,7 +68,7 @@ class Spec(Frozen):
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     spec = Spec(target)
-    mistakes = [*check_login(target), *check_tls_choice(target)]
+    mistakes = [*check_login(target)]
     keyspace, separator, table = spec.keyspace.replace("/", ".").partition(".")
     if separator:
         right = f"write cassandra://HOST/{keyspace}#table={table}"

@@ -11,7 +11,6 @@ from ...targets.security import (
     TLS,
     TLS_OPTIONS,
     check_login,
-    check_tls_choice,
 )
 
 OPTIONS = (
@@ -72,7 +71,7 @@ def is_pattern(name: str) -> bool:
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     target.note_unknown(())
-    errors = [*check_login(target), *check_tls_choice(target)]
+    errors = [*check_login(target)]
     user = target.text("user") or target.user
     if ":" in user:
         errors.append(COLON_IN_USER)

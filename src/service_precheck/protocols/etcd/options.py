@@ -11,7 +11,6 @@ from ...targets.security import (
     TLS_OPTIONS_BESIDE_KEY,
     check_data_key,
     check_login,
-    check_tls_choice,
 )
 
 OPTIONS = (
@@ -53,7 +52,7 @@ class Spec(Frozen):
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    mistakes = [*check_login(target), *check_tls_choice(target), *check_data_key(target)]
+    mistakes = [*check_login(target), *check_data_key(target)]
     if target.path not in ("", "/") or target.query:
         example = "NAME" if target.query else target.path
         mistakes.append(f"etcd has no databases or parameters; use #key={example} to check a key")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from ...errors import blocked
 from ...model import keep_secret
 from ...targets import PATH, TEXT, Kind, Option, Target, Wrong
-from ...targets.security import ON_AUTH_REFUSED, check_tls_choice, mask_header
+from ...targets.security import ON_AUTH_REFUSED, mask_header
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -81,10 +81,8 @@ def check(target: Target) -> tuple[str, ...]:
         mistakes.append(
             "the target has more than one login; keep either #token-file= or the metadata entry authorization"
         )
-    if target.scheme.option("ca") is not None:
-        mistakes += check_tls_choice(target)
-        if any(name != "h2" for name in target.texts("alpn")):
-            mistakes.append("gRPC uses only HTTP/2 (h2); remove #alpn=")
+    if target.scheme.option("alpn") and any(name != "h2" for name in target.texts("alpn")):
+        mistakes.append("gRPC uses only HTTP/2 (h2); remove #alpn=")
     return tuple(mistakes)
 
 

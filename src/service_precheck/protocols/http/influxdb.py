@@ -18,7 +18,6 @@ from ...targets.security import (
     ON_AUTH_REFUSED,
     TLS,
     TLS_OPTIONS,
-    check_tls_choice,
     wants_tls,
 )
 from . import options
@@ -102,7 +101,7 @@ def check(target: Target) -> tuple[str, ...]:
     if target.path == "/name":
         # Every list of databases contains this word.
         return ("the gate cannot check a database called name; use influxdb://HOST",)
-    return check_tls_choice(target) or options.check(_page(target, "/ping"))
+    return options.check(_page(target, "/ping"))
 
 
 SCHEMES = (

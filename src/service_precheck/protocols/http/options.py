@@ -13,7 +13,6 @@ from ...targets.security import (
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
     check_login,
-    check_tls,
     mask_header,
 )
 
@@ -262,8 +261,6 @@ def check(target: Target) -> tuple[str, ...]:
         mistakes.append(
             "#contains= and #json= need a page, which HEAD does not return; remove #method=HEAD"
         )
-    if target.scheme.name == "https":
-        mistakes += check_tls(target)
-        if any(name != "http/1.1" for name in target.texts("alpn")):
-            mistakes.append("https:// uses only HTTP/1.1; remove #alpn=")
+    if target.scheme.name == "https" and any(name != "http/1.1" for name in target.texts("alpn")):
+        mistakes.append("https:// uses only HTTP/1.1; remove #alpn=")
     return tuple(mistakes)

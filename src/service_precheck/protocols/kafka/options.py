@@ -73,7 +73,7 @@ def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     spec = Spec(target)
     target.note_unknown(())
-    errors = [*security.check_login(target), *security.check_tls_choice(target)]
+    errors = [*security.check_login(target)]
     if spec.mechanism and not spec.user:
         errors.append("#mechanism= needs a user; add #user=NAME")
     errors += [

@@ -149,8 +149,7 @@ def check(target: Target) -> tuple[str, ...]:
     spec, query = Spec(target), _parameters(target)
     # If the gate does not support the login mechanism, the user may not need a password.
     supported = spec.mechanism in ("", *MECHANISMS)
-    login = security.check_login(target, user_alone=not supported)
-    wrong = [*login, *security.check_tls_choice(target)]
+    wrong = [*security.check_login(target, user_alone=not supported)]
     wrong += [
         f"?{name}= is not supported; use {option}"
         for name, option in _REPLACED.items()

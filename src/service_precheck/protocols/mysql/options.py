@@ -11,7 +11,6 @@ from ...targets.security import (
     TLS_OPTIONS,
     check_login,
     check_needs_login,
-    check_tls_choice,
     wants_tls,
 )
 
@@ -116,7 +115,6 @@ def check(target: Target) -> tuple[str, ...]:
     wrong = [
         *check_login(target, user_alone=True),
         *check_needs_login(target, NEED_LOGIN, "a database" if spec.database else ""),
-        *check_tls_choice(target),
     ]
     if target.texts("alpn"):
         wrong.append("MySQL does not support ALPN; remove #alpn=")

@@ -14,7 +14,6 @@ from ...targets.security import (
     TLS_OPTIONS,
     check_login,
     check_needs_login,
-    check_tls_choice,
     wants_tls,
 )
 
@@ -132,7 +131,6 @@ def check(target: Target) -> tuple[str, ...]:
     wrong = [
         *check_login(target, user_alone=True),
         *check_needs_login(target, NEED_LOGIN, path),
-        *check_tls_choice(target),
     ]
     if spec.role == "primary" and spec.max_lag is not None:
         wrong.append("#max-lag= does not work with #role=primary; use #role=replica")

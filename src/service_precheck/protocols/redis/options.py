@@ -9,7 +9,6 @@ from ...targets.security import (
     ON_AUTH_REFUSED,
     check_data_key,
     check_login,
-    check_tls,
 )
 
 TYPE_CHECKING = False
@@ -90,7 +89,7 @@ def check(target: Target) -> tuple[str, ...]:
             others.append("#role=replica")
         wrong += [f"{other} does not work with #sentinel=; remove one of them" for other in others]
     if target.scheme.plain:
-        wrong += (*check_tls(target), *check_data_key(target))
+        wrong += check_data_key(target)
         if target.text("unix-socket"):
             wrong.append("#unix-socket= does not work with TLS; use redis://")
     return tuple(wrong)

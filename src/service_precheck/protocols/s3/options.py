@@ -5,7 +5,7 @@ from __future__ import annotations
 from ...model import Frozen, percent_decoded
 from ...net import plain_host
 from ...targets import VARIABLE, Option
-from ...targets.security import LOGIN_OPTIONS, ON_AUTH_REFUSED, check_login, check_tls
+from ...targets.security import LOGIN_OPTIONS, ON_AUTH_REFUSED, check_login
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -56,6 +56,4 @@ def check(target: Target) -> tuple[str, ...]:
         errors.append("the target has a query; remove it, or write %3F for a ? in an object's name")
     if Spec(target).key and not Spec(target).bucket:
         errors.append("the bucket is missing; write HOST:PORT/BUCKET/OBJECT")
-    if target.scheme.plain:
-        errors += check_tls(target)
     return tuple(errors)

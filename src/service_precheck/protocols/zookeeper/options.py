@@ -12,7 +12,6 @@ from ...targets.security import (
     TLS,
     TLS_OPTIONS,
     check_login,
-    check_tls_choice,
 )
 
 OPTIONS = (
@@ -52,7 +51,7 @@ class Spec(Frozen):
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    wrong = list(check_login(target) + check_tls_choice(target))
+    wrong = list(check_login(target))
     spec = Spec(target)
     if target.text("path") and target.path not in ("", "/"):
         wrong.append("the target has two paths: after the hosts and as #path=; remove one of them")
