@@ -214,7 +214,7 @@ def services(docs: Path) -> str:
                 ", ".join(f"[{code(cause)}](../causes.md#{cause})" for cause in row.causes),
                 ", ".join(logins) or "none",
                 row.cost,
-                ", ".join(facts_of(names[0]).tested),
+                ", ".join(facts_of(names[0]).tested) or "no real server",
             )
         )
     heads = (
