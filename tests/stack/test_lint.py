@@ -888,3 +888,46 @@ def test_the_script_of_a_main_container(script: str, rules: list[str]) -> None:
     volumes = [{"name": "c", "configMap": {"name": "c"}}]
     thing = with_pod(workload("a"), containers=[main], volumes=volumes)
     assert [one.rule for one in findings(graph_of(thing, scripts, workload("b"), B))] == rules
+
+
+def rules_besides_role(*things: Json) -> list[str]:
+    found = findings(graph_of(*things))
+    return [f"{one.level} {one.rule}" for one in found if one.rule != "role"]
+
+
+@pytest.mark.parametrize(
+    ("wait", "rules"),
+    [
+        ("kube://pod/zk-0", ["error cycle"]),
+        ("kube://pods/zk-2#condition=containersready", ["error cycle"]),
+        ("kube://pod/zk-0#condition=PodScheduled", []),
+        ("kube://pod/zk-0#condition=Ready=False", []),
+        ("kube://pod/zk-0#jsonpath={.status.phase}=Pending", []),
+        ("kube://pod/zk-7#absent", []),
+        ("kube://pod/zk-7", ["error pod"]),
+        ("kube://pod/zk-backup", []),
+        ("kube://other/pod/zk-0", []),
+        ("kubectl wait pod zk-0 --for=condition=Ready", ["error cycle"]),
+        ("kubectl wait pod/zk-0 --for condition=PodScheduled", []),
+        ("kubectl wait pod/zk-0 --for=condition=Ready=false", []),
+        ("kubectl wait pod/zk-0 --for=delete", []),
+    ],
+)
+def test_a_wait_for_a_pod_of_a_statefulset(wait: str, rules: list[str]) -> None:
+    """The pod belongs to its StatefulSet, but not every wait needs it to be ready."""
+    waiter = workload("a", wait)
+    if wait.startswith("kubectl"):
+        with_pod(waiter, initContainers=[shell(wait)])
+    assert rules_besides_role(waiter, A, three("a:80")) == rules
+
+
+def test_a_pod_that_an_autoscaler_may_add() -> None:
+    """The files do not show that the pod will never exist."""
+    waiter = workload("a", "kube://pod/zk-7")
+    assert rules_besides_role(waiter, three(), AUTOSCALER) == ["warning pod"]
+
+
+def test_only_later_pods_wait_for_the_first() -> None:
+    """The first pod skips the wait for itself."""
+    script = '[ "$HOSTNAME" = zk-0 ] || kubectl wait pod/zk-0 --for=condition=Ready'
+    assert rules_besides_role(with_pod(three(), initContainers=[shell(script)])) == []

@@ -108,6 +108,8 @@ _OBJECT = re.compile(
     rf"(?<![\w.-])({_KINDS})(?:\.apps|\.batch|-w[re])?"
     rf"(?:[/ ]({_NAME})(?![\w$-])| [^\n;|&]*?(?<= )(?:-l ?|--selector[ =])([\w./=,-]+))"
 )
+# A pod may meet such a condition of `kubectl wait` long before it is ready.
+_NOT_FOR_READY = re.compile(r"(?i)--for[ =](?!condition=(?:containers)?ready(?:=true)?(?![\w=]))")
 _NAMESPACE = re.compile(r"(?: -n | --namespace[ =]|/namespaces/)([^\s/;)]+)")
 
 
@@ -269,7 +271,8 @@ def _objects(words: str, stack: Stack, workload: Workload) -> Iterator[str]:
                 for one in _selected(selector, namespace, stack):
                     yield _kube(one.kind.lower(), namespace, one.name, workload)
             elif name and (is_wait or stack.named(kind, namespace, name)):
-                yield _kube(kind, namespace, name, workload)
+                only_exists = kind == "pod" and _NOT_FOR_READY.search(line)
+                yield _kube(kind, namespace, name, workload) + "#exists" * bool(only_exists)
 
 
 def _selected(selector: str, namespace: str, stack: Stack) -> Iterator[Workload]:

@@ -13,6 +13,7 @@ from ..cli import OPTIONS, explained, information, read_words
 from ..errors import Masked, Mistake, OperatorError
 from ..kubernetes.objects import number, part, parts, text
 from ..model import Frozen
+from ..protocols.kube.options import Spec
 from ..targets import COMMON, Target, schemes
 from ..targets.grammar import TARGETS_VARIABLE, leaves, lines, parse_all
 from .containers import command, files, links, may_have, variables
@@ -396,7 +397,10 @@ def _script(container: Json, stack: Stack, workload: Workload) -> str:
 
 
 def _is_own(target: Target, stack: Stack, workload: Workload) -> bool:
-    """Return True if the workload's own pods are behind a host."""
+    """Return True if the workload's own pods are behind a host, or if a `kube:` target names one of them."""
+    if target.scheme.name == "kube":
+        spec = Spec(target)
+        return spec.name in workload.pods and spec.namespace in ("", workload.namespace)
     place = place_of(target.host, workload.namespace, stack)
     service = place and stack.services.get((place.namespace, place.service))
     if not place or not service or service.is_external or not service.selects(workload):

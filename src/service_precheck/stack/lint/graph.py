@@ -6,8 +6,10 @@ when everything that it needs is reached. Stages that are never reached belong t
 
 from __future__ import annotations
 
+from ...kubernetes.kinds import built_in
 from ...kubernetes.objects import text
 from ...model import Frozen
+from ...protocols.kube.options import Spec
 from ...targets import Target
 from ...targets.groups import leaves
 from ..names import place_of
@@ -23,6 +25,8 @@ if TYPE_CHECKING:
     from ..objects import Object, Stack
 
 ADDRESS, STARTED, READY = "address", "started", "ready"
+# The conditions that only a ready pod has. It may have others, such as PodScheduled, while it still waits.
+_READY = frozenset(("containersready", "containersready=true", "ready", "ready=true"))
 
 
 class Stage(Frozen):
@@ -145,7 +149,17 @@ class Graph:
             found = object_of(target, workload, self.stack)
             if isinstance(found, Service) and not found.is_external:
                 return list(self._behind(found, "", is_name=False))
-            return stages(found, READY)[-1:] if isinstance(found, Workload) else []
+            if not isinstance(found, Workload):
+                return []
+            spec = Spec(target)
+            if found.kind == "Pod" or found.name != spec.name:
+                is_about_ready = not spec.paths and _READY.issuperset(
+                    map(str.lower, spec.conditions)
+                )
+                return [Stage(found, READY, spec.name)] * (
+                    is_about_ready and spec.name in found.pods
+                )
+            return stages(found, READY)[-1:]
         place = place_of(target.host, workload.namespace, self.stack)
         service = place and self.stack.services.get((place.namespace, place.service))
         is_name = target.scheme.name == "dns" and not wait.connects
@@ -214,9 +228,6 @@ def _held_back(wait: Wait, workload: Workload) -> str:
 
 def name_of(target: Target, workload: Workload) -> tuple[str, str, str] | None:
     """Return the kind, the namespace and the name in a `kube:` target, if its object must be more than just there."""
-    from ...kubernetes.kinds import built_in
-    from ...protocols.kube.options import Spec
-
     spec = Spec(target)
     kind = built_in(spec.kind)
     if kind is None or spec.absent or spec.exists or not spec.name:
@@ -225,6 +236,16 @@ def name_of(target: Target, workload: Workload) -> tuple[str, str, str] | None:
 
 
 def object_of(target: Target, workload: Workload, stack: Stack) -> Object | None:
-    """Return the object that a `kube:` target names, if it must be more than just there."""
-    name = name_of(target, workload)
-    return stack.named(*name) if name else None
+    """Return the object that a `kube:` target names, if it must be more than just there.
+
+    For a pod such as `db-0`, return the StatefulSet `db`, even if it has too few replicas.
+    """
+    named = name_of(target, workload)
+    if named is None:
+        return None
+    kind, namespace, name = named
+    found = stack.named(*named)
+    owner, _, ordinal = name.rpartition("-")
+    if found is None and kind == "pod" and ordinal.isdecimal():
+        return stack.named("statefulset", namespace, owner)
+    return found

@@ -29,7 +29,7 @@ from ..waits import (
     late_listener,
     targets_of,
 )
-from .graph import Graph, Need, Stage, name_of
+from .graph import Graph, Need, Stage, name_of, object_of
 from .image import lacks
 from .rights import missing_right
 
@@ -440,9 +440,14 @@ def _object(
         return
     kind, namespace, name = named
     stack, text = graph.stack, target.address()
-    found = stack.named(*named)
+    found = object_of(target, workload, stack)
     if isinstance(found, Workload) and found.is_off:
         yield _off(found, workload, text)
+    elif isinstance(found, Workload) and kind == "pod" and name not in (found.pods or (name,)):
+        is_sure = stack.is_complete and _most_pods([found], stack) > 0
+        wrong = f"it waits for {text}, but {found} has no pod {name}"
+        right = f"use {', '.join(found.pods[:5])}, or add replicas"
+        yield Finding(ERROR if is_sure else WARNING, "pod", workload, wrong, right)
     elif isinstance(found, Service) and not found.is_external:
         yield from filter(None, [_no_pods(found, workload, text, stack)])
     elif found is None and kind in _EXPECTED and namespace in stack.namespaces:
