@@ -931,3 +931,21 @@ def test_only_later_pods_wait_for_the_first() -> None:
     """The first pod skips the wait for itself."""
     script = '[ "$HOSTNAME" = zk-0 ] || kubectl wait pod/zk-0 --for=condition=Ready'
     assert rules_besides_role(with_pod(three(), initContainers=[shell(script)])) == []
+
+
+@pytest.mark.parametrize(
+    ("image", "args", "rules"),
+    [
+        ("bitnami/kubectl:1.30", "wait pod zk-0 --for=condition=containersready", ["error cycle"]),
+        ("registry.k8s.io/kubectl", "rollout status statefulset/zk", ["error cycle"]),
+        ("tools/kubectl", "sh -c 'nc -z a 80'", ["error cycle"]),
+        ("bitnami/kubectl", "rollout restart statefulset/zk", []),
+        ("bitnami/kubectl", "get statefulset/zk", []),
+        ("kubectl:5000/other", "rollout status statefulset/zk", []),
+    ],
+)
+def test_kubectl_as_the_entrypoint(image: str, args: str, rules: list[str]) -> None:
+    """Without `command`, the arguments of such an image are those of kubectl."""
+    container = {"name": "setup", "image": image, "args": shlex.split(args)}
+    waiter = with_pod(workload("a"), initContainers=[container])
+    assert rules_besides_role(waiter, A, three("a:80")) == rules

@@ -42,6 +42,9 @@ _NAMED_VARIABLE = re.compile(r"-env=([^#,)\s]+)")
 _WAITS = re.compile(r"wait|until|while|retry|precheck", re.IGNORECASE)
 _CONNECTS = re.compile(r"\b(?:curl|wget|nc|nslookup|pg_isready|psql|mysql\w*|redis-cli|rollout)\b")
 _WAITER_IMAGE = re.compile(r"dockerize|wait4x|wait-for(?:-it)?|curl(?=[:@]|$)")
+_KUBECTL_IMAGE = re.compile(r"kubectl(?:[:@][^/]*)?$")
+# If an image has no entrypoint, the arguments start with the program.
+_PROGRAM = re.compile(r"\.?/|(?:(?:ba|da|a)?sh|kubectl) ")
 # The clients of PostgreSQL read PGHOST, unless their arguments may name another host.
 _USES_PGHOST = re.compile(r"\b(?:pg_isready|psql)\b(?![^\n;|&]*(?: -h|host|://|\$))")
 LOOKS_UP = re.compile(r"\b(?:nslookup|getent|dig) |(?:until|!) (?:host|ping) ")
@@ -388,6 +391,9 @@ def _guessed(container: Json, where: str, stack: Stack, workload: Workload) -> I
 def _script(container: Json, stack: Stack, workload: Workload) -> str:
     """Return the command of a container, and the scripts from ConfigMaps that it names."""
     words = " ".join(command(container))
+    runs_kubectl = not container.get("command") and _KUBECTL_IMAGE.search(text(container, "image"))
+    if runs_kubectl and not _PROGRAM.match(words):
+        words = f"kubectl {words}"
     scripts = [
         content
         for path, content in files(container, workload, stack).items()
