@@ -142,9 +142,8 @@ class Workload(Object):
 
     def labels_for(self, service: Service) -> str:
         """Return the labels of the pods that a Service's selector is about, or all if it is about none."""
-        return as_selector(
-            {k: v for k, v in self.labels.items() if k in service.selector} or self.labels
-        )
+        shared = {k: v for k, v in self.labels.items() if k in service.selector}
+        return as_selector(shared or self.labels) or "no labels"
 
     @property
     def is_ordered(self) -> bool:

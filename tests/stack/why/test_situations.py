@@ -1493,3 +1493,10 @@ def test_a_wrong_port_of_a_service_without_a_selector() -> None:
         if one["kind"] == "Service":
             del one["spec"]["selector"]
     assert [one.cause.kind for one in snapshot.answer().findings] == ["port"]
+
+
+def test_a_likely_backend_without_labels() -> None:
+    """The sentence is complete although there are no labels to list."""
+    snapshot = Snapshot.of("15")
+    snapshot.one("Deployment", "orders")["spec"]["template"]["metadata"]["labels"] = {}
+    assert "(the pods of orders have no labels)" in first_line(snapshot, "shop")
