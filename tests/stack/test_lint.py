@@ -949,3 +949,15 @@ def test_kubectl_as_the_entrypoint(image: str, args: str, rules: list[str]) -> N
     container = {"name": "setup", "image": image, "args": shlex.split(args)}
     waiter = with_pod(workload("a"), initContainers=[container])
     assert rules_besides_role(waiter, A, three("a:80")) == rules
+
+
+@pytest.mark.parametrize("target", ["r-hoard:80", "kube://service/r-hoard"])
+def test_a_waiter_is_not_the_likely_backend(target: str) -> None:
+    """It would wait for itself. The real backend may be in the cluster already."""
+    assert rules_besides_role(workload("hoard", target), service("r-hoard")) == ["warning selector"]
+
+
+def test_peers_are_the_likely_backend() -> None:
+    """A StatefulSet belongs behind its own Service."""
+    wrong = service("zk", "x", clusterIP="None")
+    assert rules_besides_role(three("zk-0.zk"), wrong) == ["error selector"]

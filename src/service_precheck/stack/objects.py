@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from ..errors import similar
 from ..kubernetes.kinds import built_in
 from ..kubernetes.objects import number, part, parts, text
 from ..kubernetes.rules import judge
@@ -227,12 +226,6 @@ class Stack:
         """Return an object by its name and its kind in lower case, as kubectl writes it, or None."""
         found = (o for o in self.objects if (o.namespace, o.name) == (namespace, name))
         return next((one for one in found if one.kind.lower() == kind), None)
-
-    def meant_by(self, service: Service) -> Workload | None:
-        """Return the workload that a Service without pods is probably for, or None."""
-        others = {one.name: one for one in self.workloads if one.namespace == service.namespace}
-        names = (service.name, *map(str, service.selector.values()))
-        return next((others[near] for name in names if (near := similar(name, others))), None)
 
     def behind(self, service: Service) -> list[Workload]:
         """Return the workloads whose pods are behind a Service."""

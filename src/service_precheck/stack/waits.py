@@ -10,7 +10,8 @@ import re
 from contextlib import suppress
 
 from ..cli import OPTIONS, explained, information, read_words
-from ..errors import Masked, Mistake, OperatorError
+from ..errors import Masked, Mistake, OperatorError, similar
+from ..kubernetes.kinds import built_in
 from ..kubernetes.objects import number, part, parts, text
 from ..model import Frozen
 from ..protocols.kube.options import Spec
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
 
     from ..kubernetes.objects import Json
     from ..targets.groups import Node
-    from .objects import Stack, Workload
+    from .objects import Service, Stack, Workload
 
 GATES = ("precheck", "service-precheck")
 # The verbs of `precheck` that do not hold anything back.
@@ -421,3 +422,32 @@ def targets_of(node: Node) -> Iterator[Target]:
     elif node.kind != "not" and node.need == len(node.members):
         for member in node.members:
             yield from targets_of(member)
+
+
+def meant_by(service: Service, stack: Stack) -> Workload | None:
+    """Return the workload that a Service without pods is probably for, or None. Its clients do not count."""
+    others = {one.name: one for one in stack.workloads if one.namespace == service.namespace}
+    for name in (service.name, *map(str, service.selector.values())):
+        while near := similar(name, others):
+            if not _is_client(found := others.pop(near), service, stack):
+                return found
+    return None
+
+
+def _is_client(workload: Workload, service: Service, stack: Stack) -> bool:
+    """Return True if a workload would wait for itself if a Service selected its pods."""
+    if service.publishes_early or text(workload.thing, "spec", "serviceName") == service.name:
+        # Peers may wait for each other.
+        return False
+    for wait in (one for one in waits(workload, stack) if one.is_sure):
+        for target in targets_of(wait.node):
+            if target.scheme.name == "kube":
+                spec = Spec(target)
+                is_service = built_in(spec.kind) == built_in("service")
+                named = is_service and (spec.namespace or workload.namespace, spec.name)
+            else:
+                place = place_of(target.host, workload.namespace, stack)
+                named = place is not None and (place.namespace, place.service)
+            if named == (service.namespace, service.name):
+                return True
+    return False

@@ -1500,3 +1500,12 @@ def test_a_likely_backend_without_labels() -> None:
     snapshot = Snapshot.of("15")
     snapshot.one("Deployment", "orders")["spec"]["template"]["metadata"]["labels"] = {}
     assert "(the pods of orders have no labels)" in first_line(snapshot, "shop")
+
+
+def test_a_waiter_is_not_the_likely_backend() -> None:
+    """If the Service selected the waiter's pods, they would wait for themselves."""
+    snapshot = Snapshot.of("15")
+    snapshot.objects.remove(snapshot.one("Deployment", "orders"))
+    snapshot.one("Service", "orders")["spec"]["selector"] = {"app": "shops"}
+    assert first_line(snapshot, "shop").endswith(" matches no pod.")
+    assert "then create the workload, or correct the selector" in snapshot.text("shop")

@@ -27,6 +27,7 @@ from ..waits import (
     has_gate_image,
     is_gate,
     late_listener,
+    meant_by,
     targets_of,
 )
 from .graph import Graph, Need, Stage, name_of, object_of
@@ -413,7 +414,7 @@ def _target_port(service: Service, target: Target, stack: Stack) -> Finding | No
 def _selector(service: Service, workload: Workload, text: str, stack: Stack) -> Finding:
     """Return the finding that no pod is behind a Service."""
     wrong = f"its selector {as_selector(service.selector)} matches no pod, and {workload} waits for {text}"
-    near = stack.meant_by(service)
+    near = meant_by(service, stack)
     if near is None:
         right = "correct the selector, unless its pods are already in the cluster"
         return Finding(WARNING, "selector", service, wrong, right, str(workload))

@@ -14,7 +14,7 @@ from ...kubernetes.objects import number, part, parts, text
 from ..containers import command as command_of
 from ..names import place_of
 from ..objects import as_selector
-from ..waits import containers
+from ..waits import containers, meant_by
 from .answer import Cause, Subject, immutable, listed, named
 
 TYPE_CHECKING = False
@@ -171,7 +171,7 @@ def _no_pods(cluster: Cluster, service: Service) -> Cause:
     selector = as_selector(service.selector)
     sentence = f"the selector {selector} of the service {cluster.called(service)} matches no pod"
     advice = "then create the workload, or correct the selector"
-    if near := cluster.stack.meant_by(service):
+    if near := meant_by(service, cluster.stack):
         sentence += f" (the pods of {near.name} have {near.labels_for(service)})"
         advice = "then correct the selector"
     command = cluster.command(service.namespace, "get pods --show-labels")
