@@ -250,7 +250,7 @@ def caveat(command: str, right: str) -> str:
         )
     if "***" in right:
         return ", with your own value in place of ***"
-    text = " if the program only checks, because the gate kills each attempt at its time limit"
+    text = ". Use exec:// only for a program that just checks, because the gate kills each attempt at its time limit"
     return text * right.startswith("exec:")
 
 
@@ -858,3 +858,11 @@ def test_a_port_in_a_lower_case_variable(command: str, right: str) -> None:
 def test_a_header_from_a_variable(header: str, right: str) -> None:
     """A secret in a variable stays there. Any other secret belongs in a file."""
     assert f"http://x#{right}#status=200-399" in told(f'curl -f -H "{header}" http://x')
+
+
+def test_the_warning_about_exec_is_a_sentence_of_its_own() -> None:
+    """It must not read as a condition for the command after `--`."""
+    message = told(
+        'sh -c "until python manage.py migrate --check; do sleep 5; done && celery beat"'
+    )
+    assert "with -- COMMAND. Use exec:// only for a program that just checks" in message

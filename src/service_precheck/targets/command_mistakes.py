@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from . import Option
 
 _PAGE = "see 'What you have, what you write' in the documentation (docs/arriving.md)"
-_ONLY_CHECKS = " if the program only checks, because the gate kills each attempt at its time limit"
+_ONLY_CHECKS = ". Use exec:// only for a program that just checks, because the gate kills each attempt at its time limit"
 # Commands whose translations drop the login or need more than they do, and the remarks about this.
 _REMARKS = {
     r"\bruok\W*\|": (
@@ -196,12 +196,12 @@ def _mistake(tool: str, translation: Sequence[str], place: str, after: str = "")
             f"wait for the database, and run the migration after it: '$(DATABASE_URL)' {COMMAND}"
         )
         return Mistake("", wrong, right, place)
-    if any(word.startswith("exec:") for word in translation):
-        after += _ONLY_CHECKS
     if any("***" in word for word in translation):
         after = f", with your own value in place of ***{after}"
     if any(word.startswith("--timeout") or "#timeout=" in word for word in translation):
         after += _TIME_LIMIT
+    if any(word.startswith("exec:") for word in translation):
+        after += _ONLY_CHECKS
     if any(word.startswith("mongodb:") and "#role=" not in word for word in translation):
         after += _INITIATED
     if local := next(filter(None, map(_LOOPBACK.match, translation)), None):
