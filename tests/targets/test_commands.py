@@ -91,7 +91,7 @@ pg_isready -h /run/postgresql | postgresql://localhost#unix-socket=/run/postgres
 PGPASSWORD=$WORD psql -h db -U app -d shop -c "select 1;" | postgresql://db/shop#user=app#password-env=WORD
 PGPASSWORD=s3cret psql -h db -U app | postgresql://db#user=app#password-file=PATH
 psql postgresql://app:secret99@db/shop -c "select 1" | postgresql://app:***@db/shop
-etcdctl --endpoints=http://a:2379,http://b:2379 endpoint health | etcd://a:2379 etcd://b:2379
+etcdctl --endpoints=http://a:2379,http://b:2379 endpoint health | etcd://a:2379#alarms etcd://b:2379#alarms
 wait-on tcp:5432 tcp:db:5432 http-get://api/x -t 30000 | --timeout 30000ms localhost:5432 db:5432 http://api/x
 curl -s http://x > /dev/null | http://x#status=200-599
 until nc -z db 5432 | db:5432
@@ -210,7 +210,7 @@ sh -c "curl -f http://x | grep 200" | http://x#status=200-399#contains=200
 wait-for-port --host db 5432 | db:5432
 wait-for-port --timeout=5 --host=x --state=inuse 19530 | --timeout 5s x:19530
 flask db current | exec:///usr/local/bin/flask#arg=db#arg=current#attempt-timeout=60s
-etcdctl endpoint health | etcd://localhost:2379
+etcdctl endpoint health | etcd://localhost:2379#alarms
 wait-for-port --state free 80 | not(localhost:80)
 curl -f -X GET $API_HOST:8080/health | http://$(API_HOST):8080/health#method=GET#status=200-399
 sh -c 'set -eu; echo start; until nc -z a 1; do echo "$(date) no" >&2; sleep 1; done; echo up' | a:1

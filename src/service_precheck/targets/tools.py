@@ -542,7 +542,10 @@ def _etcd(line: Line) -> list[str]:
     hosts = line.get("endpoints", "localhost:2379")
     if "https://" in hosts or not line.take("endpoint", "health"):
         raise Unknown
-    return [f"etcd://{_schemeless(host).removeprefix('http://')}" for host in hosts.split(",")]
+    # Unlike etcdctl 3.4, version 3.6 fails while the cluster has an alarm.
+    return [
+        f"etcd://{_schemeless(host).removeprefix('http://')}#alarms" for host in hosts.split(",")
+    ]
 
 
 def _wait_on(line: Line) -> list[str]:
