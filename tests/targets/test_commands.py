@@ -353,6 +353,7 @@ def test_a_migration_is_not_a_target(command: str) -> None:
         "n8n start",
         "occ status",
         "mc ls minio/bucket",
+        "mc ready myminio",
         "mysqladmin -psecret99 shutdown",
         "mysql -psecret99",
         "mysql -h db -u app -p secret99 -e 'select 1'",

@@ -91,8 +91,8 @@ _MIGRATES = re.compile(
 _ONLY_REPORTS = re.compile(r"(?:--|[: ])(?:check|dry-run|list|plan|pretend|status)(?: |$)")
 # The whole translation of a command that migrates.
 MIGRATION = "MIGRATION"
-# Commands of applications that look like the names of two hosts. They have no translation.
-_OF_APPLICATIONS = (("mc", "ls"), ("n8n", "start"), ("occ", "status"))
+# Commands of applications that look like the names of two hosts. Most have no translation.
+_OF_APPLICATIONS = (("mc", "ls"), ("mc", "ready"), ("n8n", "start"), ("occ", "status"))
 # Tools whose names may also be names of hosts.
 _HOSTS = (
     *(*_OF_WAIT4X, *_CHECKS, "influx", "job", "mariadb", "mc", "mongo", "mysql", "pod", "service"),
@@ -432,8 +432,6 @@ def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str]]:
         words = words[1:]
     name = _program(next((word for word in words if not _ASSIGNMENT.fullmatch(word)), ""))
     label = _OWNERS.get(name, name)
-    if (name, *words[1:2]) in _OF_APPLICATIONS:
-        return label, []
     if re.match(r"for (\w+ in |\(\()", " ".join(words)):
         # Such a loop gives up after some attempts, and the script may then continue.
         return "a shell", []
@@ -451,7 +449,7 @@ def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str]]:
         tool = _SAME_TOOLS.get(name, name)
         limits = name == "timeout" and len(words) > 2 and re.match(r"[-$\d]", words[1])
         known = tool in (*TOOLS, "kubectl") or name in _OWNERS or limits
-        if known and (options or name not in _HOSTS):
+        if (known and (options or name not in _HOSTS)) or (name, *words[1:2]) in _OF_APPLICATIONS:
             return label, []
     # People also write `db 5432` and `db:5432 -t 30`, without a program. In `--timeout 30`, the number is our own.
     pairs = zip(("", *words), words, strict=False)
