@@ -48,6 +48,15 @@ def test_the_signatures_in_the_documentation_of_aws(
     assert headers["Authorization"].endswith(f"Signature={signature}")
 
 
+@pytest.mark.parametrize("key", ["orders/*", "*/today/", "orders/today.csv"])
+def test_a_star_is_not_a_wildcard(key: str, pages: ScriptedHTTP, ask: Ask) -> None:
+    """The verdict itself explains the star, because `not(...)` shows no hint when it is ready."""
+    pages.on("*", *([] if key.endswith("/") else [page(404, b"", S3)]), page(200, b"", S3))
+    verdict = ask(f"s3://{KEYS}{pages.address}/uploads/{key}")
+    assert verdict.cause == "missing-object"
+    assert ("* is not a wildcard" in verdict.seen) == ("*" in key)
+
+
 def test_two_requests(pages: ScriptedHTTP, ask: Ask) -> None:
     """If the bucket exists, the probe sends one request. MinIO's health page gets another, without keys."""
     pages.on("*", page(200, b"", S3), page(200, b"", S3, ("Server", "MinIO")), page(200))

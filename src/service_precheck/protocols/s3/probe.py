@@ -73,10 +73,13 @@ def _check_bucket(client: Client, spec: Spec) -> tuple[Response, str]:
     bucket = "" if spec.in_host else f"/{spec.bucket}"
     shown, name = f"bucket {printable(spec.bucket, 80)}", printable(spec.key, 80)
     listing = (bucket or "/", f"list-type=2&max-keys=1&prefix={quoted(spec.key, b'')}")
+    # This is not a hint, because `not(...)` is ready at once and shows no hints.
+    note = " (* is not a wildcard; end a prefix with a slash instead)" if "*" in spec.key else ""
     if spec.key.endswith("/"):
         response, body = client.get(*listing)
         if b"<Key>" not in body:
-            raise blocked("missing-object", f"{client.peer}: {shown} has no objects below {name}")
+            seen = f"{client.peer}: {shown} has no objects below {name}{note}"
+            raise blocked("missing-object", seen)
         return response, f"{shown} has objects below {name}"
     found = f"object {name} exists" if spec.key else f"{shown} exists"
     path = f"{bucket}/{spec.key}" if spec.key else bucket or "/"
@@ -88,7 +91,7 @@ def _check_bucket(client: Client, spec: Spec) -> tuple[Response, str]:
     if not spec.key or (response.status == 200 and _lists(body, spec.key)):
         return listed, found
     if response.status == 200 or (response.status == 404 and is_s3(response)):
-        raise blocked("missing-object", f"{client.peer}: {shown} has no object {name}")
+        raise blocked("missing-object", f"{client.peer}: {shown} has no object {name}{note}")
     raise ServerError(f"{client.peer} returned {response} for {path}", response, b"")
 
 
