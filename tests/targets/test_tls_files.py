@@ -62,6 +62,13 @@ def test_a_file_that_is_broken(name: str, ask: Ask, tmp_path: Path, authority: A
 
 
 @every
+def test_a_certificate_without_its_key(name: str, ask: Ask, authority: Authority) -> None:
+    """The hint names only the scheme's own option for the key."""
+    verdict = ask(f"{name}://127.0.0.1:1#cert={authority.file}")
+    assert verdict.hint.startswith(f"add the key's file with #{key_of(name)}=PATH;")
+
+
+@every
 def test_files_that_rotate(name: str, ask: Ask, tmp_path: Path, authority: Authority) -> None:
     """Each attempt uses the current content of the files."""
     cert, key = tmp_path / "tls.crt", tmp_path / "tls.key"

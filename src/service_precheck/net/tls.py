@@ -45,9 +45,8 @@ _ABOUT_CERTIFICATES = (
     "unsupported certificate",
 )
 
-# Texts that several hints contain.
+# A text that several hints contain.
 _PLAIN_TEXT = "connect without TLS, or use the server's TLS port"
-_CERT_KEY = "(#cert-key=PATH if the scheme uses #key= for something else)"
 
 
 class Settings(Frozen):
@@ -55,6 +54,7 @@ class Settings(Frozen):
 
     The server must select one of the protocols in `alpn`, unless `alpn_optional` is set. With `common_name`, a
     certificate without a subject alternative name (SAN) may contain the server's name as its common name (CN).
+    `key_option` is the name of the scheme's option for `key`, which hints show.
     """
 
     __slots__ = (
@@ -65,6 +65,7 @@ class Settings(Frozen):
         "common_name",
         "insecure",
         "key",
+        "key_option",
         "min_days",
         "server_name",
     )
@@ -77,6 +78,7 @@ class Settings(Frozen):
     insecure: bool
     alpn_optional: bool
     common_name: bool
+    key_option: str
 
     def __init__(
         self,
@@ -89,6 +91,7 @@ class Settings(Frozen):
         insecure: bool = False,
         alpn_optional: bool = False,
         common_name: bool = False,
+        key_option: str = "key",
     ) -> None:
         self._set(
             ca=ca,
@@ -100,6 +103,7 @@ class Settings(Frozen):
             insecure=insecure,
             alpn_optional=alpn_optional,
             common_name=common_name,
+            key_option=key_option,
         )
 
 
@@ -309,7 +313,7 @@ class TlsClient:
             alert = reason.partition("alert ")[2]
             if self._settings.cert:
                 return "tls-client-cert", f"{peer} refused the client certificate: {alert}", ""
-            hint = f"add #cert=PATH and #key=PATH {_CERT_KEY}"
+            hint = f"add #cert=PATH and #{self._settings.key_option}=PATH"
             return "tls-client-cert", f"{peer} requires a client certificate ({alert})", hint
         if reason.endswith(("protocol version", "unsupported protocol")):
             return "unsupported", f"{peer} does not support TLS 1.2 or later", ""
@@ -436,9 +440,8 @@ def _read(settings: Settings) -> _ssl._SSLContext:
             # Without a callback, OpenSSL would ask for a passphrase at the terminal and wait.
             context.load_cert_chain(given, settings.key or None, str)
     except (OSError, ValueError) as error:
-        raise _unusable(
-            error, *((given, settings.key) if given == settings.cert else (given,))
-        ) from error
+        paths = (given, settings.key) if given == settings.cert else (given,)
+        raise _unusable(error, settings.key_option, *paths) from error
     if settings.alpn:
         encoded = (name.encode() for name in settings.alpn)
         wire = b"".join(bytes((len(name),)) + name for name in encoded)
@@ -453,7 +456,7 @@ def _has_type(path: str, kind: int) -> bool:
         return False
 
 
-def _unusable(error: Exception, *paths: str) -> NotReady:
+def _unusable(error: Exception, key_option: str, *paths: str) -> NotReady:
     for path in filter(None, paths):
         try:
             os.close(os.open(path, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK))
@@ -462,7 +465,7 @@ def _unusable(error: Exception, *paths: str) -> NotReady:
     reason = _reason(error)
     hint = ""
     if reason == "pem lib":
-        hint = f"add the key's file with #key=PATH {_CERT_KEY}; the key must not have a passphrase"
+        hint = f"add the key's file with #{key_option}=PATH; the key must not have a passphrase"
     return blocked("local", f"{' with '.join(filter(None, paths))} cannot be used: {reason}", hint)
 
 

@@ -231,6 +231,7 @@ def tls_settings(target: Target, alpn: str = "") -> Settings:
         target.flag("insecure"),
         not named,
         target.scheme.common_name,
+        _cert_key(target),
     )
 
 
