@@ -115,7 +115,9 @@ def _target(target: Target, files: Files) -> Iterator[str]:
         yield _line("note", "your options take precedence over these defaults")
     yield from _options(target)
     yield from _schedule(target)
-    if not _goes_elsewhere(target):
+    if scheme.name == "mongodb" and target.flag("srv"):
+        yield from _seedlist(target.host, files.config())
+    elif not _goes_elsewhere(target):
         for host in dict(target.hosts) or ([target.host] if target.host else ()):
             if not is_address(host):
                 yield from _names(target, host, files)
@@ -238,6 +240,20 @@ def _names(target: Target, host: str, files: Files) -> Iterator[str]:
         return
     search = f"; search {' '.join(config.search)}; ndots {config.ndots}" if config.search else ""
     yield _line("DNS servers", f"{servers} ({config.note or files.resolv_path}{search})")
+
+
+def _seedlist(host: str, config: Config) -> Iterator[str]:
+    """Yield the name of the SRV record that lists MongoDB's hosts, or why the gate does not look it up."""
+    from ..errors import NotReady
+    from ..protocols.mongodb.seedlist import refuse_ambiguous
+
+    try:
+        refuse_ambiguous(host, config)
+    except NotReady as error:
+        yield _line("ambiguous", f"{error.verdict.seen};")
+        yield _line("", error.verdict.hint)
+    else:
+        yield _line("name", f"the SRV record _mongodb._tcp.{host}, without the search list")
 
 
 def _doubt(candidate: Candidate, config: Config) -> Iterator[str]:

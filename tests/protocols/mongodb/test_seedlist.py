@@ -9,6 +9,8 @@ from pymongo.uri_parser import parse_uri
 
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.stream import Shared
+from service_precheck.targets import grammar
+from service_precheck.toolbox.explain import explained
 from tests.bed.asking import probe
 from tests.bed.names import ScriptedDNS
 from tests.net.dns.simulated import Set
@@ -16,6 +18,7 @@ from tests.protocols.mongodb.server import Member, primary, secondary
 
 NAME = "cluster0.shop.example"
 SRV = f"_mongodb._tcp.{NAME}"
+POD = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local")
 
 
 def look_up(names: ScriptedDNS, text: str) -> tuple[bool, str]:
@@ -97,3 +100,30 @@ def test_a_record_without_a_port(names: ScriptedDNS) -> None:
     names.add(SRV, "SRV", "0 0 0 a.shop.example.")
     _, seen = look_up(names, f"mongodb+srv://{NAME}")
     assert seen == f"the SRV record of {NAME} lists a.shop.example with the port 0"
+
+
+@pytest.mark.parametrize(
+    ("name", "full"),
+    [
+        ("mongo", "mongo.shop.svc.cluster.local"),
+        ("mongo.dev", "mongo.dev.svc.cluster.local"),
+        ("mongo-0.mongo.dev", "mongo-0.mongo.dev.svc.cluster.local"),
+    ],
+)
+def test_a_name_that_a_service_could_have(names: ScriptedDNS, name: str, full: str) -> None:
+    """A stranger may own the SRV record, so the gate does not use it. Both spellings in the hint work."""
+    files = Set(*POD, servers=(names.address,))
+    pod = Shared(Resolver(files))
+    with Member() as server:
+        for one in (name, full):
+            names.add(f"_mongodb._tcp.{one}", "SRV", f"0 0 {server.port} a.{one}.")
+            names.add(f"a.{one}", "A", "127.0.0.1")
+        text = f"mongodb+srv://app:S3cretPw9@{name}/?tls=false"
+        verdict = probe(text, pod)
+        assert (verdict.cause, names.count()) == ("ambiguous-name", 0)
+        assert f"write {full} for the one in the cluster, or {name}. with" in verdict.hint
+        assert verdict.hint in "".join(explained(grammar.parse(text), files))
+        for clear in (full, f"{name}."):
+            text = f"mongodb+srv://{clear}/?tls=false"
+            assert probe(text, pod).ready
+            assert f"_mongodb._tcp.{clear}," in "".join(explained(grammar.parse(text), files))

@@ -8,18 +8,37 @@ from __future__ import annotations
 
 from ...errors import NotReady, blocked
 from ...net.dns import message
+from ...net.dns.plan import plan
 from ...targets import Target
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from ...net.dns.config import Config
     from ...net.stream import Attempt
 
 # A TXT record may set only these parameters.
 _IN_TXT = ("authsource", "replicaset", "loadbalanced")
 
 
+def refuse_ambiguous(host: str, config: Config) -> None:
+    """Raise `ambiguous-name` if a Service could have this name.
+
+    The look-up does not use the search list. So it would never find the Service, but maybe a stranger's record.
+    """
+    for candidate in plan(host, config):
+        if candidate.service:
+            raise blocked(
+                "ambiguous-name",
+                f"{host} could be a Service, but the gate would look for its SRV record outside the cluster",
+                f"write {candidate.service}.{config.zone} for the one in the cluster, "
+                f"or {host}. with a final dot for the one outside",
+            )
+
+
 def resolved(target: Target, attempt: Attempt) -> Target:
     """Return the target with the hosts and parameters from DNS. Raises NotReady."""
+    config = attempt.resolver.files.config()
+    refuse_ambiguous(target.host, config)
     name = target.host.removesuffix(".")
     records = attempt.resolver.find(
         f"_mongodb._tcp.{name}",
