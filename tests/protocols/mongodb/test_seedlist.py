@@ -127,3 +127,11 @@ def test_a_name_that_a_service_could_have(names: ScriptedDNS, name: str, full: s
             text = f"mongodb+srv://{clear}/?tls=false"
             assert probe(text, pod).ready
             assert f"_mongodb._tcp.{clear}," in "".join(explained(grammar.parse(text), files))
+
+
+def test_a_name_that_ends_in_svc(names: ScriptedDNS) -> None:
+    """PyMongo does not complete the name either. The hint contains the full name, and the Service is not gone."""
+    text = "mongodb+srv://mongo.dev.svc"
+    verdict = probe(text, Shared(Resolver(Set(*POD, servers=(names.address,)))))
+    assert (verdict.cause, verdict.stale) == ("name-not-found", True)
+    assert verdict.hint.endswith("such as mongo.dev.svc.cluster.local")

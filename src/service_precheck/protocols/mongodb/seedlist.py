@@ -40,13 +40,21 @@ def resolved(target: Target, attempt: Attempt) -> Target:
     config = attempt.resolver.files.config()
     refuse_ambiguous(target.host, config)
     name = target.host.removesuffix(".")
-    records = attempt.resolver.find(
-        f"_mongodb._tcp.{name}",
-        (message.SRV,),
-        attempt.deadline,
-        absolute=True,
-        since=attempt.since,
-    ).values
+    try:
+        records = attempt.resolver.find(
+            f"_mongodb._tcp.{name}",
+            (message.SRV,),
+            attempt.deadline,
+            absolute=True,
+            since=attempt.since,
+        ).values
+    except NotReady as error:
+        if error.verdict.cause != "name-not-found" or not name.lower().endswith(".svc"):
+            raise
+        full = f"{name}.{config.zone or 'cluster.local'}"
+        hint = f"mongodb+srv:// does not use the search list; write the full name, such as {full}"
+        # The Service may exist under its full name.
+        raise NotReady(error.verdict.replace(hint=hint, stale=True)) from error
     hosts: list[tuple[str, int]] = []
     domain = name.partition(".")[2] if name.count(".") > 1 else name
     for record in sorted(records):
