@@ -60,21 +60,23 @@ def test_the_log_names_a_host_before_it_gets_the_login(
 
 def test_a_final_dot_applies_to_listed_hosts(names: ScriptedDNS, enter: Enter) -> None:
     """Nobody can add a final dot to a name that a server lists. So the dot of the target's own host applies
-    to these names, too. Without it, a stranger's server gets no login."""
+    to the names in its domain, too. A stranger's server in another domain gets no login."""
     names.add("redis.example.com", "A", "127.0.0.1")
     names.add("redis-0.redis.dev", "A", "203.0.113.66")
     names.add("shop.svc.cluster.local", "TXT", '"a namespace"')
     first = enter(Server(sentinel("redis-0.redis.dev", 6379)))
     pod = Shared(Resolver(Set(*SEARCH, servers=(names.address,))))
     target = f"redis://:secret@redis.example.com:{first.port}#sentinel=main"
-    verdict = probe(target, pod)
-    assert verdict.cause == "ambiguous-name"
-    assert "no login was sent" in verdict.seen
-    names.add("redis-0.redis.dev", "A", "127.0.0.1")
+    for text in (target, target.replace(".com", ".com.")):
+        verdict = probe(text, pod)
+        assert verdict.cause == "ambiguous-name"
+        assert "no login was sent" in verdict.seen
+    names.add("redis-0.example.com", "A", "127.0.0.1")
+    second = enter(Server(sentinel("redis-0.example.com", 6379)))
     names.queries.clear()
-    verdict = probe(target.replace(".com", ".com."), pod)
+    verdict = probe(f"redis://:secret@redis.example.com.:{second.port}#sentinel=main", pod)
     assert verdict.cause == "refused"
-    assert {query.name for query in names.queries} == {"redis.example.com.", "redis-0.redis.dev."}
+    assert {query.name for query in names.queries} == {"redis.example.com.", "redis-0.example.com."}
 
 
 def test_listed_names_do_not_fill_the_memory(monkeypatch: pytest.MonkeyPatch) -> None:

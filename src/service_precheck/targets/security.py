@@ -251,12 +251,16 @@ def connect(
     `tls` overrides the target's options. `alpn` is the protocol to offer in TLS.
 
     If a server listed the host, `listed_by` describes that server. The log then contains the host before it
-    can receive a login. If the target's own host ends in a dot, this host is a full name, too.
+    can receive a login. If the target's own host ends in a dot, a host in the same domain is a full name, too.
+    Any other host may be a Service's short name, which a stranger could own on the Internet.
     """
     from ..net import stream
 
     if listed_by and target.host.endswith(".") and is_name(host) and not is_address(host):
-        host = f"{host.removesuffix('.')}."
+        full = host.removesuffix(".") + "."
+        # Compare the last two labels.
+        if full.lower().split(".")[-3:] == target.host.lower().split(".")[-3:]:
+            host = full
     if not host and target.scheme.option("unix-socket") and target.text("unix-socket"):
         connection = stream.connect_unix(target.text("unix-socket"), attempt)
     else:

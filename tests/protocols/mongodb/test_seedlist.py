@@ -135,3 +135,19 @@ def test_a_name_that_ends_in_svc(names: ScriptedDNS) -> None:
     verdict = probe(text, Shared(Resolver(Set(*POD, servers=(names.address,)))))
     assert (verdict.cause, verdict.stale) == ("name-not-found", True)
     assert verdict.hint.endswith("such as mongo.dev.svc.cluster.local")
+
+
+@pytest.mark.parametrize("start", ["mongodb+srv://{name}", "mongodb://a.{name}.:{port}"])
+def test_a_member_with_a_short_name(names: ScriptedDNS, start: str) -> None:
+    """A member's short name gets the search list, even if the first host is a full name."""
+    name = "mongo.dev.svc.cluster.local"
+    with Member() as a, Member() as b:
+        places = [f"a.{name}:{a.port}", f"mongo-1.mongo.dev:{b.port}"]
+        a.hello = secondary(places[0], places, of=places[1])
+        b.hello = primary(places[1], places)
+        names.add(f"_mongodb._tcp.{name}", "SRV", f"0 0 {a.port} a.{name}.")
+        for host in ("a", "mongo-1"):
+            names.add(f"{host}.{name}", "A", "127.0.0.1")
+        text = start.format(name=name, port=a.port) + "/?tls=false&replicaSet=rs0#role=primary"
+        assert probe(text, Shared(Resolver(Set(*POD, servers=(names.address,))))).ready
+        assert names.count("mongo-1.mongo.dev") == 0
