@@ -16,7 +16,7 @@ from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.stream import Shared
 from tests.bed.asking import probe
 from tests.bed.fixtures import Enter
-from tests.bed.names import ScriptedDNS
+from tests.bed.names import Reply, ScriptedDNS
 from tests.bed.process import Gate
 from tests.bed.sockets import Behaviour, Server, answer, hang
 from tests.net.dns.simulated import Clock, Set, Zone, denial, make_resolver
@@ -77,6 +77,20 @@ def test_a_final_dot_applies_to_listed_hosts(names: ScriptedDNS, enter: Enter) -
     verdict = probe(f"redis://:secret@redis.example.com.:{second.port}#sentinel=main", pod)
     assert verdict.cause == "refused"
     assert {query.name for query in names.queries} == {"redis.example.com.", "redis-0.example.com."}
+
+
+def test_the_login_of_a_proxy_after_a_redirect(names: ScriptedDNS, enter: Enter) -> None:
+    """The proxy still gets its login after a redirect to another server, so its address must stay private."""
+    moved = b"HTTP/1.1 302 Found\r\nLocation: http://b.example/\r\nContent-Length: 0\r\n\r\n"
+    proxy = enter(Server(answer(b"\r\n\r\n", moved)))
+    replies = (Reply(records=[("A", address)]) for address in ("127.0.0.1", "203.0.113.66"))
+    names.script("proxy.dev", *replies, rdtype="A")
+    names.add("shop.svc.cluster.local", "TXT", '"a namespace"')
+    pod = Shared(Resolver(Set(*SEARCH, servers=(names.address,))))
+    verdict = probe(
+        f"http://a.example/#proxy=http://me:secret@proxy.dev:{proxy.port}#redirects=any", pod
+    )
+    assert (verdict.cause, len(proxy.connections)) == ("ambiguous-name", 1)
 
 
 def test_listed_names_do_not_fill_the_memory(monkeypatch: pytest.MonkeyPatch) -> None:

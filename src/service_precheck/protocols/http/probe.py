@@ -56,7 +56,9 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         # leads back. Such a detour may be an attack.
         if redirect.origin != spec.location.origin:
             trusted = False
-            attempt.sends_login = lambda: False
+            # A proxy still gets its own login.
+            if not spec.proxy:
+                attempt.sends_login = lambda: False
         if response.status == 303 or (response.status in (301, 302) and method == "POST"):
             method = "HEAD" if method == "HEAD" else "GET"
         if (method, redirect) in visited:
