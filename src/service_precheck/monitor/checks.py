@@ -165,6 +165,7 @@ class Checks:
             task, loop = asyncio.current_task(), asyncio.get_running_loop()
             assert task is not None
             overdue = 0.0
+            timer: asyncio.TimerHandle
 
             def cancel() -> None:
                 # A driver's cleanup may hang, too: asyncpg's pool waits for the silent server to confirm.
