@@ -49,6 +49,9 @@ def explain_text(text: str, longest: int, findings: Findings) -> None:
         wrong = f"the target has {len(text)} characters, but at most {longest} are allowed"
         right = "write several targets as several arguments or lines"
         findings.add(f"{text[:word]}...", wrong, right)
+    elif "\n" in text and " " in text and "#" not in text:
+        right = "write one target in each argument; for a script, see docs/arriving.md"
+        findings.add(text, "the target has several lines", right)
     else:
         strange = next(c for c in text if not c.isprintable())
         meant = strange != "\0" and not "\ud800" <= strange <= "\udfff"
