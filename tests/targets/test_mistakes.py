@@ -602,3 +602,21 @@ def test_the_advice_for_a_repeated_option_keeps_both_checks() -> None:
     assert message.endswith("or write two targets to check both")
     (message,) = told("postgresql://a@h/d#name=a#name=b")
     assert message.endswith("keep one of them")
+
+
+@pytest.mark.parametrize(
+    ("text", "advice"),
+    [
+        ("jdbc:postgresql://db/shop#role=primary", "add #user=NAME#password-env=VARIABLE"),
+        ("jdbc:mysql://db/shop#role=primary", "add #user=NAME#password-env=VARIABLE"),
+        ("host=db dbname=shop#role=primary", "add #user=NAME#password-env=VARIABLE"),
+        ("jdbc:postgresql://db/shop#table=orders", "add #user=NAME#password-env=VARIABLE"),
+        ("jdbc:mysql://db/shop#table=orders", "add #user=NAME#password-env=VARIABLE"),
+        ("jdbc:postgresql://db/shop#username=app", "write #user=app"),
+    ],
+)
+def test_advice_for_a_drivers_url_keeps_its_database(text: str, advice: str) -> None:
+    """Without a login, the translation lacks the database. A correction must not repeat it."""
+    with pytest.raises(OperatorError) as caught:
+        parse(text)
+    assert {mistake.right for mistake in caught.value.mistakes} == {advice}

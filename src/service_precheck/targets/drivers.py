@@ -149,8 +149,8 @@ def translated(text: str, findings: Findings) -> str:
         findings.add(text, *split_advice(problem))
     if missing:
         return ""
-    if driver and address.path and address.path_needs_user and "user" not in names:
-        # Many applications pass the login separately, so their URLs do not contain it.
+    if driver and address.path and address.path_needs_user and names.isdisjoint(("user", "table")):
+        # Many applications pass the login separately, so their URLs do not contain it. A table needs the database.
         findings.notes.append(
             "the URL contains no login, so the gate checks neither the login nor the database; "
             "to check both, add #user=NAME#password-env=VARIABLE"
@@ -174,10 +174,12 @@ def refer_to(text: str, findings: Findings, start: int) -> None:
     found = {(one.wrong, one.right): one for one in reversed(findings.found[start:])}
     # The correction of one member would leave out the other hosts.
     several = len(findings.found) - start > len(found)
+    # If the URL names a driver, its translation may lack the database.
+    driver, _, _ = _driver(text.partition("#")[0])
     del findings.found[start:]
     for one in reversed(found.values()):
         given = one.given if one.given[:1] == "#" and one.given in text else text
-        whole = "" if several else one.whole
+        whole = "" if several or driver else one.whole
         findings.add(given, one.wrong, one.right, whole, one.target, is_unset=one.is_unset)
 
 
