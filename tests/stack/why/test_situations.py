@@ -1509,3 +1509,22 @@ def test_a_waiter_is_not_the_likely_backend() -> None:
     snapshot.one("Service", "orders")["spec"]["selector"] = {"app": "shops"}
     assert first_line(snapshot, "shop").endswith(" matches no pod.")
     assert "then create the workload, or correct the selector" in snapshot.text("shop")
+
+
+@pytest.mark.parametrize(("seconds", "kind"), [(2, "starting"), (300, "job")])
+def test_a_sidecar_keeps_a_job_open(seconds: int, kind: str) -> None:
+    """A sidecar gets a moment to end after the work is done. After that, waiting does not help."""
+    snapshot = Snapshot.of("84")
+    snapshot.now += 600
+    pod = snapshot.one("Pod", "migrate")
+    pod["spec"]["containers"].append({"name": "proxy"})
+    statuses = pod["status"]["containerStatuses"]
+    statuses.append({**statuses[0], "name": "proxy"})
+    end = {"exitCode": 0, "finishedAt": ago(snapshot, seconds)}
+    statuses[0].update(ready=False, state={"terminated": end})
+    assert kinds(snapshot, "shop") == kinds(snapshot, "job/migrate") == [kind]
+    assert "but its container migrate has finished" in snapshot.text("shop")
+    if kind == "job":
+        reason = "migrate of the job migrate exited with 0, but proxy still runs 5 min later."
+        assert first_line(snapshot, "shop").endswith(reason)
+        assert "restartPolicy: Always in job/migrate (create it again)" in snapshot.text("shop")

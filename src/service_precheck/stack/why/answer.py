@@ -26,7 +26,7 @@ KINDS = {
     "probe": "A readiness, liveness or startup probe fails",
     "outdated": "A StatefulSet or DaemonSet has a new template or serviceName, but does not replace its broken pod",
     "node": "The node is lost, or the pod is stuck in Terminating",
-    "job": "A Job has failed",
+    "job": "A Job has failed, or keeps running after one of its containers has finished",
     "off": "The workload is scaled to zero, suspended or paused",
     "selector": "A selector matches no pod",
     "port": "The Service does not have the port, or nothing listens behind it",

@@ -223,11 +223,33 @@ class Problems(Explainer):
             f"{what} {self._name} has been running for {runs}",
             command=self._logs(container, "--follow"),
         )
-        return self._step(
-            f"is still at work{self._which(container)}{'; its log ends with' if quotes else ''}",
-            cause,
-            *quotes,
+        words = f"is still at work{self._which(container)}"
+        if done := [one for one in self._pod.main if one.has_succeeded and not one.is_gate]:
+            last = max(done, key=lambda one: time_of(one.end, "finishedAt"))
+            words = (
+                f"still runs{self._which(container)}, but its container {last.name} has finished"
+            )
+            cause = self._kept_open(last) or cause
+        return self._step(f"{words}{'; its log ends with' if quotes else ''}", cause, *quotes)
+
+    def _kept_open(self, last: Container) -> Cause | None:
+        """Return the cause if other containers of a job still run long after `last` has finished."""
+        running = [one for one in self._pod.main if one.running_since]
+        end = time_of(last.end, "finishedAt")
+        if not running or self._cluster.now - end < STUCK:
+            return None
+        names = listed(one.name for one in running)
+        sentence = (
+            f"the container {last.name} of the job {self._name} exited with 0, "
+            f"but {names} still {'runs' if len(running) == 1 else 'run'} {self._cluster.since(end)} later"
         )
+        advice = (
+            f"a job ends only when all its containers do; if {running[0].name} is a sidecar, "
+            f"move it to initContainers with restartPolicy: Always in {self._workload}"
+        )
+        # The pods of a job finish at different times.
+        evidence = (self._pod.namespace, str(self._workload), names)
+        return self._cause("job", sentence, advice, self._logs(running[0]), evidence)
 
     def unexplained(
         self, container: Container, quotes: tuple[str, ...], targets: Sequence[Target]
