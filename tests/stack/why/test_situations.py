@@ -1528,3 +1528,35 @@ def test_a_sidecar_keeps_a_job_open(seconds: int, kind: str) -> None:
         reason = "migrate of the job migrate exited with 0, but proxy still runs 5 min later."
         assert first_line(snapshot, "shop").endswith(reason)
         assert "restartPolicy: Always in job/migrate (create it again)" in snapshot.text("shop")
+
+
+@pytest.mark.parametrize(
+    ("cause", "meaning", "advice"),
+    [
+        ("forbidden", "denies access", "an IP allow-list or another access rule"),
+        ("auth-required", "requires a login", "deployment/web with the settings"),
+        ("auth-refused", "refuses the login", "deployment/web with the settings"),
+        ("missing-object", "does not exist", "deployment/web with the settings"),
+        ("redirect", "sends a redirect", "deployment/web with the settings"),
+        ("tls-expired", "has an expired certificate", "deployment/web with the settings"),
+    ],
+)
+def test_a_ready_server_rejects_the_gate(cause: str, meaning: str, advice: str) -> None:
+    """The answer leads to the server and its configuration, and the answer for the server agrees."""
+    snapshot = waiting_for_api(f"http://api:80/health: no [{cause}]")
+    spec = snapshot.one("Pod", "api")["spec"]
+    spec["volumes"] = [{"name": one, "configMap": {"name": one}} for one in ("rules", "unused")]
+    spec["containers"][0]["volumeMounts"] = [{"name": "rules"}]
+    (found,) = snapshot.document("web")["causes"]
+    assert found["objects"] == ["deployment/api", "deployment/web"]
+    assert found["advice"].endswith(f"{advice} in deployment/api or configmap/rules")
+    for question in ("api", "service/api"):
+        assert first_line(snapshot, question).startswith(
+            f"api is ready, but others cannot use it: http://api:80/health {meaning}"
+        )
+
+
+def test_a_problem_in_the_gate_does_not_blame_the_server() -> None:
+    """A file that the gate cannot read is not the server's fault."""
+    snapshot = waiting_for_api("http://api:80/health: cannot read /token [local]")
+    assert first_line(snapshot, "api") == "api is up."

@@ -10,7 +10,7 @@ import re
 from dataclasses import replace
 
 from ...errors import for_shell
-from ...kubernetes.objects import number, part, text
+from ...kubernetes.objects import number, part, parts, text
 from ...protocols.kube.options import Spec
 from ...targets.groups import leaves
 from ..names import LOCAL
@@ -56,6 +56,8 @@ _MEANINGS = {
     "no-quorum": "has no quorum",
     "auth-required": "requires a login",
     "auth-refused": "refuses the login",
+    "forbidden": "denies access",
+    "redirect": "sends a redirect that the gate does not follow",
     "no-such-database": "does not have the database",
     "missing-object": "does not exist",
     "failed": "has failed",
@@ -68,7 +70,12 @@ _OF_SERVER = (
     *("unexpected-body", "unexpected-status"),
 )
 # With these causes, a web server has answered, but its next version may answer differently.
-WRONG_ANSWERS = ("missing-object", "unexpected-body", "unexpected-status")
+WRONG_ANSWERS = (
+    *("auth-required", "forbidden", "missing-object", "redirect"),
+    *("unexpected-body", "unexpected-status"),
+)
+# With these causes, the attempt has failed before it could involve the server.
+_OF_CLIENT = ("", "ambiguous-name", "local", "mesh", "wildcard", *NO_NAME)
 # With these causes, no server has accepted the connection. Other programs report no cause.
 _NO_CONNECTION = ("", "connect-timeout", "refused", "unreachable")
 # With these causes, a gate has read the objects of a `kube:` target.
@@ -120,7 +127,26 @@ class Symptoms:
             if cause in WRONG_ANSWERS and target.scheme.name.startswith("http"):
                 return replace(reported, advice=_how_to_fetch(cluster, pods[0], port))
             return reported
+        if pods and cause not in _OF_CLIENT:
+            port = services.target_port(service, target.port or 0)
+            return self._disagreement(target, cause, pods[0].server(port))
         return self.reported(target.name, cause) if cause else None
+
+    def _disagreement(self, target: Target, cause: str, server: Container) -> Cause:
+        """Return the cause that the gate cannot use a ready server. The mistake may be on either side."""
+        cluster, owner = self._cluster, self._cluster.subject(server.pod).workload
+        places = listed([owner, *_config_maps(server)], "or")
+        if cause == "forbidden" and target.scheme.name.startswith("http"):
+            found = self.reported(target.name, cause, server)
+            # A request through `port-forward` comes from 127.0.0.1, which an allow-list may accept.
+            check = f"look for an IP allow-list or another access rule in {places}"
+        else:
+            found = self.reported(target.name, cause)
+            check = f"compare the target in {self._waiter} with the settings in {places}"
+        objects = tuple(dict.fromkeys((owner, self._waiter)))
+        return replace(
+            found, objects=objects, advice=f"{cluster.called(owner)} is ready, so {check}"
+        )
 
     def reported(self, name: str, cause: str, server: Container | None = None) -> Cause:
         """Return a cause that only repeats the gate's. `server` is the container that reports the problem, if any."""
@@ -377,6 +403,21 @@ def not_listening(cluster: Cluster, pod: Pod, port: int | str = "") -> Cause:
     other = ASK_AGAIN if has_probe else "if it is only slow, give it a readiness probe"
     advice = f"127.0.0.1 is not enough: it must listen on 0.0.0.0; {other}"
     return Cause("port", sentence, (workload,), _logs(cluster, pod.server(port)), advice)
+
+
+def _config_maps(container: Container) -> list[str]:
+    """Return the ConfigMaps that a container mounts or gets variables from."""
+    mounted = {text(one, "name") for one in parts(container.spec, "volumeMounts")}
+    volumes = (one for one in parts(container.pod.pod, "volumes") if text(one, "name") in mounted)
+    names = (
+        *(text(one, "configMap", "name") for one in volumes),
+        *(text(one, "configMapRef", "name") for one in parts(container.spec, "envFrom")),
+        *(
+            text(one, "valueFrom", "configMapKeyRef", "name")
+            for one in parts(container.spec, "env")
+        ),
+    )
+    return [f"configmap/{name}" for name in dict.fromkeys(names) if name]
 
 
 def _how_to_fetch(cluster: Cluster, pod: Pod, port: int | str) -> str:
