@@ -248,9 +248,10 @@ CAUSES = {
         "problem.",
     ),
     "forbidden": Advice(
-        "The service knows the user, but does not allow this request.",
-        "Grant the permission that the message names. The gate keeps retrying until then. If the target should not "
-        "need any permissions, probe something public, such as a health page.",
+        "The service does not allow this request. In HTTP, this is status 403.",
+        "If the message names a permission, grant it to the user. Otherwise check the access rules of the service "
+        "and of any proxy in front of it: an IP allow-list may lack the pod's address. If the page needs a login, "
+        "add one, or probe a public page. The gate keeps retrying.",
     ),
     "too-few": Advice(
         "There are fewer addresses, objects or ready members than the target requires.",
