@@ -62,7 +62,7 @@ TIMEOUTS = {
     "MySQL": "ERROR 2003 (HY000): Can't connect to MySQL server on 'mq:5672' (110)",
 }
 CRASH = "worker is not up: it keeps crashing with exit status 1."
-DEAF = "worker is not up: rabbitmq runs, but nothing listens on its port 5672."
+DEAF = "worker is not up: rabbitmq runs, but refuses connections to its port 5672."
 
 
 def with_ready_server(log: str, seconds: int = 900) -> Snapshot:

@@ -49,7 +49,7 @@ def waiting_for_api(line: str) -> Snapshot:
         ),
         (
             "api:80: refused the connection [refused]",
-            "web is not up: api runs, but nothing listens on its port 80.",
+            "web is not up: api runs, but refuses connections to its port 80.",
         ),
         (
             "redis://api:80/0: it is loading [starting]",
@@ -467,11 +467,11 @@ READY = "the service api is ready at ADDRESS, but web"
         (ALIAS, SILENT.replace("api", "old"), "old:80, which hostAliases maps to 10.96.250.17,"),
         # These settings are not the reason.
         ({"dnsConfig": {"searches": ["x"]}}, "api:80: no [resolver-timeout]", "the cluster's DNS"),
-        ({"hostNetwork": True}, "api:80: ADDRESS:80 refused [refused]", "api runs, but nothing"),
+        ({"hostNetwork": True}, "api:80: ADDRESS:80 refused [refused]", "api runs, but refuses"),
         (
             {"hostAliases": [{"ip": "ADDRESS", "hostnames": ["old"]}]},
             "old:80: ADDRESS:80 refused [refused]",
-            "api runs, but nothing",
+            "api runs, but refuses",
         ),
     ],
 )
@@ -874,7 +874,7 @@ def test_a_wait_for_a_proxy_that_is_not_a_sidecar() -> None:
 @pytest.mark.parametrize(
     ("host", "is_current", "answer"),
     [
-        ("ADDRESS", True, "api runs, but nothing listens on its port 80."),
+        ("ADDRESS", True, "api runs, but refuses connections to its port 80."),
         ("ADDRESS", False, "api:80 seems ready, but web keeps waiting."),
         ("10.1.2.3", True, "api:80 seems ready, but web keeps waiting."),
     ],
@@ -1113,7 +1113,7 @@ def test_nothing_listens_on_a_named_port() -> None:
     snapshot.one("Service", "api")["spec"]["ports"][0]["targetPort"] = "main"
     ports = [{"name": "main", "containerPort": 8080}]
     snapshot.one("Pod", "api")["spec"]["containers"][0]["ports"] = ports
-    assert first_line(snapshot, "web").endswith("nothing listens on its port 8080 (main).")
+    assert first_line(snapshot, "web").endswith("refuses connections to its port 8080 (main).")
 
 
 def crashing_with(line: str, service: str = "rabbitmq") -> Snapshot:
@@ -1245,9 +1245,9 @@ def test_a_young_pod_that_refuses(has_probe: bool) -> None:
 @pytest.mark.parametrize(
     ("stack", "question", "reason"),
     [
-        ("93", "db", "it runs, but nothing listens on its port 5432"),
-        ("93", "service/db", "it runs, but nothing listens on its port 5432"),
-        ("93", "db-6cbfcb444c-hgk2h", "db runs, but nothing listens on its port 5432"),
+        ("93", "db", "it runs, but refuses connections to its port 5432"),
+        ("93", "service/db", "it runs, but refuses connections to its port 5432"),
+        ("93", "db-6cbfcb444c-hgk2h", "db runs, but refuses connections to its port 5432"),
         ("64", "orders", "the service orders has the targetPort 8080"),
         ("64", "service/orders", "the service orders has the targetPort 8080"),
         ("15", "orders", "the selector app=order of the service"),
@@ -1560,3 +1560,14 @@ def test_a_problem_in_the_gate_does_not_blame_the_server() -> None:
     """A file that the gate cannot read is not the server's fault."""
     snapshot = waiting_for_api("http://api:80/health: cannot read /token [local]")
     assert first_line(snapshot, "api") == "api is up."
+
+
+def test_a_server_that_passes_its_probe_only_on_loopback() -> None:
+    """Something does listen on the port, so the first line shows why the probe passes."""
+    snapshot = waiting_for_api(REFUSED)
+    probe = snapshot.one("Pod", "api")["spec"]["containers"][0]["readinessProbe"]
+    probe["exec"]["command"] = ["wget", "-qO-", "http://127.0.0.1:80/"]
+    assert first_line(snapshot, "web") == (
+        "web is not up: api runs, but refuses connections to its port 80 at the pod's IP, "
+        "and its readiness probe checks only 127.0.0.1."
+    )

@@ -13,6 +13,7 @@ from ...errors import for_shell
 from ...kubernetes.objects import number, part, parts, text
 from ...protocols.kube.options import Spec
 from ...targets.groups import leaves
+from .. import containers
 from ..names import LOCAL
 from ..roles import rbac_command
 from . import kube_targets, services
@@ -399,7 +400,11 @@ def not_listening(cluster: Cluster, pod: Pod, port: int | str = "") -> Cause:
     where = f"its port {next(named_ports, port)}" if port else "its port"
     workload = cluster.subject(pod).workload
     has_probe = any("readinessProbe" in one.spec for one in pod.main)
-    sentence = f"{cluster.called(workload)} runs, but nothing listens on {where}"
+    sentence = f"{cluster.called(workload)} runs, but refuses connections to {where}"
+    # A server that listens only on the loopback address still passes such a probe.
+    probe = " ".join(containers.command(part(pod.server(port).spec, "readinessProbe", "exec")))
+    if local := re.search(r"\b(?:127\.0\.0\.1|localhost)\b", probe):
+        sentence += f" at the pod's IP, and its readiness probe checks only {local[0]}"
     other = ASK_AGAIN if has_probe else "if it is only slow, give it a readiness probe"
     advice = f"127.0.0.1 is not enough: it must listen on 0.0.0.0; {other}"
     return Cause("port", sentence, (workload,), _logs(cluster, pod.server(port)), advice)
