@@ -88,3 +88,41 @@ def test_a_second_question_mark(url: str) -> None:
 def test_a_question_mark_in_a_value(url: str) -> None:
     """Passwords and the URLs of pages may contain any text. Other values may contain a ? that starts no parameter."""
     assert len([*leaves(parse(url))]) == 1
+
+
+@pytest.mark.parametrize(
+    ("url", "right"),
+    [
+        ("kafka://db?security.protocol=SSL", "write #tls"),
+        ("elasticsearch://app:hunter22@db?ssl=true", "write #tls"),
+        ("amqp://app:hunter22@db?ssl=true", "use amqps://"),
+        ("pyamqp://db?ssl=1", "use amqps://"),
+        ("redis://db?password=hunter22&ssl=true", "use rediss://"),
+        ("mongodb://db/?ssl_ca_certs=/ca", "add #tls,"),
+        ("mysql://db?useTls=1", "add #tls=require"),
+        ("jdbc:postgresql://db/shop?useSSL=true", "add #tls=require"),
+    ],
+)
+def test_a_request_for_tls_is_not_ignored(url: str, right: str) -> None:
+    """The gate must not send a login in plain text if the URL requests TLS."""
+    with pytest.raises(OperatorError, match=right) as caught:
+        parse(url)
+    assert "hunter22" not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "redis://db?ssl=False",
+        "rediss://db?ssl=true",
+        "amqps://db?ssl=true",
+        "mongodb://db/?tls=true&ssl_ca_certs=/ca",
+        "mongodb+srv://db.example.net/?ssl_ca_certs=/ca",
+        "mysql://db?useTls=1#tls=require",
+        "postgresql://db?sslmode=disable&useSSL=true",
+    ],
+)
+def test_an_unknown_parameter_that_does_not_decide_about_tls(url: str) -> None:
+    """A note is enough if the parameter is off, or if the target specifies whether to use TLS."""
+    (target,) = leaves(parse(url))
+    assert "does not know" in target.notes[0]

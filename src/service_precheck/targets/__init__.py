@@ -501,13 +501,14 @@ class Target(Frozen):
         """Add a sentence for the start of the log."""
         self._set(notes=(*self.notes, text))
 
-    def note_unknown(self, known: Collection[str]) -> None:
-        """Add a note about the parameters in the query that are not `known`. Case does not matter."""
+    def note_unknown(self, known: Collection[str]) -> list[tuple[str, str]]:
+        """Add a note about the parameters in the query that are not `known`, and return them. Ignore case."""
         names = {name.lower() for name in known}
         # A part without a value may be the end of a password.
-        unknown = [name for name, value in self.parameters if value and name.lower() not in names]
+        unknown = [pair for pair in self.parameters if pair[1] and pair[0].lower() not in names]
         if unknown:
-            self.add_note(unknown_note(unknown, self.query))
+            self.add_note(unknown_note([name for name, _ in unknown], self.query))
+        return unknown
 
     def __str__(self) -> str:
         """Return the target with its options, with its secrets masked."""

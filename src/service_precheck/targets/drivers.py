@@ -12,7 +12,7 @@ from ..errors import split_advice
 from ..model import percent_decoded
 from . import Wrong, cut_password, quoted, schemes, second_query, unknown_note
 from .groups import GROUP_OPTIONS, as_member
-from .security import CUT_LOGIN
+from .security import CUT_LOGIN, TLS_OPTIONS, check_unknown_tls
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -145,6 +145,12 @@ def translated(text: str, findings: Findings) -> str:
     names |= {"user"} if address.user else set()
     names |= {"ca"} if "insecure" in names else set()
     missing = [problem for option, problem in address.needs.items() if option not in names]
+    chosen = names | {option.partition("=")[0] for option in address.options}
+    if not scheme.plain and chosen.isdisjoint((*_ABOUT_TLS, "unix-socket")):
+        # A connection string may have no query to take the values from.
+        values = dict(pair.partition("=")[::2] for pair in url.partition("?")[2].split("&"))
+        unknown = [(one, values.get(one, "true")) for one in address.unknown]
+        missing += check_unknown_tls(scheme, unknown)
     for problem in missing:
         findings.add(text, *split_advice(problem))
     if missing:
@@ -258,17 +264,15 @@ def _written(scheme: str, address: Address, given: list[str]) -> str:
 
 # The client's own certificate. It does not decide whether the client checks that of the server.
 _IDENTITY = {"cert", "cert-key", "alpn"}
+# Some schemes use `key` for a key in the data.
+_ABOUT_TLS = {"tls", "cert-key", *(option.name for option in TLS_OPTIONS)} - {"key"}
 
 
 def _without_conflicts(options: list[str], given: list[str]) -> list[str]:
     """Return the options from a URL, except those that options of the user replace."""
-    from .security import TLS_OPTIONS
-
     names = {option.partition("=")[0] for option in given}
-    # Some schemes use `key` for a key in the data.
-    about_tls = {"tls", "cert-key", *(option.name for option in TLS_OPTIONS)} - {"key"}
     if names & {"tls", "insecure", "unix-socket"}:
-        names |= about_tls
-    elif names & (about_tls - _IDENTITY):
+        names |= _ABOUT_TLS
+    elif names & (_ABOUT_TLS - _IDENTITY):
         names |= {"tls", "insecure"}
     return [option for option in options if option.partition("=")[0] not in names]

@@ -14,6 +14,7 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from ..net.stream import Attempt, Stream
     from ..net.tls import Settings
+    from . import Scheme
 
 # The values of these HTTP headers are not secret. If they were masked, the same words would disappear from all
 # messages.
@@ -319,6 +320,25 @@ def wants_tls(target: Target) -> bool:
     return target.option("tls") in (True, "require") or any(
         name in names and value is not False for name, value in target.given
     )
+
+
+def check_unknown_tls(scheme: Scheme, unknown: list[tuple[str, str]]) -> tuple[str, ...]:
+    """Return a mistake if one of the `unknown` parameters of a URL without TLS may request TLS.
+
+    The message does not name the parameter, because it may be the rest of a password.
+    """
+    tls = scheme.option("tls")
+    for name, value in unknown:
+        is_on = value.lower() not in ("", "0", "false", "no", "off", "none", "disable", "disabled")
+        if tls and tls is not TLS:
+            # These drivers prefer TLS anyway. A setting such as `sslfactory` does not require it.
+            is_on = value.lower().startswith(("1", "true", "yes", "on", "require", "verify"))
+        if is_on and ("ssl" in name.lower() or "tls" in name.lower()):
+            right = "add #tls" if tls is TLS else "add #tls=require"
+            right = right if tls else f"use {scheme.name}s://"
+            wrong = "the gate does not know a parameter with ssl or tls in its name"
+            return (f"{wrong}, and might connect without TLS; {right}, or remove the parameter",)
+    return ()
 
 
 def check_tls_choice(target: Target) -> tuple[str, ...]:

@@ -10,6 +10,7 @@ from ...targets.security import (
     TLS_OPTIONS,
     check_login,
     check_needs_login,
+    check_unknown_tls,
 )
 
 OPTIONS = (
@@ -72,7 +73,7 @@ def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     if mistake := second_query(target.query):
         return (mistake,)
-    target.note_unknown((*QUERY, *_HARMLESS))
+    unknown = target.note_unknown((*QUERY, *_HARMLESS))
     spec = Spec(target)
     mechanisms = {value.lower() for name, value in target.parameters if name.lower() in QUERY}
     if any(mechanisms) and "plain" not in mechanisms and not spec.external:
@@ -84,6 +85,8 @@ def check(target: Target) -> tuple[str, ...]:
         *check_login(target, user_alone=spec.external),
         *check_needs_login(target, _NEED_LOGIN, path, certificate=spec.external),
     ]
+    if not target.scheme.plain:
+        errors += check_unknown_tls(target.scheme, unknown)
     vhost = target.path[1:]
     # Celery writes the default vhost, which is named `/`, with a second slash: `amqp://broker//`.
     if "/" in vhost and vhost != "/":

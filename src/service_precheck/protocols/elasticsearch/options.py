@@ -70,8 +70,11 @@ def is_pattern(name: str) -> bool:
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    target.note_unknown(())
     errors = [*check_login(target)]
+    if target.query:
+        errors.append(
+            "an elasticsearch: target has no parameters; remove the ? and the text after it, and write #tls for TLS"
+        )
     user = target.text("user") or target.user
     if ":" in user:
         errors.append(COLON_IN_USER)

@@ -72,8 +72,11 @@ class Spec(Frozen):
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     spec = Spec(target)
-    target.note_unknown(())
     errors = [*security.check_login(target)]
+    if target.query:
+        errors.append(
+            "a kafka: target has no parameters; remove the ? and the text after it, and write #tls for TLS"
+        )
     if spec.mechanism and not spec.user:
         errors.append("#mechanism= needs a user; add #user=NAME")
     errors += [

@@ -145,11 +145,13 @@ def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     if mistake := second_query(target.query):
         return (mistake,)
-    target.note_unknown((*QUERY, *_HARMLESS, *_REPLACED))
+    unknown = target.note_unknown((*QUERY, *_HARMLESS, *_REPLACED))
     spec, query = Spec(target), _parameters(target)
     # If the gate does not support the login mechanism, the user may not need a password.
     supported = spec.mechanism in ("", *MECHANISMS)
     wrong = [*security.check_login(target, user_alone=not supported)]
+    if not (spec.tls or target.flag("srv") or "false" in (query.get("tls"), query.get("ssl"))):
+        wrong += security.check_unknown_tls(target.scheme, unknown)
     wrong += [
         f"?{name}= is not supported; use {option}"
         for name, option in _REPLACED.items()
