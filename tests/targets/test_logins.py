@@ -72,3 +72,13 @@ def test_an_at_sign_that_only_some_drivers_accept(url: str) -> None:
     (target,) = leaves(parse(url))
     assert target.password == "a@b"
     assert "write %40" in target.notes[0]
+
+
+@pytest.mark.parametrize("scheme", ["kafka", "etcd", "cassandra", "amqp", "postgresql", "http"])
+def test_a_login_for_each_host(scheme: str) -> None:
+    """The first host must not vanish in the password. With %40, such a password is possible."""
+    with pytest.raises(OperatorError, match="a login for each") as caught:
+        parse(f"{scheme}://app:Zq1@a:1,app:Zq2@b:2")
+    assert "Zq" not in str(caught.value)
+    (target,) = leaves(parse(f"{scheme}://app:Zq1%40a:1,app:Zq2@b:2"))
+    assert target.password == "Zq1@a:1,app:Zq2"

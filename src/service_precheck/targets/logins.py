@@ -25,10 +25,17 @@ def reject_ambiguous(text: str, authority: str, findings: Findings) -> bool:
     name, _, driver = start.removeprefix("db+").partition("+")
     name = schemes.ALIASES.get(name, name)
     # Java's drivers usually get the login in parameters. In Go's DSNs, the password ends at the network.
-    if name not in _WITH_DRIVERS or prefix.startswith("jdbc") or "tcp(" in rest or "unix(" in rest:
+    if "tcp(" in rest or "unix(" in rest:
+        return False
+    login = authority.rpartition("@")[0]
+    if "," in login.partition("@")[2]:
+        # In `app:X@a,app:Y@b`, the first host would become a part of the password.
+        right = "write one login, before the first host; in a password, write @ as %40"
+        findings.add(text, "the URL seems to contain a login for each of several hosts", right)
+        return True
+    if name not in _WITH_DRIVERS or prefix.startswith("jdbc"):
         return False
     url = rest.partition("#")[0]
-    login = authority.rpartition("@")[0]
     if name in _SQL and (driver or start.startswith("db+")):
         differs = _login_for_sqlalchemy(url) != login
     else:
