@@ -378,3 +378,11 @@ def test_any_reply(value: dict[str, object], spec: Spec) -> None:
         error_reply = ServerError("seen", Response(status, "", (), 0), value, b"")
         causes.add(errors.explain(error_reply, logged_in=False).verdict.cause)
     assert causes <= set(CAUSES)
+
+
+def test_an_index_as_the_path(pages: ScriptedHTTP, ask: Ask) -> None:
+    """If the server rejects a request below the target's path, the hint names the option for an index."""
+    pages.on("*", exception("illegal_argument_exception", "unrecognized parameter: [timeout]", 400))
+    verdict = ask(f"elasticsearch://127.0.0.1:{pages.port}/orders")
+    assert "#index=NAME" in verdict.hint
+    assert "not a reply" not in verdict.seen

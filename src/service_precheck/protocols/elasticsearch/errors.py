@@ -20,8 +20,8 @@ LONGEST = 200
 RETRY_WITHOUT_LOGIN = 30.0
 
 
-def explain(error: ServerError, *, logged_in: bool) -> NotReady:
-    """Return the exception for an error that the server returned."""
+def explain(error: ServerError, *, logged_in: bool, has_path: bool = False) -> NotReady:
+    """Return the exception for an error that the server returned. `has_path` refers to the target."""
     kind, message = _message(error)
     seen = f"{error.seen}: {message}" if message else error.seen
     status = error.response.status
@@ -61,6 +61,11 @@ def explain(error: ServerError, *, logged_in: bool) -> NotReady:
         hint = "check the service behind the proxy that returned this"
     if cause or status >= 500:
         return error.response.blocked(cause or "not-ready", seen, hint)
+    if has_path:
+        hint = (
+            "the target's path must be the root of the API; for an index, write #index=NAME instead"
+        )
+        return blocked("protocol", seen, hint)
     return blocked("protocol", f"{seen}, which is not a reply of Elasticsearch")
 
 

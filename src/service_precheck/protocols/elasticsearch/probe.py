@@ -46,7 +46,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     except ServerError as error:
         from .errors import explain
 
-        raise explain(error, logged_in=bool(login)) from error
+        raise explain(error, logged_in=bool(login), has_path=target.path != "/") from error
 
 
 def _check(client: Client, spec: Spec) -> str:
