@@ -386,3 +386,12 @@ def test_an_index_as_the_path(pages: ScriptedHTTP, ask: Ask) -> None:
     verdict = ask(f"elasticsearch://127.0.0.1:{pages.port}/orders")
     assert "#index=NAME" in verdict.hint
     assert "not a reply" not in verdict.seen
+
+
+def test_a_read_block_gets_a_note(ask: Ask) -> None:
+    """An index that blocks reads is ready, and the verdict mentions the block."""
+    index = {"state": "open", "settings": {"index": {"blocks": {"read": "true"}}}}
+    response = reply({**HEALTH, "metadata": {"indices": {"orders": index}}})
+    cause, seen = verdict_on(response, ask, "#index=orders")
+    assert not cause
+    assert seen.endswith("reads are blocked: orders has index.blocks.read")

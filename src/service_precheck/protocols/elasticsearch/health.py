@@ -44,6 +44,15 @@ def check_state(spec: Spec, state: Json, name: str, peer: str) -> str:
     return f"index {shown} and {len(closed) - 1} more are closed"
 
 
+def note_reads(state: Json) -> str:
+    """Return a note for the ready verdict if an index blocks reads, or else an empty text."""
+    indexes = nested(state, "metadata", "indices")
+    for index in indexes:
+        if nested(indexes, index, "settings", "index", "blocks").get("read") in ("true", True):
+            return f"reads are blocked: {printable(index, 80)} has index.blocks.read"
+    return ""
+
+
 def check_writes(spec: Spec, state: Json, name: str, written: list[str], peer: str) -> str:
     """Look for blocks on the cluster, and on the indexes in `written`, which receive the writes to `name`.
 

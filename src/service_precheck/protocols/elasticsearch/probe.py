@@ -21,7 +21,7 @@ from ...model import Verdict, ready
 from ...targets import NOBODY, Scheme, Target
 from ...targets.security import try_tls_files, wants_tls
 from .client import MOST_STATE, Client, ServerError, nested, quoted
-from .health import check_health, check_state, check_writes
+from .health import check_health, check_state, check_writes, note_reads
 from .login import read_login
 from .options import OPTIONS, Spec, check, is_pattern
 
@@ -55,6 +55,7 @@ def _check(client: Client, spec: Spec) -> str:
     for name in spec.indexes or ("",) * spec.writable:
         state = client.get(_state_path(name), MOST_STATE)
         notes.append(check_state(spec, state, name, client.peer))
+        notes.append(note_reads(state))
         written = _written(client, spec, name, nested(state, "metadata", "indices"))
         notes.append(check_writes(spec, state, name, written, client.peer))
     health = client.get(_health_path(spec.indexes))
