@@ -82,3 +82,22 @@ def test_a_login_for_each_host(scheme: str) -> None:
     assert "Zq" not in str(caught.value)
     (target,) = leaves(parse(f"{scheme}://app:Zq1%40a:1,app:Zq2@b:2"))
     assert target.password == "Zq1@a:1,app:Zq2"
+
+
+@pytest.mark.parametrize(
+    ("url", "has_note"),
+    [
+        ("mongodb://app:a+b@db", True),
+        ("mongodb+srv://app:a+b@db.example.net", True),
+        ("mongodb://a+b:a%2Bb@db", True),
+        ("mongodb://app:a%2Bb@db/?appName=a+b", False),
+        ("postgresql+psycopg2://app:a+b@db/shop", False),
+        ("redis://:a+b@db", False),
+        ("amqp://app:a+b@db", False),
+    ],
+)
+def test_a_plus_sign(url: str, has_note: bool) -> None:
+    """The gate keeps a + in a login, as SQLAlchemy, redis-py and Kombu do. PyMongo reads it as a space."""
+    (target,) = leaves(parse(url))
+    assert target.password == "a+b"
+    assert ["%2B" in note for note in target.notes] == [True] * has_note

@@ -337,7 +337,8 @@ def _target(text: str, findings: Findings, *, translated: bool) -> Node | None:
 def _has_ambiguous_login(text: str, rest: str, findings: Findings) -> bool:
     """Return True after adding a mistake about an `@` that may end the login. `rest` follows the scheme."""
     authority = rest.partition("/")[0].partition("?")[0]
-    if text.count("@") <= ("@" in authority) or _precedes_url(rest, ",;| "):
+    is_plain = text.count("@") <= ("@" in authority) and "+" not in authority.rpartition("@")[0]
+    if is_plain or _precedes_url(rest, ",;| "):
         return False
     from .logins import reject_ambiguous
 

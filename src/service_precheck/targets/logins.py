@@ -1,7 +1,8 @@
 """Decide whether the login in a driver's URL has only one reading.
 
 For the gate, the login ends at the last `@` before the first `/`, `?` or `#`. Some drivers end it elsewhere, and so
-may the author of a password that is not encoded. The gate loads this module only for a URL with a further `@`.
+may the author of a password that is not encoded. The gate loads this module only for a URL with a further `@`,
+or with a `+` in its login.
 """
 
 from __future__ import annotations
@@ -51,6 +52,12 @@ def reject_ambiguous(text: str, authority: str, findings: Findings) -> bool:
         # The URL does not name its driver, and those of Go and Node read it as the gate does.
         drivers = "libpq and SQLAlchemy end" if name == "postgresql" else "SQLAlchemy ends"
         findings.notes.append(f"{drivers} the password at its first @; write %40 in a password")
+    if name == "mongodb" and "+" in login:
+        # The URL does not name its driver, and percent-encoding gives a + no special meaning.
+        findings.notes.append(
+            "PyMongo reads a + in the login as a space, but the gate does not; "
+            "write %2B for a plus sign, or %20 for a space"
+        )
     return False
 
 
