@@ -93,3 +93,24 @@ def test_mistakes(text: str, words: str) -> None:
     with pytest.raises(OperatorError) as caught:
         grammar.parse(text)
     assert reports(caught.value, words)
+
+
+@pytest.mark.parametrize(
+    ("replies", "is_gone"),
+    [
+        ((SERVING, status(5, "no shop")), True),
+        ((SERVING, described("shop"), status(5, "no shop")), False),
+        ((SERVING, status(7, "no")), False),
+        ((status(5, "unknown service"),), False),
+        ((reply(protobuf.number(1, 3)),), False),
+    ],
+)
+def test_proof_that_a_namespace_is_gone(
+    replies: tuple[Reply, ...], is_gone: bool, ask: Ask
+) -> None:
+    """Only the reply to DescribeNamespace is proof. A server that is not a frontend knows no namespaces."""
+    with Server(Scripted(*replies)) as server:
+        text = f"temporal://{server.address}/shop"
+        verdict = ask(text)
+    (target,) = grammar.leaves(grammar.parse(text))
+    assert (verdict.cause in target.scheme.gone and not verdict.stale) == is_gone

@@ -21,7 +21,8 @@ def explain(error: StatusError, subject: str, *, logged_in: bool) -> NotReady:
     verdict = error.verdict
     if error.code == NOT_FOUND:
         seen = f"{verdict.seen}: its health service does not know {subject}"
-        return NotReady(verdict.replace(seen=seen))
+        # The server may still be starting, so this does not prove that the service is gone.
+        return NotReady(verdict.replace(seen=seen, stale=True))
     # An error that comes from a proxy already has a hint. It proves nothing about the health service.
     if error.code == UNIMPLEMENTED and not verdict.hint:
         seen = f"{verdict.seen}: it has no health service (grpc.health.v1)"

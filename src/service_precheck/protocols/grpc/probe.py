@@ -7,7 +7,7 @@ of `grpc.health.v1.Health/Check`, which most servers answer from memory.
 
 from __future__ import annotations
 
-from ...errors import blocked
+from ...errors import NotReady
 from ...model import Verdict, printable, ready
 from ...net import grpc, protobuf
 from ...targets import Scheme, Target
@@ -68,7 +68,8 @@ def check_health(
         seen = f"{client.peer} reports {state} for {subject}"
         if state != "SERVING":
             cause = "missing-object" if state == "SERVICE_UNKNOWN" else "not-ready"
-            raise blocked(cause, seen)
+            # A server that is still starting may not know the service yet, so this does not prove that it is gone.
+            raise NotReady(Verdict(cause, seen, stale=True))
         if further is not None:
             seen += f", {further(client, fields)}"
         client.goodbye()

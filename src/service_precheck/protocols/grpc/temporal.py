@@ -10,7 +10,7 @@ from __future__ import annotations
 from ...errors import NotReady, blocked
 from ...model import Verdict, percent_decoded, printable
 from ...net import grpc, protobuf
-from ...targets import Scheme, Target
+from ...targets import NOBODY, Scheme, Target
 from ...targets.security import TLS, TLS_OPTIONS
 from . import options
 from .probe import check_health
@@ -103,6 +103,7 @@ SCHEMES = (
             *("not-ready", "missing-object", "unsupported", "overloaded"),
             *("auth-required", "auth-refused", "forbidden"),
         ),
+        gone=(*NOBODY, "missing-object"),
         options=(
             *(row for row in options.OPTIONS if row.name != "service"),
             TLS,

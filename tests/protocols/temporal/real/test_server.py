@@ -75,6 +75,16 @@ def test_a_new_namespace(name: str, server: Temporal, ask: Ask) -> None:
     server.call("StartWorkflowExecution", b"".join(protobuf.text(*one) for one in fields))
 
 
+def test_a_deleted_namespace(server: Temporal, gate: Callable[..., Gate]) -> None:
+    """`not(...)` waits while the namespace exists, and opens after somebody has deleted it."""
+    assert server.cli("operator", "namespace", "create", "-n", "past").returncode == 0
+    server.wait_until(lambda: server.works("past"))
+    running = gate(f"not(temporal://{server.address}/past)")
+    running.wait_output("still")
+    assert server.cli("operator", "namespace", "delete", "-n", "past", "--yes").returncode == 0
+    assert running.wait().status == 0
+
+
 def test_a_deprecated_namespace(server: Temporal, ask: Ask) -> None:
     """A deprecated namespace still exists, but clients cannot start workflows in it."""
     assert server.cli("operator", "namespace", "create", "-n", "old").returncode == 0
