@@ -95,6 +95,15 @@ def test_the_driver_refuses_the_same_records(
         assert look_up(names, text)[0] == driver_accepts(names, text)
 
 
+@pytest.mark.parametrize("record", ["0 0 0 a.shop.example.", "0 0 1 a.stranger.example."])
+def test_an_invalid_record_is_no_proof(names: ScriptedDNS, record: str) -> None:
+    """The servers may still run, so `not(...)` must keep waiting."""
+    names.add(SRV, "SRV", record)
+    resolver = Resolver(Set("shop.svc.cluster.local", servers=(names.address,)))
+    verdict = probe(f"mongodb+srv://{NAME}", Shared(resolver))
+    assert (verdict.cause, verdict.stale) == ("missing-object", True)
+
+
 def test_a_record_without_a_port(names: ScriptedDNS) -> None:
     """No server can use port 0, so the probe does not connect."""
     names.add(SRV, "SRV", "0 0 0 a.shop.example.")

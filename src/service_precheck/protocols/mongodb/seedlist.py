@@ -7,6 +7,7 @@ a TXT record contains parameters for the connection string.
 from __future__ import annotations
 
 from ...errors import NotReady, blocked
+from ...model import Verdict
 from ...net.dns import message
 from ...net.dns.plan import plan
 from ...targets import Target
@@ -61,10 +62,10 @@ def resolved(target: Target, attempt: Attempt) -> Target:
         *_, port, host = record.split(" ")
         if not host.lower().endswith(f".{domain.lower()}"):
             seen = f"the SRV record of {name} lists {host}, which is not in the domain {domain}"
-            raise blocked("missing-object", seen, "drivers refuse such a record; correct it in DNS")
+            raise _invalid(seen, "drivers refuse such a record; correct it in DNS")
         if port == "0":
             seen = f"the SRV record of {name} lists {host} with the port 0"
-            raise blocked("missing-object", seen, "correct it in DNS")
+            raise _invalid(seen, "correct it in DNS")
         hosts.append((f"{host}.", int(port)))
     (first, first_port), *more = hosts
     return Target(
@@ -96,5 +97,10 @@ def _parameters(name: str, attempt: Attempt) -> str:
     if len(found.values) > 1 or any(one not in _IN_TXT for one in names):
         seen = f"{name} has a TXT record that drivers refuse"
         hint = "it may contain only authSource, replicaSet and loadBalanced"
-        raise blocked("missing-object", seen, hint)
+        raise _invalid(seen, hint)
     return text
+
+
+def _invalid(seen: str, hint: str) -> NotReady:
+    """Return the exception for a record that drivers refuse. It does not prove that the servers are gone."""
+    return NotReady(Verdict("missing-object", seen, hint, stale=True))
