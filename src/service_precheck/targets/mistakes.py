@@ -490,6 +490,9 @@ class Explainer:
             self._add("an IPv6 address needs brackets", "put it between [ and ]", corrected)
         elif not host and self._scheme.option("unix-socket") is not None and "sock" in text:
             self._add("the host is missing", f"write {prefix}localhost#unix-socket=PATH")
+        elif host.lower().startswith("%2f") and self._scheme.option("unix-socket") is not None:
+            right = f"write {prefix}localhost#unix-socket=PATH"
+            self._add("the host is the path of a Unix socket", right)
         elif not host:
             corrected = self._with_address(
                 [where], f"HOST{':PORT' if where == ':' else where or port}"

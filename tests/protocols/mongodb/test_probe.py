@@ -370,6 +370,8 @@ def test_connection_strings(rest: str, expected: dict[str, Any]) -> None:
         ("mongodb://a/?directConnection=yes", "the value of ?directConnection= is unknown"),
         ("mongodb://a/?w=1;replicaSet=other", "write & between parameters"),
         ("mongodb://a/?replicaSet=", "?replicaSet= is empty"),
+        ("mongodb://%2Frun%2Fmongodb-27017.sock", "write mongodb://localhost#unix-socket=PATH"),
+        ("mongodb://u:pw@%2frun%2fm.sock/shop", "write mongodb://localhost#unix-socket=PATH"),
         ("mongodb+srv://u:pw@a.example.org/?authsource=&w=1", "?authSource= is empty"),
         ("mongodb://u:pw@a/?readPreference=any", "the value of ?readPreference= is unknown"),
         ("mongodb://a/?replicaSet=rs0#replica-set=rs1", "name different sets"),
