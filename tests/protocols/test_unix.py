@@ -74,7 +74,10 @@ def test_a_path_without_a_listening_stream_socket(folder: Path, ask: Ask) -> Non
         remove(path)
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as datagrams:
         datagrams.bind(str(path))
-        assert ask(f"unix://{path}").cause == "protocol"
+        verdict = ask(f"unix://{path}")
+        assert verdict.cause == "protocol"
+        assert verdict.hint.endswith(f"write file://{path}")
+        assert ask(f"file://{path}").ready
 
 
 def test_an_unusable_path_is_local(folder: Path, ask: Ask) -> None:

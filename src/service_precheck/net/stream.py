@@ -718,7 +718,8 @@ def _unix_failure(path: str, error: OSError) -> tuple[str, str, str]:
     if code == errno.EAGAIN:
         return "overloaded", f"the connection queue of {path} is full", ""
     if code in (errno.ENOTSOCK, errno.EPROTOTYPE):
-        return "protocol", f"{path} is not a stream socket", ""
+        hint = f"to wait only until it exists, write file://{path}"
+        return "protocol", f"{path} is not a stream socket", hint
     return "local", f"cannot connect to {path}: {os.strerror(code) if code else error}", ""
 
 
