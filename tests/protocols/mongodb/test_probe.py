@@ -323,6 +323,7 @@ def parsed(text: str) -> Target:
     [
         ("", {"source": "admin", "mechanism": ""}),
         ("/shop", {"source": "shop"}),
+        ("/shop.orders", {"source": "shop"}),
         ("/sh%6Fp?authSource=users", {"source": "users"}),
         ("/?authSource=%24external", {"source": "$external"}),
         ("/?authMechanism=PLAIN&tls=true", {"source": "$external", "mechanism": "PLAIN"}),

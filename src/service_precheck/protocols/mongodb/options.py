@@ -103,8 +103,9 @@ class Spec(Frozen):
         query = _parameters(target)
         mechanism = query.get("authmechanism", "").upper()
         # Like drivers, use authSource, or else the database in the path, or else the default of the
-        # mechanism.
-        source = query.get("authsource", "") or percent_decoded(target.path.removeprefix("/"))
+        # mechanism. For PyMongo, a dot in the path starts the name of a collection.
+        database = percent_decoded(target.path.removeprefix("/")).partition(".")[0]
+        source = query.get("authsource", "") or database
         user = target.text("user") or target.user
         direct = query.get("directconnection") == "true" or bool(target.text("unix-socket"))
         # With a login, the target requires the same as a driver. A direct connection has no preference.
