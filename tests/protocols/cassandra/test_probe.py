@@ -186,6 +186,12 @@ def test_queries(replies: dict[str | int, Reply], cause: str, words: str, ask: A
     assert words in verdict.seen
 
 
+def test_only_the_schema_proves_that_a_table_is_gone(ask: Ask) -> None:
+    """If the node rejects a read of a table that it lists, `not(...)` must keep waiting."""
+    assert verdict_on(ask, {"SELECT token(": error(0x2200, "no")}, "/shop#table=orders").stale
+    assert not verdict_on(ask, {"SELECT kind": VOID}, "/shop#table=orders").stale
+
+
 def test_one_part_is_missing(ask: Ask) -> None:
     """If only some parts of a table are not readable, the verdict shows how many."""
     last = 'SELECT token("a", "b""c") FROM "shop"."orders" WHERE token("a", "b""c") = 5'

@@ -5,7 +5,8 @@ See section 9 of `native_protocol_v4.spec`.
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
+from ...errors import NotReady
+from ...model import Verdict
 from .client import (
     BAD_CREDENTIALS,
     BOOTSTRAPPING,
@@ -55,4 +56,5 @@ def explain(error: ServerError, spec: Spec, doing: str = "") -> NotReady:
             hint += "; the keyspace must have replicas in this node's data center"
     elif cause == "forbidden" and spec.table:
         hint = f"GRANT SELECT ON {spec.keyspace}.{spec.table} TO {spec.user}"
-    return blocked(cause, seen, hint)
+    # A query can be invalid although its table exists. Only the schema proves that a table is gone.
+    return NotReady(Verdict(cause, seen, hint, stale=error.code == INVALID))
