@@ -155,6 +155,15 @@ def test_not_explains_that_its_member_may_still_be_there(sim: Simulation) -> Non
     assert state.verdict.seen == "is starting, so it may still be there"
 
 
+@pytest.mark.parametrize("cause", ["missing-object", "no-such-database"])
+def test_not_never_advises_to_create_its_member(sim: Simulation, cause: str) -> None:
+    """If a scheme does not accept a missing object as proof, the hint explains why the gate waits."""
+    sim.returns("a", Verdict(cause, "has no database", "create it"))
+    (state,) = sim.run("not(x://a)", timeout=3.0).states
+    assert state.verdict is not None
+    assert state.verdict.hint.startswith("this does not prove that it is gone")
+
+
 def test_not_ignores_a_stale_refusal(sim: Simulation) -> None:
     """A refusal proves nothing if the probe saw only a part of the target."""
     sim.returns("a", DOWN.replace(stale=True))

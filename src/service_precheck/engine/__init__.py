@@ -132,7 +132,13 @@ def group_verdict(group: Group, ready: bool, members: tuple[State, ...]) -> Verd
             return Verdict(None, f"{seen}, so it is gone")
         if verdict.ready:
             return Verdict("not-ready", f"{verdict.seen}, so it is still there", verdict.hint)
-        return verdict.replace(seen=f"{verdict.seen}, so it may still be there")
+        # The usual hint is to create the object, but the operator wants it to be gone.
+        is_missing = verdict.cause in ("missing-object", "no-such-database")
+        hint = "this does not prove that it is gone; see not(...) in docs/targets.md"
+        seen = f"{verdict.seen}, so it may still be there"
+        return verdict.replace(
+            seen=seen, hint=hint if is_missing and not verdict.stale else verdict.hint
+        )
     good = [member.name for member in members if member.ready]
     count = f"{len(good)} of {len(members)} ready"
     if ready:
