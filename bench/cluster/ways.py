@@ -5,7 +5,7 @@
 | ours           | the gate                                                                         |
 | `NOTHING`      | nothing                                                                          |
 | nslookup loop  | one container that waits for one name after another                              |
-| wait4x         | one container for each target, one after another                                 |
+| wait4x         | one container for each command line that it needs, one after another             |
 
 The loop can wait only for names. wait4x has no groups, roles or quorums. Instead, it waits for:
 
@@ -122,8 +122,17 @@ def names(targets: Node) -> list[str]:
 
 
 def commands(targets: Node) -> list[list[str]]:
-    """Return the closest equivalent command lines of wait4x, without duplicates."""
-    return list(map(list, dict.fromkeys(tuple(words) for words in _asked(targets))))
+    """Return the closest equivalent command lines of wait4x, as few as possible.
+
+    One command line can have several addresses of one protocol, except for DNS. Each page has its own condition.
+    """
+    lines: dict[tuple[str, ...], list[str]] = {}
+    for words in dict.fromkeys(map(tuple, _asked(targets))):
+        if words[0] in ("tcp", "mysql"):
+            lines.setdefault(words[:1], [words[0]]).append(words[1])
+        else:
+            lines[words] = list(words)
+    return list(lines.values())
 
 
 def _asked(node: Node) -> Iterator[list[str]]:

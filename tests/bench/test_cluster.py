@@ -209,8 +209,8 @@ def inits(each: Object) -> list[Object]:
 def test_other_programs_get_similar_targets() -> None:
     """The programs that replace the gate wait for similar targets.
 
-    The nslookup loop waits for each name once. wait4x runs in one container for each target. It cannot check
-    roles, quorums or `any` groups, so it makes the most similar checks that it supports.
+    The nslookup loop waits for each name once. wait4x gets all ports in one container, and all logins in
+    another. It cannot check roles, quorums or `any` groups, so it makes the most similar checks that it supports.
     """
     orders = workload(rewritten(objects("mysql"), NSLOOKUP), "orders")
     (loop,) = inits(orders)
@@ -218,16 +218,17 @@ def test_other_programs_get_similar_targets() -> None:
         f"{name}.namespace.svc" for name in ("mysql-0.mysql", "mysql-1.mysql", "mysql-read")
     ]
     orders = workload(rewritten(objects("mysql"), WAIT4X), "orders")
-    first = inits(orders)[0]
-    dsn = "app:$(MYSQL_PWD)@tcp(mysql-0.mysql.namespace.svc:3306)/shop"
-    assert first["args"] == ["mysql", dsn, "--timeout", "0"]
+    (first,) = inits(orders)
+    hosts = ("mysql-0.mysql", "mysql-1.mysql", "mysql-read")
+    logins = [f"app:$(MYSQL_PWD)@tcp({host}.namespace.svc:3306)/shop" for host in hosts]
+    assert first["args"] == ["mysql", *logins, "--timeout", "0"]
     assert [each["name"] for each in first["env"]] == ["MYSQL_PWD"]
     hdfs = rewritten(objects("hdfs"), WAIT4X)
     words = [" ".join(each["args"]) for each in inits(workload(hdfs, "namenode")) if is_gate(each)]
-    assert sum(each.startswith("tcp zookeeper-") for each in words) == 3
-    assert sum(each.startswith("tcp journal-") for each in words) == 3
+    (ports,) = (each for each in words if each.startswith("tcp "))
+    assert (ports.count(" zookeeper-"), ports.count(" journal-")) == (3, 3)
     assert sum(each.startswith("dns A journal-") for each in words) == 3
-    assert len(words) == 9
+    assert len(words) == 4
     copy = workload(hdfs, "copy")
     assert "backoffLimit" not in copy["spec"]
     active, operational = (each["args"] for each in inits(copy))
