@@ -911,6 +911,9 @@ def rules_besides_role(*things: Json) -> list[str]:
         ("kubectl wait pod/zk-0 --for condition=PodScheduled", []),
         ("kubectl wait pod/zk-0 --for=condition=Ready=false", []),
         ("kubectl wait pod/zk-0 --for=delete", []),
+        ("kubectl wait pod -l app=zk --for=condition=Ready", ["error cycle"]),
+        ("kubectl wait pod -l app=zk --for=condition=PodScheduled", []),
+        ("kubectl wait --for=condition=Ready=false pods --selector=app=zk", []),
     ],
 )
 def test_a_wait_for_a_pod_of_a_statefulset(wait: str, rules: list[str]) -> None:

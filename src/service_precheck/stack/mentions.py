@@ -267,12 +267,12 @@ def _objects(words: str, stack: Stack, workload: Workload) -> Iterator[str]:
         is_wait = re.search(r"kubectl.* (?:wait|rollout status) |wait[-_]for\S* (?:job|serv)", line)
         for word, name, selector in _OBJECT.findall(line):
             kind = "service" if word == "endpoints" else getattr(built_in(word), "name", "")
+            option = "#exists" if kind == "pod" and _NOT_FOR_READY.search(line) else ""
             if selector and kind == "pod":
                 for one in _selected(selector, namespace, stack):
-                    yield _kube(one.kind.lower(), namespace, one.name, workload)
+                    yield _kube(one.kind.lower(), namespace, one.name, workload) + option
             elif name and (is_wait or stack.named(kind, namespace, name)):
-                only_exists = kind == "pod" and _NOT_FOR_READY.search(line)
-                yield _kube(kind, namespace, name, workload) + "#exists" * bool(only_exists)
+                yield _kube(kind, namespace, name, workload) + option
 
 
 def _selected(selector: str, namespace: str, stack: Stack) -> Iterator[Workload]:
