@@ -47,6 +47,8 @@ _REWRITES = tuple(
 _COUNTER = re.compile(
     r"\bfor (\w+) in (?:(\d+(?: \d+){0,99})|(?:\$\(seq |\{)(\d\d?)(?: |\.\.)(\d\d?)[)}]) ?[;\n]"
 )
+# `db-$i.db`, a pod of the Service `db`
+_SOME_POD = re.compile(r"(?<![\w.-])[\w-]+-\$\{?\w+\}?\.([\w-]+)")
 _NAME = r"[a-z0-9][a-z0-9-]*(?:\.[a-z0-9][a-z0-9-]*)*"
 _HOST = re.compile(
     rf"(?:\b(?P<scheme>\w+)://|(?<![\w./$}})%*-]))(?P<host>{_NAME})\.?"
@@ -130,22 +132,22 @@ def expanded(words: str, values: Mapping[str, str]) -> str:
 
 def in_command(words: str, stack: Stack, workload: Workload) -> list[Target]:
     """Return the objects and hosts in a command."""
-    words = _rewritten(words, workload)
+    words = _rewritten(words, stack, workload)
     hosts = (host for host, _ in _hosts(words, stack, workload))
     return _targets([*_objects(words, stack, workload), *hosts])
 
 
 def of_clients(words: str, stack: Stack, workload: Workload) -> list[Target]:
     """Return the objects and hosts in a command that a known client or waiter takes as its target."""
-    words = _rewritten(words, workload)
+    words = _rewritten(words, stack, workload)
     requests = re.findall(r"\b(?:kubectl|oc|curl|wget|wait[-_]for\S*) [^\n;|&]*", words)
     hosts = (host for host, start in _hosts(words, stack, workload) if _is_target(words[:start]))
     return _targets([*_objects("\n".join(requests), stack, workload), *hosts])
 
 
-def on_localhost(words: str, workload: Workload) -> list[Target]:
+def on_localhost(words: str, stack: Stack, workload: Workload) -> list[Target]:
     """Return the targets of known clients and waiters in their own pod, unless the command may start a server."""
-    words = _rewritten(words, workload)
+    words = _rewritten(words, stack, workload)
     if _STARTS_SERVER.search(words):
         return []
     return _targets(
@@ -166,12 +168,18 @@ def _is_target(before: str) -> bool:
     return bool(_BEFORE_TARGET.fullmatch(command)) and not _UNTIL_GONE.search(before)
 
 
-def _rewritten(words: str, workload: Workload) -> str:
+def _rewritten(words: str, stack: Stack, workload: Workload) -> str:
     """Return a command without the parts that would mislead the search."""
     words = re.sub(r"\$\(cat \S+/serviceaccount/namespace\)", workload.namespace, words)
     for pattern, replacement in _REWRITES:
         words = pattern.sub(replacement, words)
-    return _unrolled(words)
+
+    def without_pod(found: re.Match[str]) -> str:
+        # Any pod of a Service needs this Service. Among peers, the wait depends on the number of the pod.
+        service = stack.services.get((workload.namespace, found[1]))
+        return found[1] if service and not service.selects(workload) else found[0]
+
+    return _SOME_POD.sub(without_pod, _unrolled(words))
 
 
 def _unrolled(words: str) -> str:

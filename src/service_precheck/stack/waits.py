@@ -372,7 +372,9 @@ def _guessed(container: Json, where: str, stack: Stack, workload: Workload) -> I
             targets = in_variables(own, stack, workload)
     if where == INIT:
         local = [
-            one for one in on_localhost(words, workload) if late_listener(workload, name, one.port)
+            one
+            for one in on_localhost(words, stack, workload)
+            if late_listener(workload, name, one.port)
         ]
         found, targets = found + local, targets + local
     does_wait = does_wait and not _GOES_ON.search(script)
