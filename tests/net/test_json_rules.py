@@ -176,6 +176,12 @@ def test_comparisons(text: str, accepted: bool | None) -> None:
             (text, "contains an operator that is not supported")
             for text in ('.a !== "B"', ".a != B && .c", ".a != B or .c != D", "a:!(B|C)", "a:!~B")
         ),
+        *(
+            (f".a {sign} {right}", "not an expression")
+            for sign in ("==", "!=")
+            for right in (".b", "$.b", "5 and .b", "4+1", "[]", "{}", "1 | not", '"\\(.b)"', "")
+        ),
+        *((f".a{operator}.b > 1", "in quotes") for operator in ("+", "-", "/", "%", "//")),
         ("a:>nan", "> needs a number"),
         ('a:"b', "does not end at its closing quote"),
         ('.a == "b" and .c == "d"', "does not end at its closing quote"),

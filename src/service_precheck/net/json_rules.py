@@ -14,8 +14,8 @@ _SIGNS = ("==", "!=", "<=", ">=", "=", "!", "<", ">")
 # Operators of other languages, which can be in a text only if it has quotes. Base64 may end with `==`.
 _OPERATORS = ("&&", " ==", " !=")
 _ENDS_NAME = frozenset("[.:=!<>")
-# Characters that other tools use for wildcards, filters and pipes. In quotes, they are part of a name.
-_SPECIAL = "|*?(){},'\" "
+# Characters that other tools use for wildcards, filters, pipes and sums. In quotes, they are part of a name.
+_SPECIAL = "|*+%?(){},'\" "
 # A parsed document can take up 40 times as much memory as its text. So only one thread at a time parses one.
 _parsing = Lock()
 
@@ -51,6 +51,14 @@ class Rule(Frozen):
             raise ValueError(f"a dot or a colon is missing before {rest!r}")
         sign = {"": "=" if rest else "", "==": "=", "!": "!="}.get(written, written)
         texts, bare = _read_texts(comparison.removeprefix(written).strip()) if sign else ((), ())
+        if written in ("==", "!=") and not _is_constant(texts, bare):
+            right = (
+                "put a text in quotes, write PATH:A|B for A or B, PATH.length:0 for an empty list"
+            )
+            raise ValueError(
+                f"{written} needs one number, word or text without escapes, not an expression; "
+                f"{right}, or repeat the option for each condition"
+            )
         if sign[:1] in ("<", ">") and (len(texts) > 1 or _number(texts[0]) is None):
             literal = f'for a text that starts with {sign[0]}, write {path}:"{comparison}"'
             raise ValueError(f"{sign} needs a number; {literal}")
@@ -183,7 +191,9 @@ def _read_name(text: str) -> tuple[str, str]:
     name = text[:end].rstrip().replace("\\.", ".")
     if not name:
         raise ValueError("the path lacks a name")
-    if strange := next((c for c in _SPECIAL if c in name), ""):
+    # Many names contain - or /. At the end of a name, they are operators: `.total-.done`.
+    last = name[-1] if name[-1] in "-/" else ""
+    if strange := next((c for c in (*_SPECIAL, "//") if c in name), last):
         only = "a path contains only names and indexes such as [0]"
         raise ValueError(f"{only}; put a name with {strange!r} in quotes")
     return name, text[end:]
@@ -211,6 +221,14 @@ def _read_texts(text: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
         text = text.lstrip()
         if not more:
             return tuple(texts), tuple(bare)
+
+
+def _is_constant(texts: tuple[str, ...], bare: tuple[str, ...]) -> bool:
+    """Return True for one number, word or text in quotes. In jq, anything else would be an expression."""
+    text = texts[0]
+    if len(texts) > 1 or "\\" in text:
+        return False
+    return not bare or text.isidentifier() or _number(text) is not None
 
 
 def _number(text: str) -> int | float | None:
