@@ -32,7 +32,7 @@ def accepts(text: str) -> bool | None:
     """Return whether a rule accepts its value in TOP, or None if there is no such value."""
     rule = Rule(text)
     try:
-        return rule.accepts(rule.look(TOP))
+        return bool(rule.accepts(rule.look(TOP)))
     except LookupError:
         return None
 
@@ -139,6 +139,11 @@ def test_paths(path: str, found: str | None) -> None:
         ("items:>0", False),
         ("items.length:>1", True),
         (".items | length >= 3", False),
+        (".status | length == 2", True),
+        (".my-db | length > 0", True),
+        (".count | length > 0", None),
+        (".my-db != null", True),
+        (".items == null", False),
         ("status.length:2", None),
         ("pipe:'a | length'", True),
     ],
@@ -203,7 +208,7 @@ def test_any_rule(text: str) -> None:
         return
     samples: tuple[object, ...] = (None, True, 1, 1.5, "a", [], {})
     for value in samples:
-        assert rule.accepts(value) in (True, False)
+        assert rule.accepts(value) in (True, False, None)
     assert rule.path
     assert rule.expected()
 
@@ -222,7 +227,7 @@ def test_any_rule(text: str) -> None:
 )
 def test_the_whole_document(text: str, good: bytes, bad: bytes) -> None:
     """`$` and `.` mean the whole document, as in JSONPath and jq."""
-    assert [values(page, (text,))[0][2] for page in (good, bad)] == [True, False]
+    assert [bool(values(page, (text,))[0][2]) for page in (good, bad)] == [True, False]
 
 
 def test_a_text_in_quotes_is_not_a_number() -> None:

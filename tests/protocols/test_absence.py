@@ -42,6 +42,21 @@ def test_missing_page_is_gone(pages: ScriptedHTTP, status: int) -> None:
     assert is_gone(f"{pages.url}/")
 
 
+def test_value_that_cannot_be_compared_is_not_gone(pages: ScriptedHTTP, tmp_path: Path) -> None:
+    """Only a value that refutes the rule is a proof, in a page and in a file."""
+    body = b'{"lock": {"by": "x"}, "jobs": [1], "d": "99.5", "c": "-3", "no": null, "n": NaN}'
+    pages.on("/", page(200, body))
+    (tmp_path / "state").write_bytes(body)
+    for target in (f"{pages.url}/", f"file://{tmp_path}/state"):
+        for rule in (
+            *(".lock!=null", ".lock | length > 0", "lock.length:>0", "lock:x", "jobs:![]"),
+            *("jobs.id", "d:>90", "c:<0", "no:!x", "no:<1", "n:>0", "other:!x", "other:null"),
+        ):
+            assert not is_gone(f"{target}#json={rule}"), rule
+        for rule in (".no!=null", "no.by:x", "other", "other:x", "c:>0", ".other | length > 0"):
+            assert is_gone(f"{target}#json={rule}"), rule
+
+
 def test_missing_text_is_gone(pages: ScriptedHTTP) -> None:
     """If a target requires a text or a value, a page without it proves that it is gone. A page that the gate
     cannot read proves nothing."""

@@ -133,7 +133,7 @@ def test_json_needs_each_value(tmp_path: Path, ask: Ask) -> None:
     target = f"file://{file}#json=count:>0#json=data.version"
     for content, seen in (
         ('{"count": 0}', f"in {file}, count is 0, expected > 0"),
-        ('{"count": "\\u001b[2J"}', f"in {file}, count is \\x1b[2J, expected > 0"),
+        ('{"count": "-3"}', f"in {file}, count is -3, expected > 0"),
         ('{"count": 3}', f"the JSON in {file} has no data.version"),
     ):
         file.write_text(content)
@@ -141,6 +141,15 @@ def test_json_needs_each_value(tmp_path: Path, ask: Ask) -> None:
         assert (verdict.cause, verdict.seen, verdict.stale) == ("unexpected-body", seen, False)
     file.write_text('{"count": 3, "data": {"version": 1}}\n')
     assert ask(target).ready
+
+
+def test_json_shows_a_text_that_is_not_a_number(tmp_path: Path, ask: Ask) -> None:
+    """The message calls the value a text, and escapes it."""
+    file = tmp_path / "state.json"
+    for text, shown in (("99.5", "99.5"), ("\\u001b[2J", "\\x1b[2J")):
+        file.write_text(f'{{"count": "{text}"}}')
+        seen = ask(f"file://{file}#json=count:>0").seen
+        assert seen == f'in {file}, count is the text "{shown}", expected > 0'
 
 
 def test_json_in_a_half_written_file_proves_nothing(tmp_path: Path, ask: Ask) -> None:

@@ -26,10 +26,11 @@ class Rule(Frozen):
     `path` is the text that leads to the value, and `steps` contains its names and indexes. `sign` is `=`, `!=`,
     `<`, `<=`, `>` or `>=`, or empty if the value only has to exist. `texts` contains the alternatives to compare
     the value with. For `<` and `>`, this is one number. `numbers` contains the alternatives that are numbers
-    without quotes.
+    without quotes. `counts` is True if the path ends with jq's `| length`.
     """
 
-    __slots__ = ("numbers", "path", "sign", "steps", "texts")
+    __slots__ = ("counts", "numbers", "path", "sign", "steps", "texts")
+    counts: bool
     numbers: tuple[int | float, ...]
     path: str
     sign: str
@@ -39,11 +40,11 @@ class Rule(Frozen):
     def __init__(self, text: str) -> None:
         """Raise ValueError if the text is not a rule."""
         text = _without_braces(text.strip())
-        # In jq, the length of a list is `.items | length`.
         before, pipe, after = text.partition(" | length")
-        if pipe and not any(sign in before for sign in (":", *_SIGNS)):
-            text = f"{before.removesuffix('.')}.length{after}"
-        steps, rest = _read_path(text)
+        counts = bool(pipe) and not any(sign in before for sign in (":", *_SIGNS))
+        steps, rest = _read_path(before if counts else text)
+        if counts:
+            rest = (rest + after).lstrip()
         path = text[: len(text) - len(rest)].strip()
         comparison = rest.removeprefix(":").lstrip()
         written = next((sign for sign in _SIGNS if comparison.startswith(sign)), "")
@@ -63,10 +64,13 @@ class Rule(Frozen):
             literal = f'for a text that starts with {sign[0]}, write {path}:"{comparison}"'
             raise ValueError(f"{sign} needs a number; {literal}")
         numbers = tuple(number for number in map(_number, bare) if number is not None)
-        self._set(path=path, steps=steps, sign=sign, texts=texts, numbers=numbers)
+        self._set(path=path, steps=steps, sign=sign, texts=texts, numbers=numbers, counts=counts)
 
     def look(self, value: object) -> object:
-        """Return the value at the path in a JSON document. Raises LookupError if there is none."""
+        """Return the value at the path in a JSON document.
+
+        Raises KeyError or IndexError if it is missing, and LookupError if the path does not fit a value's type.
+        """
         for step in self.steps:
             if isinstance(value, list) and str(step).isdecimal():
                 value = value[int(str(step)[:9])]
@@ -75,29 +79,43 @@ class Rule(Frozen):
             elif isinstance(value, dict) and isinstance(step, str):
                 value = value[step]
             else:
-                raise LookupError(self.path)
-        return value
+                raise (KeyError if value is None else LookupError)(self.path)
+        if not self.counts:
+            return value
+        if isinstance(value, list | dict | str | None):
+            return len(value or "")
+        raise LookupError(self.path)
 
-    def accepts(self, value: object) -> bool:
-        """Return True if the rule allows a value. Without a sign, it allows all but null and false, like `jq -e`."""
+    def accepts(self, value: object) -> bool | None:
+        """Return whether the rule allows a value, or None if it cannot compare the value.
+
+        Without a sign, it allows all but null and false, like `jq -e`.
+        """
         if not self.sign:
             return value is not None and value is not False
         if self.sign in ("=", "!="):
+            if isinstance(value, list | dict):
+                return self.sign == "!=" if self.texts == ("null",) else None
             is_equal = shown(value) in self.texts or (
                 not isinstance(value, bool) and value in self.numbers
             )
-            # Null, a list and an object differ from every text, so this shows nothing about the state.
-            is_comparable = isinstance(value, str | int | float)
-            return is_equal if self.sign == "=" else not is_equal and is_comparable
+            if self.sign == "=":
+                return is_equal
+            # Null differs from every text, so this shows nothing about the state.
+            return None if value is None and not is_equal else not is_equal
         # Some servers return numbers as texts. Two texts such as 1.9 and 1.10 may be versions, not numbers.
-        number = _number(value) if isinstance(value, str) and value.isdecimal() else value
+        is_whole = isinstance(value, str) and value.removeprefix("-").isdecimal()
+        number = _number(str(value)) if is_whole else value
         limit = _number(self.texts[0])
         assert limit is not None
         if isinstance(number, bool) or not isinstance(number, int | float):
-            return False
+            return None
         if number == limit:
             return "=" in self.sign
-        return number < limit if self.sign[0] == "<" else number > limit
+        if number < limit or number > limit:
+            return (number < limit) == (self.sign[0] == "<")
+        # The value is NaN.
+        return None
 
     def expected(self) -> str:
         """Return what the rule allows, as a part of a sentence."""
@@ -107,23 +125,31 @@ class Rule(Frozen):
         return sign + " or ".join(text or "empty" for text in self.texts)
 
 
-def values(document: bytes, texts: tuple[str, ...]) -> list[tuple[Rule, str | None, bool]]:
+def values(document: bytes, texts: tuple[str, ...]) -> list[tuple[Rule, str | None, bool | None]]:
     """Return the rule for each text, the value that it finds in a JSON document, and whether it accepts the value.
 
-    A missing value is None. Raises ValueError if the document is not JSON.
+    A missing value is None. The last item is None if the document neither meets nor refutes the rule.
+    Raises ValueError if the document is not JSON.
     """
     from . import json
 
     rules = [Rule(text) for text in texts]
-    found: list[tuple[Rule, str | None, bool]] = []
+    found: list[tuple[Rule, str | None, bool | None]] = []
     with _parsing:
         top = json.parse(document)
         for rule in rules:
             try:
                 value = rule.look(top)
-                found.append((rule, shown(value), rule.accepts(value)))
+            except (KeyError, IndexError):
+                # A missing value meets no rule. It refutes only the rules that null refutes.
+                is_refuted = rule.accepts(0 if rule.counts else None) is False
+                found.append((rule, None, False if is_refuted else None))
             except LookupError:
-                found.append((rule, None, False))
+                found.append((rule, None, None))
+            else:
+                accepted = rule.accepts(value)
+                is_text = accepted is None and isinstance(value, str)
+                found.append((rule, f'the text "{value}"' if is_text else shown(value), accepted))
         # Free the memory before another thread parses a document.
         del top
     return found

@@ -130,11 +130,14 @@ def _compare(path: str, rules: tuple[str, ...]) -> list[str]:
     except ValueError as error:
         raise _unreadable(f"{path} is not JSON, or is not complete yet") from error
     for rule, value, accepted in values:
+        if accepted:
+            continue
         if value is None:
-            raise blocked("unexpected-body", f"the JSON in {path} has no {rule.path}")
-        if not accepted:
+            seen = f"the JSON in {path} has no {rule.path}"
+        else:
             state = f"{rule.path} is {printable(value, 80) or 'empty'}"
-            raise blocked("unexpected-body", f"in {path}, {state}, expected {rule.expected()}")
+            seen = f"in {path}, {state}, expected {rule.expected()}"
+        raise _unreadable(seen) if accepted is None else blocked("unexpected-body", seen)
     return [f"{rule.path} is {rule.expected()}" for rule, _, _ in values]
 
 

@@ -66,10 +66,12 @@ def _compare(
     found = []
     for rule, value, accepted in values:
         if value is None:
-            raise _unexpected(response, page, f"{seen}, but its JSON has no {rule.path}")
+            missing = _unexpected(response, page, f"{seen}, but its JSON has no {rule.path}")
+            raise _unreadable(missing.verdict.seen, "") if accepted is None else missing
         state = f"{rule.path} is {printable(value, 80) or 'empty'}"
         if not accepted:
-            raise blocked("unexpected-body", f"{seen}, but {state}, expected {rule.expected()}")
+            seen = f"{seen}, but {state}, expected {rule.expected()}"
+            raise _unreadable(seen, "") if accepted is None else blocked("unexpected-body", seen)
         found.append(state)
     return ", ".join(found)
 
