@@ -162,9 +162,10 @@ CAUSES = {
     ),
     "unexpected-body": Advice(
         "The reply does not contain the expected text or value.",
-        "The message quotes the beginning of the reply. Compare it with `#contains=`, `#json=` or "
-        "`#expect=`, including upper and lower case and spaces. The gate searches only the first "
-        "64 KiB of a page.",
+        "Compare the reply with `#contains=`, `#json=` or `#expect=`, including upper and lower case and "
+        "spaces. For `#json=`, the message shows the value that differs. Otherwise, it quotes the "
+        "beginning of a reply, but never of a file. The gate searches only the first 64 KiB of a page, 1 "
+        "MiB of a file, and 4 KiB of a TCP reply.",
     ),
     "redirect": Advice(
         "The server sends a redirect that the gate does not follow. It leads to another host, port or "
