@@ -253,3 +253,32 @@ def test_control_characters_in_records_are_escaped(names: ScriptedDNS) -> None:
     seen = probe("dns://text.example#type=TXT", names).seen
     assert seen.isprintable()
     assert "\\x1b[31m\\x00\\u202e" in seen
+
+
+def test_expect_compares_addresses_not_their_spelling(names: ScriptedDNS, tmp_path: Path) -> None:
+    """Every spelling of an IPv6 address matches, in the target and in the hosts file."""
+    names.add(DB, "AAAA", "fd00::1", "::ffff:10.0.0.1")
+    for text in ("fd00:0::1", "FD00:0:0:0:0:0:0:0001", "::ffff:10.0.0.1", "::ffff:a00:1"):
+        assert probe(f"dns://db.shop#expect={text}", names).ready
+    hosts = tmp_path / "hosts"
+    hosts.write_text("FD00:0::2 six.example\n")
+    assert probe("dns://six.example#expect=fd00::2", names, hosts=hosts).ready
+
+
+@pytest.mark.parametrize(
+    ("options", "words"),
+    [
+        ("#expect=10.0.0.1|10.0.0.2", "is not one value"),
+        ("#type=CNAME#expect=a.test|b.test", "is not one value"),
+        ("#expect=a.test", "is not an IP address"),
+        ("#type=A#expect=10.0.0", "is not an IP address"),
+        ("#type=A#expect=fd00::1", "write #type=AAAA"),
+        ("#type=AAAA#expect=10.0.0.1", "write #type=A"),
+        ("#type=SRV#expect=db.test", "is not an SRV record"),
+    ],
+)
+def test_expect_refuses_an_impossible_value(options: str, words: str) -> None:
+    """A value that no record can have would make `not(...)` ready at once."""
+    with pytest.raises(OperatorError) as raised:
+        grammar.parse(f"dns://db.shop{options}")
+    assert reports(raised.value, words)

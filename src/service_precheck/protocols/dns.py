@@ -55,12 +55,32 @@ _OPTIONS = (
 
 
 def check(target: Target) -> tuple[str, ...]:
-    """Return the mistake if one `expect` contains several addresses or names."""
-    for text in target.texts("expect"):
-        if "," in text and target.text("type") != "TXT":
+    """Return the mistake if no record can have a value in `expect`. Otherwise, `not(...)` would always be ready."""
+    record = target.text("type")
+    for text in target.texts("expect") if record != "TXT" else ():
+        if "," in text:
             each = "".join(f"#expect={value.strip()}" for value in text.split(","))
             return (f"#expect={text} is not one value; write {each}",)
+        if "|" in text:
+            return (f"#expect={text} is not one value; write one target for each, in any(...)",)
+        if problem := _problem(text, record):
+            return (f"#expect={text} {problem}",)
     return ()
+
+
+def _problem(text: str, record: str) -> str:
+    """Return why a record of this type cannot have the value, or an empty text if it can."""
+    if record == "SRV":
+        words = text.split(" ")
+        if len(words) != 4 or not all(word.isdecimal() for word in words[:3]):
+            return "is not an SRV record; write PRIORITY WEIGHT PORT TARGET"
+    elif net.is_address(text):
+        needed = "AAAA" if ":" in text else "A"
+        if record not in ("", needed):
+            return f"is not a value of #type={record}; write #type={needed}"
+    elif record in ("", "A", "AAAA"):
+        return "is not an IP address; write one like 10.0.0.1, or use #type=CNAME for an alias"
+    return ""
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -110,11 +130,13 @@ def _find(target: Target, attempt: Attempt, rtypes: tuple[int, ...]) -> Found:
 def _missing(expected: tuple[str, ...], values: list[str], record: str) -> list[str]:
     """Return the expected values that the name does not have.
 
-    Except in TXT records, upper and lower case count as equal, and a final dot is ignored.
+    Except in TXT records, upper and lower case count as equal, and a final dot is ignored. All spellings of
+    an IPv6 address count as equal.
     """
     if record == "TXT":
         return [text for text in expected if text not in values]
-    return [text for text in expected if text.removesuffix(".").lower() not in values]
+    present = {net.one_spelling(value) for value in values}
+    return [text for text in expected if net.one_spelling(text.removesuffix(".")) not in present]
 
 
 def _describe(found: Found, values: list[str], record: str) -> str:
