@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import ast
+import asyncio
 from pathlib import Path
 
 import pytest
 
+from service_precheck import wait, wait_async
 from tests.library.test_library import run_python
 from tests.protocols.test_exec import alive, python, shell, wait_until
 
@@ -113,3 +115,22 @@ def test_a_command_ends_without_the_application(limit: str, leave: str, tmp_path
     )
     assert "Error" not in ran.stderr
     wait_until(lambda: not alive(int(file.read_text())))
+
+
+@pytest.mark.parametrize("ending", ["return", "cancel"])
+def test_a_command_ends_with_the_call(tmp_path: Path, ending: str) -> None:
+    """When a call ends, its command and the command's children are killed long before their time limit."""
+    pids = tmp_path / "pids"
+    script = f"sleep 1000 & echo $$ $! > {pids}.new; mv {pids}.new {pids}; wait"
+    target = shell(script) + "#attempt-timeout=60s"
+
+    async def cancel() -> None:
+        call = asyncio.create_task(wait_async(target))
+        await asyncio.to_thread(wait_until, pids.exists)
+        call.cancel()
+
+    if ending == "cancel":
+        asyncio.run(cancel())
+    else:
+        wait(f"any({target}, {shell(f'test -e {pids}')})")
+    wait_until(lambda: not any(alive(int(pid)) for pid in pids.read_text().split()))

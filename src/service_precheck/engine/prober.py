@@ -216,6 +216,7 @@ class Prober:
             attempt.kept, attempt.lifetime = leaf.kept, leaf.lifetime
             attempt.sends_login = leaf.target.has_login
             attempt.note = note
+            attempt.is_abandoned = lambda: self._workers.closed
             if leaf.wanted:
                 # Only a new look-up proves that a target is gone.
                 attempt.since, attempt.reuses_addresses = leaf.checked, True

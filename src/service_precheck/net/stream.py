@@ -99,7 +99,7 @@ class Attempt:
     kept connections open before it closed them (`Stream.check_stays_open`). `sends_login()` returns True if
     the target contains a login. `note` writes a sentence to the gate's log at once.
     `accepted` lists the servers that have accepted a connection, and `mysql_servers` those that have sent MySQL's
-    greeting.
+    greeting. `is_abandoned()` returns True once the gate or the monitor has ended, so that nobody needs the verdict.
 
     Two fields allow an attempt to use earlier look-ups. `since` is the time of the target's last verdict: if another
     target's look-up of the same name has failed since then, this counts. `reuses_addresses` lets `connect` try the
@@ -109,6 +109,7 @@ class Attempt:
     __slots__ = (
         *("accepted", "cancelled", "deadline", "kept", "lifetime", "note", "reuses_addresses"),
         *("mysql_servers", "sends_login", "several_hosts", "shared", "since", "started"),
+        "is_abandoned",
     )
 
     def __init__(self, deadline: float, shared: Shared) -> None:
@@ -119,6 +120,7 @@ class Attempt:
         self.accepted: list[str] = []
         self.mysql_servers: list[str] = []
         self.cancelled: Callable[[], bool] | None = None
+        self.is_abandoned: Callable[[], bool] = lambda: False
         self.kept: Kept | None = None
         self.lifetime = 0.0
         self.sends_login: Callable[[], bool] = lambda: False
@@ -142,7 +144,7 @@ class Attempt:
         share.started = now
         share.several_hosts = self.several_hosts
         share.sends_login = self.sends_login
-        share.note = self.note
+        share.note, share.is_abandoned = self.note, self.is_abandoned
         share.accepted, share.mysql_servers = self.accepted, self.mysql_servers
         share.reuses_addresses = self.reuses_addresses
         return share

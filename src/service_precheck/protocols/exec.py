@@ -12,7 +12,7 @@ import _signal
 from ..command import SECRET_WORDS, Command, keep_variables
 from ..errors import NotReady, blocked, suggestion
 from ..model import Secrets, Verdict, keep_secret, percent_decoded, printable, ready, redacted
-from ..net import child_environment
+from ..net import child_environment, monotonic
 from ..targets import TEXT, Option, Scheme, Target, password_start, quoted
 
 TYPE_CHECKING = False
@@ -20,6 +20,8 @@ if TYPE_CHECKING:
     from ..net.stream import Attempt
 
 LONGEST_LINE = 300
+# While a command runs, check at this interval, in seconds, whether anybody still needs its result.
+LOOK = 0.25
 # Shells and programs such as `timeout` use the statuses from here on if they could not run a command, or if a
 # time limit or a signal ended it.
 LEAST_UNFINISHED = 124
@@ -81,7 +83,9 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     variables = child_environment()
     command = Command(path, target.texts("arg"), variables, attempt.deadline)
     try:
-        ended = command.wait(attempt.deadline)
+        ended = False
+        while not ended and monotonic() < attempt.deadline and not attempt.is_abandoned():
+            ended = command.wait(min(attempt.deadline, monotonic() + LOOK))
     finally:
         status = command.end()
     if command.output:
