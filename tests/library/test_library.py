@@ -462,3 +462,10 @@ def test_a_url_of_sqlalchemy() -> None:
     """The advice must not lead to a masked password."""
     with pytest.raises(TypeError, match="render_as_string"):
         check(SimpleNamespace(render_as_string=str))  # type: ignore[arg-type]
+
+
+def test_a_state_is_true_only_if_it_is_ready() -> None:
+    """`all(outcome.states)` notices a target that is not ready. Its verdict is still true, unlike None."""
+    states = check("exec:///bin/true", "exec:///bin/false").states
+    assert [bool(state) for state in states] == [True, False]
+    assert all(state.verdict for state in states)

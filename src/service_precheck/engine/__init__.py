@@ -80,6 +80,9 @@ class State(Frozen):
         """The cause if the dependency is not ready. None if it is ready, or if there is no verdict yet."""
         return self.verdict.cause if self.verdict is not None and not self.ready else None
 
+    def __bool__(self) -> bool:
+        return self.ready
+
 
 class Outcome(Frozen):
     """How a wait ended: the gate's exit status, the seconds it took, and the state of each dependency."""
