@@ -311,9 +311,13 @@ class Explainer:
             # The comma may follow an option.
             targets = re.split(r",\s*(?=\w+://)", self._text)
         if len(targets) > 1:
-            right = "write each of them as an argument or a line of its own"
+            # The message shows only this advice if the targets may contain a secret.
+            right = "write each of them as an argument or a line of its own, or any(A, B) if one is enough"
             group = for_shell(f"any({', '.join(targets)})")
             whole = f"{suggestion(*targets)} as separate arguments or lines, or {group} if one is enough"
+            if re.search(r";\s*(?:(?:py)?amqps?|rediss?|sentinel)://", front):
+                right = "Celery needs only one of the URLs around a semicolon, so write any(A, B)"
+                whole = right.replace("any(A, B)", group)
             self._findings.add(self._text, "these are several targets", right, whole)
         return len(targets) > 1
 
