@@ -56,6 +56,9 @@ ping db | db:PORT
 ./wait-for-it.sh db:5432 -t 30 | --timeout 30s db:5432
 wait-for-it -h db -p 5432 --timeout=0 -s | db:5432
 wait-for db:5432 | db:5432
+sh entrypoints/wait-for-it.sh db:3306 --timeout=0 | db:3306
+bash ./wait-for-it.sh db:5432 -t 30 | --timeout 30s db:5432
+sh wait_for.sh job migrate | kube://job/migrate
 dockerize -wait tcp://db:5432 -wait http://x/y -timeout 60s | --timeout 60s tcp://db:5432 http://x/y
 dockerize -wait tcp://db:5432 ./start -f x | tcp://db:5432 -- COMMAND
 wait4x tcp a:1 b:2 --timeout 1m | --timeout 1m a:1 b:2

@@ -192,6 +192,8 @@ def _translate(arguments: Sequence[str], grep: str = "") -> list[str]:
             # The gate has one time limit, which does not apply to the application.
             raise Unknown
         return [*time_limit(rest[0]), *targets]
+    if tool == "sh" and rest and _tool(rest[0]) in (*_WAITERS, "k8s-wait-for"):
+        return _translate(rest, grep)
     if tool == "npx" and rest and rest[0] in TOOLS:
         return _translate(rest, grep)
     if grep and (tool not in TOOLS or "--" in rest):
