@@ -79,7 +79,9 @@ def check(target: Target) -> tuple[str, ...]:
     wrong = [*check_login(target, user_alone=True, password_alone=True)]
     spec = Spec(target)
     if spec.database is None:
-        wrong.append("the database is not a number; use a number, as in redis://cache/3")
+        wrong.append(
+            "the database is not a number; use a number, as in redis://cache/3, or remove the path if it is a prefix for keys"
+        )
     if spec.link and target.text("role") == "primary":
         wrong.append("#link does not work with #role=primary; use #role=replica")
     if spec.sentinel:
