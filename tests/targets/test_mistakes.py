@@ -620,3 +620,12 @@ def test_advice_for_a_drivers_url_keeps_its_database(text: str, advice: str) -> 
     with pytest.raises(OperatorError) as caught:
         parse(text)
     assert {mistake.right for mistake in caught.value.mistakes} == {advice}
+
+
+@pytest.mark.parametrize("kind", ["not", "any"])
+def test_a_comma_that_cuts_off_a_required_path(kind: str) -> None:
+    """The advice names `%2C` even if the member is not valid without the rest."""
+    messages = told(f"{kind}(redis+sentinel://a:1,b:2/main)")
+    assert messages[-1].endswith("for the URL write %2C")
+    assert "http://" not in "".join(messages)
+    parse(f"{kind}(redis+sentinel://a:1%2Cb:2/main)")

@@ -253,13 +253,17 @@ class GroupReader:
     def _check_comma(self, node: Node | None, member: str) -> None:
         """Stop if the comma just read may belong to the member before it, not to the group."""
         after = self._text[self._at : self._end(1)]
-        if not isinstance(node, Target) or not after.strip() or after[0] == " " or "(" in after:
+        if isinstance(node, Group) or not after.strip() or after[0] == " " or "(" in after:
+            return
+        # A URL that ends at its host may have a mistake only because the comma has cut off its path.
+        where = member.partition("://")[2]
+        if node is None and not (where and set(where).isdisjoint("/?#")):
             return
         # A URL starts a member, unless it may continue a list, as in `#arg=--peers=http://a,http://b`.
-        if "://" in after and "://" not in member.partition("://")[2].rpartition("#")[2]:
+        if "://" in after and "://" not in where.rpartition("#")[2]:
             return
-        part = "option" if "#" in member else "query" if node.query else "URL"
-        if part == "URL" and node.scheme.form == "hosts":
+        part = "option" if "#" in member else "query" if node and node.query else "URL"
+        if part == "URL" and node and node.scheme.form == "hosts":
             wrong = (
                 f"{after!r} can be a member of the group, or another host of the member before it"
             )
