@@ -567,9 +567,11 @@ class Explainer:
 
     def port(self, host: str, port: str) -> None:
         """Explain a port that is missing or wrong."""
-        if self.several_urls() or (port and self._prefix and self._cut_login()):
-            return
         front, separator, rest = self._text.removeprefix(self._prefix).partition("://")
+        # The port is empty if a password starts with a slash.
+        may_be_password = port or (front.startswith(f"{host}:/") and host != "unix")
+        if self.several_urls() or (may_be_password and self._prefix and self._cut_login()):
+            return
         shown = _bracketed(host)
         if not port and self._prefix == "s3://":
             wrong = "s3:// needs the server's host and port before the bucket"

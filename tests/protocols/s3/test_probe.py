@@ -250,3 +250,14 @@ def test_a_proxy_that_answers_head(pages: ScriptedHTTP, ask: Ask) -> None:
     assert ask(f"s3://{KEYS}{pages.address}/uploads/a").cause == "missing-object"
     pages.on("*", page(200), page(200, b"<Contents><Key>a</Key></Contents>", S3))
     assert ask(f"s3://{KEYS}{pages.address}/uploads/a").ready
+
+
+@pytest.mark.parametrize("scheme", ["s3", "s3s", "https"])
+@pytest.mark.parametrize("secret", ["/S3cretab+cd", "/S3cretab/cd"])
+def test_a_secret_key_that_starts_with_a_slash(scheme: str, secret: str) -> None:
+    """The advice is to encode the slash. The access key is not a bucket or a host."""
+    with pytest.raises(OperatorError) as caught:
+        grammar.parse(f"{scheme}://AKIAX:{secret}@minio:9000/uploads")
+    (mistake,) = caught.value.mistakes
+    assert "%2F" in str(mistake)
+    assert "S3cret" not in str(mistake)
