@@ -16,7 +16,8 @@ if TYPE_CHECKING:
 
 _SQL = ("postgresql", "mysql")
 _AMQP = ("amqp", "amqps")
-_WITH_DRIVERS = (*_SQL, *_AMQP, "mongodb", "redis", "rediss")
+_S3 = ("s3", "s3s")
+_WITH_DRIVERS = (*_SQL, *_AMQP, *_S3, "mongodb", "redis", "rediss")
 
 
 def reject_ambiguous(text: str, authority: str, findings: Findings) -> bool:
@@ -74,6 +75,10 @@ def _is_cut(name: str, authority: str, tail: str) -> bool:
     if "@" not in tail or ":" not in authority:
         return False
     login, _, hosts = authority.rpartition("@")
+    if name in _S3:
+        # The name of an object may contain an @, but not that of a bucket. At AWS, the bucket may be in the host.
+        bucket = tail.partition("#")[0].lstrip("/").partition("/")[0]
+        return "@" in bucket and ".amazonaws." not in hosts.lower()
     for host in hosts.split(","):
         _, colon, port = host.rpartition("]")[2].partition(":")
         if colon and not port.isdecimal():

@@ -261,3 +261,15 @@ def test_a_secret_key_that_starts_with_a_slash(scheme: str, secret: str) -> None
     (mistake,) = caught.value.mistakes
     assert "%2F" in str(mistake)
     assert "S3cret" not in str(mistake)
+
+
+@pytest.mark.parametrize("scheme", ["s3", "s3s"])
+def test_a_bucket_with_an_at_sign(scheme: str) -> None:
+    """An `@` in the bucket ends a login whose secret key has a slash. An object's name may contain one."""
+    with pytest.raises(OperatorError) as caught:
+        grammar.parse(f"{scheme}://AKIAX:12/S3cretab+cd@minio:9000/uploads")
+    (mistake,) = caught.value.mistakes
+    assert "%2F" in str(mistake)
+    assert "S3cret" not in str(mistake)
+    grammar.parse(f"{scheme}://{KEYS}minio:9000/uploads/logo@2x.png")
+    grammar.parse(f"{scheme}://{KEYS}uploads.s3.amazonaws.com:443/logo@2x.png")
