@@ -50,11 +50,20 @@ def test_the_signatures_in_the_documentation_of_aws(
 
 @pytest.mark.parametrize("key", ["orders/*", "*/today/", "orders/today.csv"])
 def test_a_star_is_not_a_wildcard(key: str, pages: ScriptedHTTP, ask: Ask) -> None:
-    """The verdict itself explains the star, because `not(...)` shows no hint when it is ready."""
+    """The verdict itself explains the star, and does not prove that the objects are gone."""
     pages.on("*", *([] if key.endswith("/") else [page(404, b"", S3)]), page(200, b"", S3))
     verdict = ask(f"s3://{KEYS}{pages.address}/uploads/{key}")
     assert verdict.cause == "missing-object"
-    assert ("* is not a wildcard" in verdict.seen) == ("*" in key)
+    assert ("* is not a wildcard" in verdict.seen) == verdict.stale == ("*" in key)
+
+
+@pytest.mark.parametrize("key", ["/orders/", "orders//", "orders//today/", "orders/"])
+def test_two_slashes_in_a_row(key: str, pages: ScriptedHTTP, ask: Ask) -> None:
+    """An empty list for such a prefix does not prove that the objects are gone."""
+    pages.on("*", page(200, b"", S3))
+    verdict = ask(f"s3://{KEYS}{pages.address}/uploads/{key}")
+    assert verdict.cause == "missing-object"
+    assert ("two slashes" in verdict.seen) == verdict.stale == (key != "orders/")
 
 
 def test_two_requests(pages: ScriptedHTTP, ask: Ask) -> None:

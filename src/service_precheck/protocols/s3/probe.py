@@ -15,7 +15,7 @@ refuse it. This proves that they answer.
 
 from __future__ import annotations
 
-from ...errors import blocked
+from ...errors import NotReady, blocked
 from ...model import Verdict, printable, ready
 from ...targets import NOBODY, Scheme, Target
 from ...targets.security import NO_LOGIN, TLS_OPTIONS, try_tls_files
@@ -73,13 +73,10 @@ def _check_bucket(client: Client, spec: Spec) -> tuple[Response, str]:
     bucket = "" if spec.in_host else f"/{spec.bucket}"
     shown, name = f"bucket {printable(spec.bucket, 80)}", printable(spec.key, 80)
     listing = (bucket or "/", f"list-type=2&max-keys=1&prefix={quoted(spec.key, b'')}")
-    # This is not a hint, because `not(...)` is ready at once and shows no hints.
-    note = " (* is not a wildcard; end a prefix with a slash instead)" if "*" in spec.key else ""
     if spec.key.endswith("/"):
         response, body = client.get(*listing)
         if b"<Key>" not in body:
-            seen = f"{client.peer}: {shown} has no objects below {name}{note}"
-            raise blocked("missing-object", seen)
+            raise _missing(f"{client.peer}: {shown} has no objects below {name}", spec.key)
         return response, f"{shown} has objects below {name}"
     found = f"object {name} exists" if spec.key else f"{shown} exists"
     path = f"{bucket}/{spec.key}" if spec.key else bucket or "/"
@@ -91,8 +88,19 @@ def _check_bucket(client: Client, spec: Spec) -> tuple[Response, str]:
     if not spec.key or (response.status == 200 and _lists(body, spec.key)):
         return listed, found
     if response.status == 200 or (response.status == 404 and is_s3(response)):
-        raise blocked("missing-object", f"{client.peer}: {shown} has no object {name}{note}")
+        raise _missing(f"{client.peer}: {shown} has no object {name}", spec.key)
     raise ServerError(f"{client.peer} returned {response} for {path}", response, b"")
+
+
+def _missing(seen: str, key: str) -> NotReady:
+    """Return the exception for a missing object. If its name is probably a mistake, it proves nothing."""
+    note = ""
+    if "*" in key:
+        note = " (* is not a wildcard; end a prefix with a slash instead)"
+    elif "//" in f"/{key}":
+        # MinIO ignores the second slash in the name of an object, but not in a prefix.
+        note = " (the path has two slashes in a row; remove one)"
+    return NotReady(Verdict("missing-object", seen + note, stale=bool(note)))
 
 
 def _lists(body: bytes, key: str) -> bool:
