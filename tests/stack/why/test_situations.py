@@ -555,6 +555,30 @@ def test_the_advice_for_a_memory_limit(limit: str) -> None:
     assert ("sets a limit of 160Mi" in answer) == (limit == "160Mi")
 
 
+@pytest.mark.parametrize(
+    ("note", "is_default"),
+    [
+        ("memory limit for container {}", True),
+        ("cpu, memory limit for container {}; cpu limit for container other", True),
+        ("memory request for container {0}; cpu limit for container {0}", False),
+        ("memory limit for container {}-helper", False),
+    ],
+)
+def test_a_memory_limit_from_a_limit_range(note: str, *, is_default: bool) -> None:
+    """The advice explains a limit that the template does not contain."""
+    snapshot = Snapshot.of("09")
+    pod = snapshot.one("Pod", "search")
+    pod["spec"]["containers"][0]["resources"] = {"limits": {"memory": "24Mi"}}
+    (status,) = pod["status"]["containerStatuses"]
+    for state in (status["state"], status["lastState"]):
+        state.get("terminated", {})["reason"] = "OOMKilled"
+    note = f"LimitRanger plugin set: {note.format(status['name'])}"
+    pod["metadata"]["annotations"] = {"kubernetes.io/limit-ranger": note}
+    template = snapshot.one("Deployment", "search")["spec"]["template"]
+    template["spec"]["containers"][0]["resources"] = {}
+    assert ("the default of a LimitRange" in snapshot.text("web")) == is_default
+
+
 @pytest.mark.parametrize("error", ["dial tcp: i/o timeout", "401 Unauthorized"])
 def test_the_advice_for_an_image(error: str) -> None:
     """Pull secrets cannot help if the node does not reach the registry."""

@@ -43,6 +43,8 @@ class Problems(Explainer):
             advice = f"then raise the memory {'limit' if limit else 'request'} in {self._workload}"
             if (new := self._template_limit(container)) not in ("", limit):
                 advice = f"{self._workload} sets a limit of {new}, which this pod does not have; {ASK_AGAIN}"
+            elif not new and self._has_default_limit(container):
+                advice = f"the limit is the default of a LimitRange; set a higher one in {self._workload}"
             return self._step(f"was OOMKilled{which}", self._cause("crash", sentence, advice))
         if reason in WITHOUT_WORDS:
             message = text(container.end, "message").rpartition("process: ")[2]
@@ -92,6 +94,12 @@ class Problems(Explainer):
         specs = parts(self._workload.pod, "initContainers" if container.is_init else "containers")
         spec = next((one for one in specs if text(one, "name") == container.name), {})
         return text(spec, "resources", "limits", "memory")
+
+    def _has_default_limit(self, container: Container) -> bool:
+        """Return True if a LimitRange has set the memory limit of a container."""
+        note = text(self._pod.thing, "metadata", "annotations", "kubernetes.io/limit-ranger")
+        pattern = rf"memory[^;]* limit for (?:init )?container {re.escape(container.name)}(?:;|$)"
+        return bool(re.search(pattern, note))
 
     def _addresses(self, quotes: tuple[str, ...]) -> list[str]:
         """Return a remark for each cluster IP in the lines of a log."""
