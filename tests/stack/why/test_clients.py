@@ -351,7 +351,9 @@ def test_a_monitor_whose_login_fails(
         f"2026-12-25T03:00:05Z down: stock: GET / returned 401 [auth-refused]\n{end}"
     )
     reason = (
-        "stock refuses the login" if is_cause else "the readiness probe of web fails at /readyz"
+        "stock refuses the login of web"
+        if is_cause
+        else "the readiness probe of web fails at /readyz"
     )
     assert first_line(snapshot, "web") == f"web is not up: {reason}."
 
@@ -405,14 +407,14 @@ def test_a_monitor_with_variables(args: list[str], listed: str) -> None:
     """The spec shows the host and the options, so a target from a Secret does not get the blame."""
     log = f"{REFUSED_LOGIN}\nmail: GET / returned 500 [unexpected-status]"
     snapshot = monitoring(log, *args, listed=listed)
-    assert first_line(snapshot, "web") == "web is not up: stock refuses the login."
+    assert first_line(snapshot, "web") == "web is not up: stock refuses the login of web."
 
 
 @pytest.mark.parametrize("args", [[], ["--from", "/etc/needs"], ["$(STOCK)"]])
 def test_a_monitor_whose_targets_only_its_log_shows(args: list[str]) -> None:
     """Targets from Secrets and files count, too."""
     snapshot = monitoring(REFUSED_LOGIN, *args)
-    assert first_line(snapshot, "web") == "web is not up: stock refuses the login."
+    assert first_line(snapshot, "web") == "web is not up: stock refuses the login of web."
 
 
 @pytest.mark.parametrize("args", [[], ["127.0.0.1:80#name=self#on-lost=leave"]])

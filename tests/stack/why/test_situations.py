@@ -45,7 +45,7 @@ def waiting_for_api(line: str) -> Snapshot:
     [
         (
             "postgresql://api:80/shop: wrong password [auth-refused]",
-            "web is not up: postgresql://api:80/shop refuses the login.",
+            "web is not up: postgresql://api:80/shop refuses the login of web.",
         ),
         (
             "api:80: refused the connection [refused]",
@@ -1113,7 +1113,13 @@ def test_the_anti_affinity_of_old_pods() -> None:
     ("value", "where"),
     [
         ("redis:6379", "in deployment/cart"),
-        ("other", "where deployment/cart gets this name, probably in configmap/settings"),
+        (
+            "other",
+            (
+                "where deployment/cart gets this name, probably in configmap/settings; "
+                "variables keep their old values until the pods restart: kubectl rollout restart deployment/cart"
+            ),
+        ),
     ],
 )
 def test_a_host_from_a_configmap(value: str, where: str) -> None:
@@ -1594,4 +1600,19 @@ def test_a_server_that_passes_its_probe_only_on_loopback() -> None:
     assert first_line(snapshot, "web") == (
         "web is not up: api runs, but refuses connections to its port 80 at the pod's IP, "
         "and its readiness probe checks only 127.0.0.1."
+    )
+
+
+def test_the_secrets_of_a_refused_login() -> None:
+    """The advice names the Secrets of both sides. Only a side with variables from them needs a restart."""
+    snapshot = waiting_for_api("http://api:80/health: no [auth-refused]")
+    gate = snapshot.one("Pod", "web")["spec"]["initContainers"][0]
+    gate["env"] = [{"name": "PW", "valueFrom": {"secretKeyRef": {"name": "login", "key": "pw"}}}]
+    spec = snapshot.one("Pod", "api")["spec"]
+    spec["volumes"] = [{"name": "users", "secret": {"secretName": "users"}}]
+    spec["containers"][0]["volumeMounts"] = [{"name": "users"}]
+    (found,) = snapshot.document("web")["causes"]
+    assert found["advice"].endswith(
+        "in deployment/web or secret/login with the settings in deployment/api or secret/users; "
+        "variables keep their old values until the pods restart: kubectl rollout restart deployment/web"
     )

@@ -19,6 +19,7 @@ from .answer import Cause, Subject, immutable, listed, named
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from ...kubernetes.objects import Json
     from ..names import Place
     from ..objects import Service, Workload
     from .cluster import Cluster
@@ -74,10 +75,10 @@ def target_port(service: Service, port: int) -> int | str:
 def no_object(cluster: Cluster, kind: str, namespace: str, name: str, waiter: Workload) -> Cause:
     """Return the cause that a Service, a workload or a claim does not exist. `kind` is in lower case."""
     sentence = f"there is no {kind} {cluster.called(named(kind, namespace, name))}"
-    advice = f"then create it, or correct the wait {_source(waiter, name)}"
+    advice = f"then create it, or correct the wait {_source(cluster, waiter, name)}"
     if near := _similar(cluster, kind, namespace, name):
         sentence += f", but there is {near}"
-        advice = f"then correct the name {_source(waiter, name)}"
+        advice = f"then correct the name {_source(cluster, waiter, name)}"
     elif kind == "job" and (time := cluster.completed(namespace, name)):
         job = cluster.called(named(kind, namespace, name))
         sentence = f"the job {job} succeeded {cluster.since(time)} ago, but no longer exists"
@@ -98,7 +99,7 @@ def _no_service(cluster: Cluster, place: Place, waiter: Workload) -> Cause:
     for one in cluster.stack.workloads:
         governing = text(one.thing, "spec", "serviceName")
         if one.namespace == namespace and governing and name in one.pods:
-            advice = f"then write {name}.{governing} {_source(waiter, name)}"
+            advice = f"then write {name}.{governing} {_source(cluster, waiter, name)}"
             return replace(cause, sentence=f"{name} is a pod, not a service", advice=advice)
     if _similar(cluster, "service", namespace, name):
         return cause
@@ -118,26 +119,47 @@ def _no_service(cluster: Cluster, place: Place, waiter: Workload) -> Cause:
         return cause
     others = [text(one, "metadata", "namespace") for one in found]
     hosts = listed((f"{name}.{other}.svc" for other in others), "or")
-    return replace(cause, advice=f"then create it, or write {hosts} {_source(waiter, name)}")
+    return replace(
+        cause, advice=f"then create it, or write {hosts} {_source(cluster, waiter, name)}"
+    )
 
 
-def _source(waiter: Workload, name: str) -> str:
+def _source(cluster: Cluster, waiter: Workload, name: str) -> str:
     """Return where to correct a name, such as "in deployment/shop". It may come from a ConfigMap or a Secret."""
     specs = [one for one, _ in containers(waiter)]
-    variables = [one for spec in specs for one in parts(spec, "env")]
     words = [word for spec in specs for word in command_of(spec)]
-    words += [text(one, "value") for one in variables]
+    words += [text(one, "value") for spec in specs for one in parts(spec, "env")]
+    sources = variable_sources(specs, ("configMap", "secret"))
+    if not sources or name in re.findall(r"[\w-]+", " ".join(words)):
+        return f"in {waiter}"
+    where = f"where {waiter} gets this name, probably in {listed(sources, 'or')}"
+    return f"{where}{restart_advice(cluster, [waiter])}"
+
+
+def variable_sources(specs: list[Json], kinds: tuple[str, ...]) -> list[str]:
+    """Return the objects that containers get variables from. `kinds` contains "configMap", "secret" or both."""
     references = [one for spec in specs for one in parts(spec, "envFrom")]
-    references += [part(one, "valueFrom") for one in variables]
-    sources = dict.fromkeys(
+    references += [part(one, "valueFrom") for spec in specs for one in parts(spec, "env")]
+    sources = (
         f"{kind.lower()}/{found}"
-        for kind in ("configMap", "secret")
+        for kind in kinds
         for one in references
         if (found := text(one, f"{kind}Ref", "name") or text(one, f"{kind}KeyRef", "name"))
     )
-    if not sources or name in re.findall(r"[\w-]+", " ".join(words)):
-        return f"in {waiter}"
-    return f"where {waiter} gets this name, probably in {listed(sources, 'or')}"
+    return list(dict.fromkeys(sources))
+
+
+def restart_advice(cluster: Cluster, users: list[Workload]) -> str:
+    """Return the end of advice to change a ConfigMap or a Secret that `users` get variables from, or ""."""
+    ways = [
+        cluster.command(one.namespace, f"rollout restart {one}")
+        if one.kind in ("DaemonSet", "Deployment", "StatefulSet")
+        else f"recreate {one}"
+        for one in dict.fromkeys(users)
+    ]
+    if not ways:
+        return ""
+    return f"; variables keep their old values until the pods restart: {listed(ways, 'or')}"
 
 
 def broken_alias(cluster: Cluster, service: Service) -> Cause | None:

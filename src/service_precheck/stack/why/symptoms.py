@@ -136,14 +136,23 @@ class Symptoms:
     def _disagreement(self, target: Target, cause: str, server: Container) -> Cause:
         """Return the cause that the gate cannot use a ready server. The mistake may be on either side."""
         cluster, owner = self._cluster, self._cluster.subject(server.pod).workload
-        places = listed([owner, *_config_maps(server)], "or")
+        is_login = cause in ("auth-refused", "auth-required")
+        kinds = ("configMap", "secret") if is_login else ("configMap",)
+        own_kinds = ("secret",) if is_login else ()
+        places = listed([owner, *_settings(server, kinds)], "or")
         if cause == "forbidden" and target.scheme.name.startswith("http"):
             found = self.reported(target.name, cause, server)
             # A request through `port-forward` comes from 127.0.0.1, which an allow-list may accept.
             check = f"look for an IP allow-list or another access rule in {places}"
         else:
             found = self.reported(target.name, cause)
-            check = f"compare the target in {self._waiter} with the settings in {places}"
+            own = listed([self._waiter, *_settings(self._container, own_kinds)], "or")
+            check = f"compare the target in {own} with the settings in {places}"
+        users = (
+            [self._waiter] if services.variable_sources([self._container.spec], own_kinds) else []
+        )
+        users += [owner] if services.variable_sources([server.spec], kinds) else []
+        check += services.restart_advice(cluster, users)
         objects = tuple(dict.fromkeys((owner, self._waiter)))
         return replace(
             found, objects=objects, advice=f"{cluster.called(owner)} is ready, so {check}"
@@ -155,6 +164,8 @@ class Symptoms:
         sentence = f"{name} {meaning}"
         if cause == "missing-object" and not name.startswith(("http", "file")):
             sentence = f"{name} {_LACKS}"
+        if cause == "auth-refused":
+            sentence += f" of {self._cluster.called(self._waiter)}"
         if name.startswith("not("):
             sentence = f"{name[4:].removesuffix(')')} is still there"
         owner, command = self._waiter, f"precheck causes {cause}"
@@ -410,19 +421,17 @@ def not_listening(cluster: Cluster, pod: Pod, port: int | str = "") -> Cause:
     return Cause("port", sentence, (workload,), _logs(cluster, pod.server(port)), advice)
 
 
-def _config_maps(container: Container) -> list[str]:
-    """Return the ConfigMaps that a container mounts or gets variables from."""
+def _settings(container: Container, kinds: tuple[str, ...]) -> list[str]:
+    """Return the ConfigMaps or Secrets that a container mounts or gets variables from."""
     mounted = {text(one, "name") for one in parts(container.spec, "volumeMounts")}
-    volumes = (one for one in parts(container.pod.pod, "volumes") if text(one, "name") in mounted)
-    names = (
-        *(text(one, "configMap", "name") for one in volumes),
-        *(text(one, "configMapRef", "name") for one in parts(container.spec, "envFrom")),
-        *(
-            text(one, "valueFrom", "configMapKeyRef", "name")
-            for one in parts(container.spec, "env")
-        ),
-    )
-    return [f"configmap/{name}" for name in dict.fromkeys(names) if name]
+    volumes = [one for one in parts(container.pod.pod, "volumes") if text(one, "name") in mounted]
+    files = [
+        f"{kind.lower()}/{name}"
+        for kind in kinds
+        for one in volumes
+        if (name := text(one, kind, "name") or text(one, kind, "secretName"))
+    ]
+    return list(dict.fromkeys(files + services.variable_sources([container.spec], kinds)))
 
 
 def _how_to_fetch(cluster: Cluster, pod: Pod, port: int | str) -> str:
