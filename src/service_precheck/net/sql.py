@@ -20,9 +20,7 @@ def check_row(peer: str, row: tuple[str | None, ...] | None) -> None:
         return
     elif row[0] is None:
         found = "NULL"
-    elif (value := row[0].rstrip(" ")).lower() in _FALSE:
-        found = "false"
-    elif set(row[0]) == {"\0"}:
+    elif (value := row[0].rstrip(" ")).lower() in _FALSE or set(row[0]) == {"\0"}:
         # MySQL sends BIT(n) as bytes.
         found = "false"
     elif set(value.removeprefix("-").replace(".", "", 1)) == {"0"}:

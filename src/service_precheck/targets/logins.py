@@ -26,7 +26,7 @@ def reject_ambiguous(text: str, authority: str, findings: Findings) -> bool:
     prefix, _, start = start.lower().rpartition(":")
     name, _, driver = start.removeprefix("db+").partition("+")
     name = schemes.ALIASES.get(name, name)
-    # Java's drivers usually get the login in parameters. In Go's DSNs, the password ends at the network.
+    # In Go's DSNs, the password ends at the network.
     if "tcp(" in rest or "unix(" in rest:
         return False
     login = authority.rpartition("@")[0]
@@ -35,6 +35,7 @@ def reject_ambiguous(text: str, authority: str, findings: Findings) -> bool:
         right = "write one login, before the first host; in a password, write @ as %40"
         findings.add(text, "the URL seems to contain a login for each of several hosts", right)
         return True
+    # Java's drivers usually get the login in parameters.
     if name not in _WITH_DRIVERS or prefix.startswith("jdbc"):
         return False
     url = rest.partition("#")[0]

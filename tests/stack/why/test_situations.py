@@ -1526,7 +1526,7 @@ def test_a_wrong_port_of_a_service_without_a_selector() -> None:
 
 
 def test_a_likely_backend_without_labels() -> None:
-    """The sentence is complete although there are no labels to list."""
+    """The sentence is complete even if the pods lack labels."""
     snapshot = Snapshot.of("15")
     snapshot.one("Deployment", "orders")["spec"]["template"]["metadata"]["labels"] = {}
     assert "(the pods of orders have no labels)" in first_line(snapshot, "shop")
