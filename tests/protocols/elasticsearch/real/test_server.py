@@ -285,7 +285,8 @@ def test_proxy(
     assert "other-word" not in refused.seen
     wrong_path = ask(f"elasticsearch://127.0.0.1:{nginx.port}/other")
     assert wrong_path.cause == "protocol"
-    assert "not a reply of Elasticsearch" in wrong_path.seen
+    assert "404 Not Found" in wrong_path.seen
+    assert wrong_path.hint.startswith("the target's path must be the root of the API")
     final = run(f"elasticsearch://me:other-word@{proxy}#on-auth-refused=fail")
     assert final.status == 1, final.stderr
 
