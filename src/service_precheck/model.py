@@ -300,19 +300,19 @@ class Verdict(Frozen):
     hint: what the reader can do about it; empty if unknown.
     retry_after: the number of seconds to wait before a retry can be useful; None if unknown.
     final: True if waiting longer cannot change the result. A final success counts even after the target is gone.
-    stale: True if the verdict proves nothing about the dependency itself, because the probe failed or saw only a
-        part of it. Such a verdict never makes `not(...)` ready.
+    inconclusive: True if the verdict proves nothing about the dependency itself, because the probe failed or saw
+        only a part of it. Such a verdict never makes `not(...)` ready.
     age: how many seconds before the probe another target's probe learned this; 0 if the probe itself did.
     shortage: True if the probe could not run, because this process lacks descriptors, sockets, memory or processes.
     """
 
-    __slots__ = ("age", "cause", "final", "hint", "retry_after", "seen", "shortage", "stale")
+    __slots__ = ("age", "cause", "final", "hint", "inconclusive", "retry_after", "seen", "shortage")
     cause: str | None
     seen: str
     hint: str
     retry_after: float | None
     final: bool
-    stale: bool
+    inconclusive: bool
     age: float
     shortage: bool
 
@@ -323,7 +323,7 @@ class Verdict(Frozen):
         hint: str = "",
         retry_after: float | None = None,
         final: bool = False,
-        stale: bool = False,
+        inconclusive: bool = False,
         age: float = 0.0,
         shortage: bool = False,
     ) -> None:
@@ -335,7 +335,7 @@ class Verdict(Frozen):
             hint=escaped(hint),
             retry_after=None if retry_after is None else float(retry_after),
             final=final,
-            stale=stale,
+            inconclusive=inconclusive,
             age=age,
             shortage=shortage,
         )

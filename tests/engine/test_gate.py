@@ -166,7 +166,7 @@ def test_not_never_advises_to_create_its_member(sim: Simulation, cause: str) -> 
 
 def test_not_ignores_a_stale_refusal(sim: Simulation) -> None:
     """A refusal proves nothing if the probe saw only a part of the target."""
-    sim.returns("a", DOWN.replace(stale=True))
+    sim.returns("a", DOWN.replace(inconclusive=True))
     assert sim.run("not(x://a)", timeout=10.0).status == TIMED_OUT
 
 

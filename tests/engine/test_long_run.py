@@ -89,7 +89,9 @@ class Nothing(list[float]):
 def test_half_a_year() -> None:
     """In 180 simulated days of all kinds of verdicts, the engine keeps no more objects than on the first."""
     refused = Verdict("auth-refused", "login refused")
-    ends = [NotReady(Verdict("refused", "the API server refused", stale=True)) for _ in range(60)]
+    ends = [
+        NotReady(Verdict("refused", "the API server refused", inconclusive=True)) for _ in range(60)
+    ]
     with Simulation(takes=0.01) as sim:
         sim.record = Quiet(sim, verbose=False)
         sim.probed = {name: Nothing() for name in "abc"}

@@ -14,7 +14,7 @@ from service_precheck.errors import NotReady, blocked
 from service_precheck.model import Verdict
 from tests.engine.simulated import DOWN, UP, Simulation
 
-AWAY = NotReady(Verdict("refused", "the API server refused", stale=True))
+AWAY = NotReady(Verdict("refused", "the API server refused", inconclusive=True))
 FINAL = Verdict("failed", "can never become ready", final=True)
 COMPLETE = Verdict(None, "is complete", final=True)
 DELETED = Verdict("missing-object", "there is none")
@@ -87,7 +87,9 @@ def test_a_defect_in_a_watch_is_a_verdict(sim: Simulation) -> None:
 def test_stale_verdict_does_not_prove_that_a_target_is_gone(sim: Simulation) -> None:
     """If the API server is unavailable, nobody knows whether the object is gone. So `not(...)` is not
     ready."""
-    sim.reports("a", (0.0, UP), (5.0, AWAY), (5.0, Verdict("refused", "no API server", stale=True)))
+    sim.reports(
+        "a", (0.0, UP), (5.0, AWAY), (5.0, Verdict("refused", "no API server", inconclusive=True))
+    )
     assert sim.run("not(w://a)", timeout=60).status == TIMED_OUT
 
 

@@ -72,7 +72,7 @@ def test_silent_server_is_no_reply(tmp_path: Path, ask: Ask) -> None:
     with Server(hang) as server:
         config = kubeconfig(tmp_path, f"http://{server.address}")
         verdict = ask(f"kube://pod/a#kubeconfig={config}", 0.2)
-    assert (verdict.cause, verdict.stale) == ("no-reply", True)
+    assert (verdict.cause, verdict.inconclusive) == ("no-reply", True)
 
 
 def test_client_refuses_objects_above_the_size_limit(

@@ -88,7 +88,7 @@ def test_missing_kind_is_looked_up_every_ten_seconds(api: ApiServer, config: Pat
             next(watching(f"kube://gadget.example.org/{name}#kubeconfig={config}"))
         verdict = error.value.verdict
         assert verdict.cause == "missing-object"
-        assert verdict.stale
+        assert verdict.inconclusive
         seen.append(verdict.retry_after)
     assert api.requests == ["/apis/example.org"]
     assert seen[0] == 10.0

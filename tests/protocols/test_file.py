@@ -138,7 +138,11 @@ def test_json_needs_each_value(tmp_path: Path, ask: Ask) -> None:
     ):
         file.write_text(content)
         verdict = ask(target)
-        assert (verdict.cause, verdict.seen, verdict.stale) == ("unexpected-body", seen, False)
+        assert (verdict.cause, verdict.seen, verdict.inconclusive) == (
+            "unexpected-body",
+            seen,
+            False,
+        )
     file.write_text('{"count": 3, "data": {"version": 1}}\n')
     assert ask(target).ready
 
@@ -159,7 +163,7 @@ def test_json_in_a_half_written_file_proves_nothing(tmp_path: Path, ask: Ask) ->
     for content in (*(whole[:end] for end in range(len(whole))), whole * 2, b"[" * 5000):
         file.write_bytes(content)
         verdict = ask(f"file://{file}#json=count:>0")
-        assert (verdict.cause, verdict.stale) == ("unexpected-body", True)
+        assert (verdict.cause, verdict.inconclusive) == ("unexpected-body", True)
         assert verdict.seen == f"{file} is not JSON, or is not complete yet"
 
 
@@ -171,7 +175,7 @@ def test_json_reads_only_short_regular_files(tmp_path: Path, ask: Ask) -> None:
     for size in (MOST_JSON + 1, 1 << 36):
         os.truncate(file, size)
         verdict = ask(f"file://{file}#json=a")
-        assert (verdict.seen, verdict.stale) == (f"{file} is longer than 64 KiB", True)
+        assert (verdict.seen, verdict.inconclusive) == (f"{file} is longer than 64 KiB", True)
     file.unlink()
     os.mkfifo(file)
     assert ask(f"file://{file}#json=a").seen == f"{file} is not a regular file"
@@ -256,7 +260,7 @@ def test_a_text_after_the_limit_is_not_gone(tmp_path: Path, ask: Ask) -> None:
     with Server(say(head + content)) as server:
         for place in (f"file://{tmp_path}/long", f"http://{server.address}/"):
             verdict = ask(f"{place}#contains=running")
-            assert (verdict.cause, verdict.stale) == ("unexpected-body", True)
+            assert (verdict.cause, verdict.inconclusive) == ("unexpected-body", True)
 
 
 @pytest.mark.parametrize(("encoding", "is_unknown"), [("utf-16", True), ("utf-8", False)])
@@ -267,4 +271,4 @@ def test_a_file_with_null_bytes_proves_nothing(
     (tmp_path / "file").write_text("LOCK" if is_unknown else "free", encoding)
     verdict = ask(f"file://{tmp_path}/file#contains=LOCK")
     assert verdict.cause == "unexpected-body"
-    assert verdict.stale == is_unknown
+    assert verdict.inconclusive == is_unknown

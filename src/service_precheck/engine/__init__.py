@@ -140,7 +140,7 @@ def group_verdict(group: Group, ready: bool, members: tuple[State, ...]) -> Verd
         hint = "this does not prove that it is gone; see not(...) in docs/targets.md"
         seen = f"{verdict.seen}, so it may still be there"
         return verdict.replace(
-            seen=seen, hint=hint if is_missing and not verdict.stale else verdict.hint
+            seen=seen, hint=hint if is_missing and not verdict.inconclusive else verdict.hint
         )
     good = [member.name for member in members if member.ready]
     count = f"{len(good)} of {len(members)} ready"

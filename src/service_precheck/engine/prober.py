@@ -186,7 +186,7 @@ class Prober:
                 if verdict.final and verdict.ready and leaf.wanted:
                     return verdict
                 report(verdict)
-            return Verdict("closed-early", "the watch ended", stale=True)
+            return Verdict("closed-early", "the watch ended", inconclusive=True)
 
         return lambda report: self._attempt(leaf, lambda attempt: report_all(attempt, report))()
 
@@ -230,7 +230,7 @@ class Prober:
                 verdict = _count_greeting(leaf, attempt, error.verdict)
                 if attempt.accepted and verdict.cause in NOBODY:
                     # One server of the target refused, but another one accepted. So the target is not gone.
-                    return verdict.replace(stale=True)
+                    return verdict.replace(inconclusive=True)
                 return verdict
             except ImportError as error:
                 if leaf.target.scheme.name in schemes.BUILT_IN:
@@ -306,7 +306,9 @@ class Prober:
             self._defects.add(seen)
             with leaf.secrets:
                 self._on_defect(error)
-        return Verdict("local", seen, f"report this defect to the authors of {owner}", stale=True)
+        return Verdict(
+            "local", seen, f"report this defect to the authors of {owner}", inconclusive=True
+        )
 
     def retry(
         self, leaf: Leaf, verdict: Verdict, pause: float | None = None, longest: float = FOREVER
@@ -433,7 +435,7 @@ def _late(leaf: Leaf) -> Callable[[], News]:
     if scheme not in schemes.BUILT_IN:
         hint = f"the probe of {scheme}:// may ignore attempt.deadline; report this to its authors"
     seen = "the attempt does not end, although its time limit has passed"
-    return lambda: News(Verdict("local", seen, hint, stale=True))
+    return lambda: News(Verdict("local", seen, hint, inconclusive=True))
 
 
 def _lasting(leaf: Leaf, verdict: Verdict) -> Verdict:
@@ -444,7 +446,7 @@ def _lasting(leaf: Leaf, verdict: Verdict) -> Verdict:
     if verdict.final and not leaf.wanted:
         # Below `not`, a job that has ended can still be deleted.
         return verdict.replace(final=False)
-    is_gone = verdict.cause in leaf.target.scheme.gone and not verdict.stale
+    is_gone = verdict.cause in leaf.target.scheme.gone and not verdict.inconclusive
     return leaf.completed if leaf.completed is not None and is_gone else verdict
 
 

@@ -129,7 +129,9 @@ class Leaf:
             return None
         if verdict.ready:
             return True if self.successes >= self.needed else None
-        return False if verdict.cause in self.target.scheme.gone and not verdict.stale else None
+        return (
+            False if verdict.cause in self.target.scheme.gone and not verdict.inconclusive else None
+        )
 
     @property
     def settled(self) -> bool:
@@ -324,7 +326,7 @@ class Tree:
             # All further attempts would succeed, too.
             leaf.successes = int(leaf.needed)
             leaf.completed = verdict
-        elif not verdict.stale:
+        elif not verdict.inconclusive:
             leaf.completed = None
         self.failures += verdict.final and not verdict.ready
         self._update(leaf)

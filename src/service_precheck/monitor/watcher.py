@@ -281,7 +281,7 @@ def _is_own_problem(leaf: Leaf) -> bool:
     if verdict is None or verdict.cause != "local":
         return False
     has_server = bool(target.host) or target.scheme.name == "kube"
-    return verdict.shortage or (has_server and not verdict.stale)
+    return verdict.shortage or (has_server and not verdict.inconclusive)
 
 
 def _counted(

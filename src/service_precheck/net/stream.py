@@ -583,7 +583,7 @@ def _connect_again(
     try:
         connection = connect_any(host, recent, port, trial)
     except NotReady as error:
-        if error.verdict.cause == "refused" and not error.verdict.stale:
+        if error.verdict.cause == "refused" and not error.verdict.inconclusive:
             raise
         return None
     connection.attempt, connection.deadline = attempt, attempt.deadline
@@ -623,7 +623,7 @@ def connect_any(host: str, addresses: tuple[str, ...], port: int, attempt: Attem
     verdict = failure.verdict
     if 0 < [cause for cause, _ in failures].count("refused") < len(addresses):
         # A refusal by one address proves nothing about the others.
-        verdict = verdict.replace(stale=True)
+        verdict = verdict.replace(inconclusive=True)
     raise NotReady(verdict)
 
 

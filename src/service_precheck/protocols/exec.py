@@ -106,7 +106,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             how = f"was killed by signal {-status} ({name})"
         # After a signal or with one of the high statuses, the command did not finish its check.
         finished = 0 < status < LEAST_UNFINISHED
-        raise NotReady(Verdict("not-ready", f"{path} {how}{output}", stale=not finished))
+        raise NotReady(Verdict("not-ready", f"{path} {how}{output}", inconclusive=not finished))
     return ready(f"{path} exited with status 0{output}")
 
 

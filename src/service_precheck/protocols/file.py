@@ -157,7 +157,7 @@ def _pieces(path: str, most: int) -> Iterator[bytes]:
 
 def _unreadable(seen: str, hint: str = "") -> NotReady:
     """Return the exception for a file whose content is unknown, so that it does not prove anything."""
-    return NotReady(Verdict("unexpected-body", seen, hint, stale=True))
+    return NotReady(Verdict("unexpected-body", seen, hint, inconclusive=True))
 
 
 def _unusable(path: str, error: OSError) -> NotReady:

@@ -89,7 +89,7 @@ def combine(
 
     def rank(one: Verdict) -> tuple[int, bool]:
         known = one.cause in priority
-        is_gone = one.cause in NOBODY and not one.stale
+        is_gone = one.cause in NOBODY and not one.inconclusive
         return priority.index(str(one.cause)) if known else len(priority), is_gone
 
     most = min(obstacles, key=rank)

@@ -534,7 +534,7 @@ def test_a_name_of_the_cluster_never_counts_outside(names: ScriptedDNS, name: st
     """A name that ends in `.svc` or in the cluster's domain gets no suffix from outside the cluster."""
     names.add(f"{name}.corp.example", "A", "203.0.113.1")
     seen = verdict(pod(names, search=(*POD, "corp.example")), name)
-    assert (seen.cause, seen.stale, names.count()) == ("name-not-found", False, 1)
+    assert (seen.cause, seen.inconclusive, names.count()) == ("name-not-found", False, 1)
 
 
 def test_a_wildcard_with_changing_addresses(names: ScriptedDNS) -> None:
@@ -558,5 +558,5 @@ def test_a_short_name_may_exist_in_the_nodes_domain(names: ScriptedDNS, reply: R
     resolver = pod(names, search=(*POD, "corp.example"))
     seen = [verdict(resolver, "db") for _ in range(5)]
     assert {one.cause for one in seen} == {"name-not-found"}
-    assert seen[0].stale == seen[4].stale == (reply.rcode != "NXDOMAIN")
-    assert not verdict(resolver, "db.shop.svc").stale
+    assert seen[0].inconclusive == seen[4].inconclusive == (reply.rcode != "NXDOMAIN")
+    assert not verdict(resolver, "db.shop.svc").inconclusive

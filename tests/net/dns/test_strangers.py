@@ -139,7 +139,7 @@ def test_an_external_name_that_cannot_be_looked_up(
     cluster.create_service("db", "dev", type="ExternalName", externalName="db.example.com")
     seen = look_up(pod, "db.dev.svc")
     assert isinstance(seen, Verdict)
-    assert (seen.cause, seen.stale) == (cause, unknown)
+    assert (seen.cause, seen.inconclusive) == (cause, unknown)
 
 
 def test_public_names(internet: ScriptedDNS, pod: Resolver) -> None:
@@ -210,7 +210,7 @@ def test_a_public_name_while_dns_fails(internet: ScriptedDNS, pod: Resolver, rep
             assert seen.cause in ("resolver-failure", "resolver-timeout")
     seen = look_up(pod, "mysql.dev")
     assert isinstance(seen, Verdict)
-    assert (seen.cause, seen.stale) == ("name-not-found", False)
+    assert (seen.cause, seen.inconclusive) == ("name-not-found", False)
 
 
 def test_a_wildcard_in_a_public_domain_is_normal(internet: ScriptedDNS, pod: Resolver) -> None:

@@ -188,8 +188,10 @@ def test_queries(replies: dict[str | int, Reply], cause: str, words: str, ask: A
 
 def test_only_the_schema_proves_that_a_table_is_gone(ask: Ask) -> None:
     """If the node rejects a read of a table that it lists, `not(...)` must keep waiting."""
-    assert verdict_on(ask, {"SELECT token(": error(0x2200, "no")}, "/shop#table=orders").stale
-    assert not verdict_on(ask, {"SELECT kind": VOID}, "/shop#table=orders").stale
+    assert verdict_on(
+        ask, {"SELECT token(": error(0x2200, "no")}, "/shop#table=orders"
+    ).inconclusive
+    assert not verdict_on(ask, {"SELECT kind": VOID}, "/shop#table=orders").inconclusive
 
 
 def test_one_part_is_missing(ask: Ask) -> None:

@@ -390,7 +390,7 @@ def test_unreachable_server_does_not_prove_absence(tmp_path: Path, ask: Ask) -> 
     with Server(say(b""), opened=False) as nobody:
         config = kubeconfig(tmp_path, f"http://{nobody.address}")
         verdict = ask(f"kube://cm/a#kubeconfig={config}")
-    assert (verdict.cause, verdict.stale) == ("refused", True)
+    assert (verdict.cause, verdict.inconclusive) == ("refused", True)
 
 
 def test_unknown_path_is_not_a_missing_object(api: ApiServer, tmp_path: Path, ask: Ask) -> None:
@@ -402,7 +402,7 @@ def test_unknown_path_is_not_a_missing_object(api: ApiServer, tmp_path: Path, as
     config = kubeconfig(tmp_path, f"http://127.0.0.1:{api.port}/k8s/clusters/c-1")
     api.lists = [status(404, "page not found")]
     verdict = ask(f"kube://pod/a#kubeconfig={config}")
-    assert (verdict.cause, verdict.stale) == ("unexpected-status", True)
+    assert (verdict.cause, verdict.inconclusive) == ("unexpected-status", True)
     path = "/k8s/clusters/c-1/api/v1/namespaces/shop/pods"
     assert (
         f"404 Not Found for {path}: page not found; the state of pod a in shop is unknown"
@@ -411,7 +411,7 @@ def test_unknown_path_is_not_a_missing_object(api: ApiServer, tmp_path: Path, as
     assert verdict.hint == "check the path of the server in the kubeconfig file"
     assert ask(f"kube://deploy/a#kubeconfig={config}").cause == "unexpected-status"
     verdict = ask(f"kube://gateway/a#kubeconfig={config}")
-    assert (verdict.cause, verdict.stale) == ("missing-object", True)
+    assert (verdict.cause, verdict.inconclusive) == ("missing-object", True)
     assert verdict.seen == "the API server has no kind gateway.gateway.networking.k8s.io"
     assert "CustomResourceDefinition" in verdict.hint
 
@@ -423,7 +423,7 @@ def test_hint_grants_the_missing_right(api: ApiServer, config: Path, ask: Ask) -
     user = "system:serviceaccount:front:web"
     api.lists = [status(403, f'jobs.batch "m" is forbidden: User "{user}" cannot list resource')]
     verdict = ask(f"kube://job/m#kubeconfig={config}")
-    assert (verdict.cause, verdict.retry_after, verdict.stale) == ("forbidden", 5.0, False)
+    assert (verdict.cause, verdict.retry_after, verdict.inconclusive) == ("forbidden", 5.0, False)
     assert verdict.hint == (
         "kubectl -n shop create role service-precheck-front:web:jobs.batch:m --verb=list,watch "
         "--resource=jobs.batch --resource-name=m && kubectl -n shop create rolebinding "

@@ -74,7 +74,7 @@ def test_throttled_request_waits_for_the_given_time(api: ApiServer, config: Path
     """
     api.lists = [status(429, "too many", Retry_After="7")]
     verdict = ask(f"kube://cm/a#kubeconfig={config}")
-    assert (verdict.cause, verdict.retry_after, verdict.stale) == ("overloaded", 7.0, True)
+    assert (verdict.cause, verdict.retry_after, verdict.inconclusive) == ("overloaded", 7.0, True)
     assert len(api.requests) == 1
     api.lists, api.watches = [listed("10")], [status(429, "too many", Retry_After="3")]
     verdicts = watching(f"kube://cm/a#kubeconfig={config}")

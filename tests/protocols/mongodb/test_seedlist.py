@@ -101,7 +101,7 @@ def test_an_invalid_record_is_no_proof(names: ScriptedDNS, record: str) -> None:
     names.add(SRV, "SRV", record)
     resolver = Resolver(Set("shop.svc.cluster.local", servers=(names.address,)))
     verdict = probe(f"mongodb+srv://{NAME}", Shared(resolver))
-    assert (verdict.cause, verdict.stale) == ("missing-object", True)
+    assert (verdict.cause, verdict.inconclusive) == ("missing-object", True)
 
 
 def test_a_record_without_a_port(names: ScriptedDNS) -> None:
@@ -142,7 +142,7 @@ def test_a_name_that_ends_in_svc(names: ScriptedDNS) -> None:
     """PyMongo does not complete the name either. The hint contains the full name, and the Service is not gone."""
     text = "mongodb+srv://mongo.dev.svc"
     verdict = probe(text, Shared(Resolver(Set(*POD, servers=(names.address,)))))
-    assert (verdict.cause, verdict.stale) == ("name-not-found", True)
+    assert (verdict.cause, verdict.inconclusive) == ("name-not-found", True)
     assert verdict.hint.endswith("such as mongo.dev.svc.cluster.local")
 
 

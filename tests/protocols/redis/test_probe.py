@@ -295,7 +295,7 @@ def test_redirection_from_a_unix_socket(ask: Ask, folder: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("info", "stale"),
+    ("info", "inconclusive"),
     [
         (bulk("role:master"), False),
         (bulk("role:slave\r\nmaster_link_status:up"), False),
@@ -304,18 +304,18 @@ def test_redirection_from_a_unix_socket(ask: Ask, folder: Path) -> None:
         (b":1\r\n", True),
     ],
 )
-def test_missing_key_on_a_replica(info: bytes, stale: bool, ask: Ask) -> None:
+def test_missing_key_on_a_replica(info: bytes, inconclusive: bool, ask: Ask) -> None:
     """A replica without a link to its primary does not prove that a key is gone."""
     with Server(scripted(PING=b"+PONG\r\n", EXISTS=b":0\r\n", INFO=info)) as server:
         verdict = ask(f"redis://{server.address}#key=a")
-    assert (verdict.cause, verdict.stale) == ("missing-object", stale)
+    assert (verdict.cause, verdict.inconclusive) == ("missing-object", inconclusive)
 
 
 def test_unknown_primary_is_not_gone(ask: Ask) -> None:
     """If a sentinel does not know the primary's name, this proves nothing about the primary or its keys."""
     with Server(scripted(SENTINEL=b"-ERR No such master with that name\r\n")) as server:
         verdict = ask(f"redis://{server.address}#sentinel=typo#key=a")
-    assert (verdict.cause, verdict.stale) == ("missing-object", True)
+    assert (verdict.cause, verdict.inconclusive) == ("missing-object", True)
 
 
 def test_login_without_effect(ask: Ask) -> None:

@@ -54,7 +54,7 @@ def test_a_star_is_not_a_wildcard(key: str, pages: ScriptedHTTP, ask: Ask) -> No
     pages.on("*", *([] if key.endswith("/") else [page(404, b"", S3)]), page(200, b"", S3))
     verdict = ask(f"s3://{KEYS}{pages.address}/uploads/{key}")
     assert verdict.cause == "missing-object"
-    assert ("* is not a wildcard" in verdict.seen) == verdict.stale == ("*" in key)
+    assert ("* is not a wildcard" in verdict.seen) == verdict.inconclusive == ("*" in key)
 
 
 @pytest.mark.parametrize("key", ["/orders/", "orders//", "orders//today/", "orders/"])
@@ -63,7 +63,7 @@ def test_two_slashes_in_a_row(key: str, pages: ScriptedHTTP, ask: Ask) -> None:
     pages.on("*", page(200, b"", S3))
     verdict = ask(f"s3://{KEYS}{pages.address}/uploads/{key}")
     assert verdict.cause == "missing-object"
-    assert ("two slashes" in verdict.seen) == verdict.stale == (key != "orders/")
+    assert ("two slashes" in verdict.seen) == verdict.inconclusive == (key != "orders/")
 
 
 def test_two_requests(pages: ScriptedHTTP, ask: Ask) -> None:

@@ -270,7 +270,7 @@ class _Poll:
                 now = net.monotonic()
                 soon = min(self._useful(candidate) for candidate in each)
                 if not now < soon <= now + NEAR_EXPIRY or soon >= self.deadline:
-                    verdict = self._summary(found).verdict.replace(stale=self._may_exist())
+                    verdict = self._summary(found).verdict.replace(inconclusive=self._may_exist())
                     if now < self.deadline:
                         # This target's time limit did not end the look-up, so the result counts for others, too.
                         memory.result = now, verdict

@@ -51,7 +51,7 @@ def explain(error: ServerError, user: str = "") -> NotReady:
     elif code == 541 and "is down" in text:
         hint = "find the reason in the broker's log, then run `rabbitmqctl restart_vhost -p VHOST`"
     # A broker without the vhost is still there.
-    return NotReady(Verdict(cause, f"{error.peer} returned {error}", hint, stale=True))
+    return NotReady(Verdict(cause, f"{error.peer} returned {error}", hint, inconclusive=True))
 
 
 def explain_channel(error: ServerError) -> NotReady:

@@ -57,4 +57,4 @@ def explain(error: ServerError, spec: Spec, doing: str = "") -> NotReady:
     elif cause == "forbidden" and spec.table:
         hint = f"GRANT SELECT ON {spec.keyspace}.{spec.table} TO {spec.user}"
     # A query can be invalid although its table exists. Only the schema proves that a table is gone.
-    return NotReady(Verdict(cause, seen, hint, stale=error.code == INVALID))
+    return NotReady(Verdict(cause, seen, hint, inconclusive=error.code == INVALID))

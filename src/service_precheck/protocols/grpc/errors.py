@@ -22,7 +22,7 @@ def explain(error: StatusError, subject: str, *, logged_in: bool) -> NotReady:
     if error.code == NOT_FOUND:
         seen = f"{verdict.seen}: its health service does not know {subject}"
         # The server may still be starting, so this does not prove that the service is gone.
-        return NotReady(verdict.replace(seen=seen, stale=True))
+        return NotReady(verdict.replace(seen=seen, inconclusive=True))
     # An error that comes from a proxy already has a hint. It proves nothing about the health service.
     if error.code == UNIMPLEMENTED and not verdict.hint:
         seen = f"{verdict.seen}: it has no health service (grpc.health.v1)"

@@ -69,7 +69,7 @@ def check_health(
         if state != "SERVING":
             cause = "missing-object" if state == "SERVICE_UNKNOWN" else "not-ready"
             # A server that is still starting may not know the service yet, so this does not prove that it is gone.
-            raise NotReady(Verdict(cause, seen, stale=True))
+            raise NotReady(Verdict(cause, seen, inconclusive=True))
         if further is not None:
             seen += f", {further(client, fields)}"
         client.goodbye()

@@ -99,4 +99,4 @@ def _unexpected(response: Response, page: bytes | bytearray, seen: str) -> NotRe
 
 def _unreadable(seen: str, hint: str) -> NotReady:
     """Return the exception for a page whose content is unknown, so that it does not prove anything."""
-    return NotReady(Verdict("unexpected-body", seen, hint, stale=True))
+    return NotReady(Verdict("unexpected-body", seen, hint, inconclusive=True))

@@ -79,7 +79,7 @@ def _connect(spec: Spec, attempt: Attempt, location: Location, trusted: bool) ->
         return stream.connect(server.host, server.port, attempt, listed=not trusted)
     except NotReady as error:
         # A proxy that is down proves nothing about the page.
-        raise NotReady(error.verdict.replace(stale=bool(spec.proxy))) from error
+        raise NotReady(error.verdict.replace(inconclusive=bool(spec.proxy))) from error
 
 
 def _start_tls(

@@ -182,7 +182,7 @@ class _Objects:
             return NotReady(verdict.replace(hint=self._grant(verdict.seen)))
         if verdict.cause == "missing-object":
             # Only a list proves that an object is gone. It may exist under another spelling of its kind.
-            return NotReady(verdict.replace(stale=True))
+            return NotReady(verdict.replace(inconclusive=True))
         if verdict.cause in ("local", "unsupported"):
             return error
         ago = seconds(net.monotonic() - self._last_contact)
@@ -192,7 +192,9 @@ class _Objects:
             known = f"the state of {self.what} is unknown"
         # Remove hints about TLS, because they name options that `kube:` does not have.
         hint = "" if (verdict.cause or "").startswith("tls-") else verdict.hint
-        return NotReady(verdict.replace(seen=f"{verdict.seen}; {known}", hint=hint, stale=True))
+        return NotReady(
+            verdict.replace(seen=f"{verdict.seen}; {known}", hint=hint, inconclusive=True)
+        )
 
     def _grant(self, refusal: str) -> str:
         """Return the commands that grant the missing permission to the user.

@@ -105,7 +105,7 @@ class View:
         elif ends:
             # This does not change what a job has done.
             ended = self._judge(thing).final
-            self._seen[name] = Verdict("not-ready", "is being deleted", stale=ended)
+            self._seen[name] = Verdict("not-ready", "is being deleted", inconclusive=ended)
         else:
             self._seen[name] = self._judge(thing)
             if self._judged_by == RULES and self._query.kind.name == "pod" and not self._spec.name:
@@ -180,7 +180,9 @@ class View:
                 return one.replace(seen=f"{self._named(name)} {one.seen}")
             return ready(f"there {self._are} no {self.what}")
         if not seen and self._ending:
-            return Verdict("not-ready", f"the last {self.what} are being deleted", stale=True)
+            return Verdict(
+                "not-ready", f"the last {self.what} are being deleted", inconclusive=True
+            )
         if not seen:
             hint = _EXPIRED if self._kind.name == "job" else ""
             return Verdict("missing-object", f"there {self._are} no {self.what} yet", hint)

@@ -69,8 +69,8 @@ def explain(spec: Spec, members: Sequence[Member], failures: Sequence[Failure]) 
     if len(seen) > _MOST_SHOWN:
         text += f"; and {len(seen) - _MOST_SHOWN} more"
     _, cause, _, hint = obstacles[0]
-    stale = any(error.verdict.stale for _, error in failures)
-    return NotReady(Verdict(cause, text, hint, stale=stale))
+    inconclusive = any(error.verdict.inconclusive for _, error in failures)
+    return NotReady(Verdict(cause, text, hint, inconclusive=inconclusive))
 
 
 def too_few(spec: Spec, members: Sequence[Member], failures: Sequence[Failure]) -> NotReady:

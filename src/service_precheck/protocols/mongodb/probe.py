@@ -118,7 +118,7 @@ def _hello(client: Client, address: HostPort, spec: Spec) -> Member:
     if spec.set_name not in ("", member.set_name) and member.kind != UNCONFIGURED:
         seen = f"{member.peer} is {member}, not a member of {spec.set_name}"
         # The other hosts may be members of the set.
-        raise NotReady(Verdict("missing-object", seen, stale=True))
+        raise NotReady(Verdict("missing-object", seen, inconclusive=True))
     return member
 
 

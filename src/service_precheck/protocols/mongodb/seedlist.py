@@ -55,7 +55,7 @@ def resolved(target: Target, attempt: Attempt) -> Target:
         full = f"{name}.{config.zone or 'cluster.local'}"
         hint = f"mongodb+srv:// does not use the search list; write the full name, such as {full}"
         # The Service may exist under its full name.
-        raise NotReady(error.verdict.replace(hint=hint, stale=True)) from error
+        raise NotReady(error.verdict.replace(hint=hint, inconclusive=True)) from error
     hosts: list[tuple[str, int]] = []
     domain = name.partition(".")[2] if name.count(".") > 1 else name
     for record in sorted(records):
@@ -103,4 +103,4 @@ def _parameters(name: str, attempt: Attempt) -> str:
 
 def _invalid(seen: str, hint: str) -> NotReady:
     """Return the exception for a record that drivers refuse. It does not prove that the servers are gone."""
-    return NotReady(Verdict("missing-object", seen, hint, stale=True))
+    return NotReady(Verdict("missing-object", seen, hint, inconclusive=True))

@@ -148,7 +148,7 @@ def explain(
         action = "run the query" if of_query else "read the table"
         hint = f"{action} yourself to see the server's message, which may contain data"
     # A query with a wrong name in it does not prove that its rows are gone.
-    return NotReady(Verdict(cause, seen, hint, final=cause == "failed", stale=of_query))
+    return NotReady(Verdict(cause, seen, hint, final=cause == "failed", inconclusive=of_query))
 
 
 def _cause_by_state(error: ServerError) -> str:

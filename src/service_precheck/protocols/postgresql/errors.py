@@ -91,8 +91,8 @@ def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> Not
         seen = f"{error.peer} returned ERROR {printable(code)}: {description}"
         hint = "run the query yourself to see the server's message, which may contain data"
     # A query with a wrong name in it does not prove that its rows are gone.
-    stale = cause == "missing-object"
-    return NotReady(Verdict(cause, seen, hint, final=cause == "failed", stale=stale))
+    inconclusive = cause == "missing-object"
+    return NotReady(Verdict(cause, seen, hint, final=cause == "failed", inconclusive=inconclusive))
 
 
 def _may_quote_a_row(error: ServerError) -> bool:

@@ -43,7 +43,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         except ServerError as error:
             # A sentinel that does not know the name proves nothing about the primary.
             verdict = _explain(error, sentinel, spec).verdict
-            raise NotReady(verdict.replace(stale=True)) from error
+            raise NotReady(verdict.replace(inconclusive=True)) from error
     name = printable(spec.sentinel, 60)
     try:
         listed_by = f"sentinel {sentinel.peer}"
@@ -61,7 +61,7 @@ def _connect_to_sentinel(target: Target, attempt: Attempt) -> Stream:
         return connect(target, attempt)
     except NotReady as error:
         # A sentinel that is down proves nothing about the primary.
-        raise NotReady(error.verdict.replace(stale=True)) from error
+        raise NotReady(error.verdict.replace(inconclusive=True)) from error
 
 
 def _find_primary(target: Target, spec: Spec, client: Client) -> tuple[str, int]:
@@ -143,7 +143,7 @@ def _find_key(
 
             doubt = state.why_outdated(client)
             seen = f"{client.peer} has no key {printable(spec.key, 100)}{doubt}"
-            raise NotReady(Verdict("missing-object", seen, stale=bool(doubt)))
+            raise NotReady(Verdict("missing-object", seen, inconclusive=bool(doubt)))
         if reply != 1:
             raise client.unexpected("EXISTS", repr(reply))
         return client

@@ -100,7 +100,7 @@ def _missing(seen: str, key: str) -> NotReady:
     elif "//" in f"/{key}":
         # MinIO ignores the second slash in the name of an object, but not in a prefix.
         note = " (the path has two slashes in a row; remove one)"
-    return NotReady(Verdict("missing-object", seen + note, stale=bool(note)))
+    return NotReady(Verdict("missing-object", seen + note, inconclusive=bool(note)))
 
 
 def _lists(body: bytes, key: str) -> bool:
