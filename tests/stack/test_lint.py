@@ -172,6 +172,21 @@ def test_same_node_needs_the_name_of_the_node() -> None:
     assert [one.rule for one in findings(graph_of(thing))] == ["role"]
 
 
+def test_kube_needs_a_token() -> None:
+    """The first example turns the token off. A volume may contain another token, or a kubeconfig file."""
+    thing = workload("a", "kube://pod#selector=app=b")
+    pod = thing["spec"]["template"]["spec"]
+
+    def advice() -> list[str]:
+        return [one.right for one in findings(graph_of(thing)) if "token" in one.wrong]
+
+    assert advice() == []
+    pod["automountServiceAccountToken"] = False
+    assert advice() == ["set automountServiceAccountToken: true"]
+    pod["initContainers"][0]["volumeMounts"] = [{"name": "login", "mountPath": "/login"}]
+    assert advice() == []
+
+
 def test_output(tmp_path: Path) -> None:
     """The exit status is 1 only if there are errors. Each line starts with the file, as a compiler's does."""
     file = tmp_path / "stack.yml"

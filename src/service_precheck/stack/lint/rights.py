@@ -16,6 +16,14 @@ if TYPE_CHECKING:
     from ..objects import Stack, Workload
 
 
+def lacks_token(workload: Workload, container: str) -> bool:
+    """Return True if a pod turns its token off, and a container has no volume that could replace it."""
+    containers = (*parts(workload.pod, "initContainers"), *parts(workload.pod, "containers"))
+    return workload.pod.get("automountServiceAccountToken") is False and not any(
+        text(one, "name") == container and parts(one, "volumeMounts") for one in containers
+    )
+
+
 def missing_right(workload: Workload, target: Target, stack: Stack) -> Rule | None:
     """Return the permission that a target needs and that no role in the manifests grants, or None.
 

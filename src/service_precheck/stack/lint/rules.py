@@ -32,7 +32,7 @@ from ..waits import (
 )
 from .graph import Graph, Need, Stage, name_of, object_of
 from .image import lacks
-from .rights import missing_right
+from .rights import lacks_token, missing_right
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -105,7 +105,7 @@ def _all(graph: Graph) -> Iterator[Finding]:
         for wait in (one for one in waits if one.is_sure):
             for target in targets_of(wait.node):
                 if target.scheme.name == "kube":
-                    yield from _object(workload, target, graph, is_gate=wait.is_gate)
+                    yield from _object(workload, target, wait, graph)
                 elif target.host in LOCAL:
                     yield from _local(workload, target, wait)
                 elif target.host:
@@ -424,15 +424,16 @@ def _selector(service: Service, workload: Workload, text: str, stack: Stack) -> 
     )
 
 
-def _object(
-    workload: Workload, target: Target, graph: Graph, *, is_gate: bool
-) -> Iterator[Finding]:
+def _object(workload: Workload, target: Target, wait: Wait, graph: Graph) -> Iterator[Finding]:
     """Yield what is wrong with the object of a `kube:` target, and with the permission to read it."""
-    if is_gate and _includes_own_pod(target, workload):
+    if wait.is_gate and _includes_own_pod(target, workload):
         wrong = f"it waits for {target}, but its own pod is one of these"
         yield Finding(ERROR, "target", workload, wrong, "choose the other pods with #selector=")
         return
-    if is_gate and (needed := missing_right(workload, target, graph.stack)):
+    if wait.is_gate and lacks_token(workload, wait.container):
+        wrong = f"it waits for {target}, but its pod gets no token of a service account"
+        yield Finding(WARNING, "role", workload, wrong, "set automountServiceAccountToken: true")
+    if wait.is_gate and (needed := missing_right(workload, target, graph.stack)):
         wrong = f"it waits for {target}, but no role lets it list and watch {needed.resource}"
         right = f"create one with {rbac_command(workload, target, graph.stack)}"
         yield Finding(WARNING, "role", workload, wrong, right)
@@ -455,7 +456,7 @@ def _object(
         others = (o for o in stack.objects if (o.kind.lower(), o.namespace) == (kind, namespace))
         near = similar(name, (one.name for one in others if one != workload))
         # Other programs often list the objects of other charts, and optional ones.
-        if near or is_gate:
+        if near or wait.is_gate:
             yield _missing(workload, text, f"{kind} {name}", near, is_sure=stack.is_complete)
 
 
