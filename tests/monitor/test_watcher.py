@@ -471,6 +471,37 @@ def test_attempt_that_never_ends(monkeypatch: pytest.MonkeyPatch) -> None:
         running.wait_for(UP, UP)
 
 
+@pytest.mark.parametrize(
+    ("text", "condition"),
+    [("tcp://127.0.0.1:1", UNKNOWN), ("file:///etc/hostname", DOWN)],
+    ids=["server", "file"],
+)
+def test_file_system_that_hangs(monkeypatch: pytest.MonkeyPatch, text: str, condition: str) -> None:
+    """A file system that hangs proves nothing about a server. But a file is itself the dependency."""
+    responds = threading.Event()
+    responds.set()
+
+    def probe(*_: object) -> Verdict:
+        responds.wait(60)
+        return ready("is there")
+
+    name = text.partition(":")[0]
+    real = schemes.load(name)
+    assert real is not None
+    scheme = Scheme(
+        name, real.form, probe, proves="", not_proves="", example=text, attempt_timeout=0.1
+    )
+    load = schemes.load
+    monkeypatch.setattr(schemes, "load", lambda each: scheme if each == name else load(each))
+    monkeypatch.setattr(prober, "LATE", 0.1)
+    with Running(text) as running:
+        running.wait_for(UP)
+        responds.clear()
+        running.wait_for(condition)
+        responds.set()
+        running.wait_for(UP)
+
+
 def test_no_threads(monkeypatch: pytest.MonkeyPatch) -> None:
     """If the system allows no more threads, the watcher makes the attempts itself. Later, it tries again to start
     threads."""

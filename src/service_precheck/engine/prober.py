@@ -37,6 +37,7 @@ FRESH = 1.0
 # An attempt ends at its deadline, unless a file system or a scheme from another package hangs. If it still runs
 # this many seconds later, report that. With little CPU time, attempts also end a little late.
 LATE = 5.0
+DOES_NOT_END = "the attempt does not end, although its time limit has passed"
 # Do not repeat the last MOST_NOTES notes of a target in the log.
 MOST_NOTES = 64
 
@@ -434,8 +435,7 @@ def _late(leaf: Leaf) -> Callable[[], News]:
     hint = "check that the file systems with the target's files respond"
     if scheme not in schemes.BUILT_IN:
         hint = f"the probe of {scheme}:// may ignore attempt.deadline; report this to its authors"
-    seen = "the attempt does not end, although its time limit has passed"
-    return lambda: News(Verdict("local", seen, hint, inconclusive=True))
+    return lambda: News(Verdict("local", DOES_NOT_END, hint, inconclusive=True))
 
 
 def _lasting(leaf: Leaf, verdict: Verdict) -> Verdict:
