@@ -36,6 +36,9 @@ class ServerError(Exception):
     error by their one-letter names. `encrypted` is true if the error came over TLS.
     """
 
+    # True if the server had already accepted the text of the statement.
+    after_parse = False
+
     def __init__(self, peer: str, fields: dict[str, str], *, encrypted: bool) -> None:
         super().__init__(fields.get("M", ""))
         self.peer = peer
@@ -155,15 +158,18 @@ class Client:
     def rows(self) -> list[Row]:
         """Read replies until the server is ready for the next query, and return the first two rows."""
         rows: list[Row] = []
-        first_error = None
+        first_error, parsed = None, False
         while True:
             try:
                 kind, body = self.receive()
             except ServerError as error:
                 if error.fatal:
                     raise
+                error.after_parse = parsed
                 first_error = first_error or error
                 continue
+            # ParseComplete.
+            parsed |= kind == b"1"
             if kind == b"D" and len(rows) < 2:
                 rows.append(self._columns(body))
             elif kind == b"Z":

@@ -46,9 +46,10 @@ _POOLER_MESSAGES = (
     ("no more connections", "overloaded"),
 )
 # The messages of these codes and classes describe the server or the statement. Others may quote a row.
-_WITHOUT_VALUES = ("08", "0A", "21", "25", "40", "42501", "53", "55", "57")
+_WITHOUT_VALUES = ("08", "21", "25", "40", "42501", "53", "55", "57")
 # What the verdict shows instead of such a message.
 _DESCRIPTIONS = {
+    "0A": "the server does not support an operation or a value",
     "22012": "division by zero",
     "22": "a value is invalid or out of range",
     "42601": "the syntax of a value is invalid",
@@ -97,6 +98,9 @@ def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> Not
 
 def _may_quote_a_row(error: ServerError) -> bool:
     """Return True if the message of a query's error may contain a value from a table."""
-    # The server finds these errors in the text of the query, before it reads a row.
-    in_text = "P" in error.fields or error.fields.get("R") == "exec_parse_message"
+    # The server finds these errors in the text of the query, before it reads a row. A later error can also
+    # have a position (P), but in a value that the server parses, as in a cast to regtype.
+    in_text = not error.after_parse and (
+        "P" in error.fields or error.fields.get("R") == "exec_parse_message"
+    )
     return not (in_text or error.fatal or error.code.startswith(_WITHOUT_VALUES))

@@ -332,6 +332,8 @@ def test_query_fails(server: PostgreSQL, ask: Ask, query: str) -> None:
         ("a::json", "22P02: a value is invalid or out of range"),
         ("a::regclass", "42P01: an object does not exist"),
         ("to_tsquery(a || ' &')", "42601: the syntax of a value is invalid"),
+        ("('a ' || a)::regtype", "42601: the syntax of a value is invalid"),
+        ("(a || '.b.c')::regclass", "0A000: the server does not support an operation or a value"),
         ("b", '42703: column "b" does not exist'),
     ],
 )
