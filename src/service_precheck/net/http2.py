@@ -255,6 +255,9 @@ class Connection:
                     break
                 start += got
         except NotReady as error:
+            if error.verdict.cause == "tls-client-cert":
+                # In TLS 1.3, this refusal arrives after the handshake. `hint` does not explain it.
+                raise
             raise NotReady(error.verdict.replace(hint=error.verdict.hint or hint)) from error
         if start[:1] not in (b"", b"\0") or not b"\x04\0\0\0\0\0".startswith(start[3:]):
             from . import unexpected

@@ -330,6 +330,7 @@ def test_client_certificates(which: str, enter: Enter, ask: Ask, authority: Auth
     ):
         verdict = ask(bad, 2)
         assert verdict.cause == cause, verdict
+        assert "majority" not in verdict.hint
 
 
 def test_tls_to_a_plain_port(one: Etcd, ask: Ask) -> None:
