@@ -475,8 +475,8 @@ def test_the_number_of_requests() -> None:
     assert (sum("ready: up" in line for line in lines), paths.count("/ready")) == (1, 1)
 
 
-def test_a_file_that_blocks(tmp_path: Path) -> None:
-    """The time limit works even if a certificate's file is a pipe that blocks the attempt."""
+def test_a_file_that_is_a_pipe(tmp_path: Path) -> None:
+    """The time limit works even if a certificate's file is a pipe without a writer."""
     pipe = tmp_path / "ca"
     os.mkfifo(pipe)
     with Server(hang) as server:

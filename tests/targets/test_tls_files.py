@@ -3,6 +3,7 @@ connects."""
 
 from __future__ import annotations
 
+import os
 import shutil
 from pathlib import Path
 
@@ -41,6 +42,17 @@ def test_a_file_that_is_missing(name: str, ask: Ask, tmp_path: Path) -> None:
                     f"{tmp_path}/later.pem cannot be read: No such file or directory"
                 )
         assert server.connections == []
+
+
+@every
+def test_a_file_that_is_a_pipe(name: str, ask: Ask, tmp_path: Path, authority: Authority) -> None:
+    """The gate refuses a pipe, as in `#ca=<(...)`, and does not wait for a writer."""
+    pipe, good = tmp_path / "pipe", authority.client("me")
+    os.mkfifo(pipe)
+    for option in ("ca", "cert", f"cert={good.chain}#{key_of(name)}"):
+        verdict = ask(f"{name}://127.0.0.1:1#{option}={pipe}")
+        assert verdict.cause == "local"
+        assert verdict.seen == f"{pipe} is a pipe, which can be read only once"
 
 
 @every

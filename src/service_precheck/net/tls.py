@@ -13,7 +13,7 @@ import time
 
 from ..errors import NotReady, blocked
 from ..model import Frozen, epoch, printable
-from . import S_IFDIR, S_IFMT, S_IFREG, Lock, environment, file_version, os, plain_host
+from . import S_IFDIR, S_IFIFO, S_IFMT, S_IFREG, Lock, environment, file_version, os, plain_host
 
 _CERT_NONE, _CERT_REQUIRED = 0, 2
 _TLS_1_2, _TLS_1_3 = 0x0303, 0x0304
@@ -396,6 +396,14 @@ class _Shared:
         self.lock = Lock()
         self.context: _ssl._SSLContext | None = None
         self.versions: tuple[object, ...] = ()
+
+
+def refuse_pipes(settings: Settings) -> None:
+    """Raise NotReady (`local`) if a file is a pipe. OpenSSL would find it empty, or wait for a writer forever."""
+    for path in (settings.ca, settings.cert, settings.key):
+        if _has_type(path, S_IFIFO):
+            hint = "the file is needed more than once, so use a regular file"
+            raise blocked("local", f"{path} is a pipe, which can be read only once", hint)
 
 
 def _system_roots() -> tuple[str, str]:

@@ -307,7 +307,11 @@ def try_tls_files(target: Target, attempt: Attempt, alpn: str = "") -> None:
     `alpn` is the argument for `connect`, which then need not read the files again.
     """
     if any(name in ("ca", "cert") for name, _ in target.given):
-        attempt.shared.contexts().get(tls_settings(target, alpn))
+        from ..net.tls import refuse_pipes
+
+        settings = tls_settings(target, alpn)
+        refuse_pipes(settings)
+        attempt.shared.contexts().get(settings)
 
 
 def wants_tls(target: Target) -> bool:
