@@ -99,10 +99,13 @@ k8s://job/migrate                       kube://job/migrate
 pod/web -n shop                         kube://shop/pod/web
 kube://pods -l app=web                  kube://pods#selector=app=web
 kube://*/pod                            kube://pod#all-namespaces
-db cache                                db cache
+db cache                                one target per argument
+db:1 cache                              db:1 cache
 db and cache                            db cache
-db || cache                             any(db, cache)
-["db", "cache"]                         db cache
+db || cache                             any(A, B)
+db:1 || cache                           any(db:1, cache)
+["db", "cache"]                         one target per argument
+["db:1", "cache"]                       db:1 cache
 any[db, cache]                          any(db, cache)
 - db                                    db
 "db"                                    db

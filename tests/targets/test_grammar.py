@@ -363,7 +363,7 @@ def test_which_scheme_a_bare_target_has() -> None:
         (
             "any(a b)",
             "this is a command or several targets",
-            "write a b, as several arguments or lines, or with",
+            "write one target per argument or line, or any(A, B)",
         ),
         ("any (a, b)", "there is no group 'any '", "write 'any(a, b)'"),
         ("'a:80'", "the target is in quotes", "write a:80"),
@@ -429,7 +429,7 @@ def test_which_scheme_a_bare_target_has() -> None:
         ("smtp://mail:587", "there is no scheme 'smtp'", "write tcp://mail:587#expect=220"),
         ("nosuch://db:1/x", "there is no scheme 'nosuch'", "write db:1 to check only the port"),
         ("nosuch://db", "there is no scheme 'nosuch'", "use one of dns, tcp, "),
-        ("busybox wget -q http://a:1/x", "the target contains a space", "see docs/arriving.md"),
+        ("busybox wget -q http://a:1/x", "this is a command or several", "see docs/arriving.md"),
         ("some(a, b)", "there is no group 'some'", "use one of all, any, quorum, atleast, not"),
         ("and(a, b)", "there is no group 'and'", "write 'all(a, b)'"),
         ("quorun(http://a, b)", "there is no group 'quorun'", "write 'quorum(http://a, b)'"),

@@ -415,7 +415,42 @@ def test_words_that_are_no_command(text: str) -> None:
 def test_words_with_a_slash() -> None:
     """A scheme before several words would not make them a target."""
     (message,) = told("s3cmd ls minio/bucket")
-    assert message.startswith("the target contains a space")
+    assert message.startswith("this is a command or several targets")
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "mc alias set m http://minio:9000 admin s3cretpw",
+        "mc config host add m minio admin s3cretpw",
+        'echo "AUTH s3cretpw" | nc cache 6379',
+        'echo "select 1" | remote_execute db 3306 shop app s3cretpw',
+        "/opt/tool login s3cretpw",
+        "tool a,s3cretpw",
+        "tool s3cretpw $USER",
+        "tool s3cretpw $(USER)",
+        "tool s3cretpw {{ .Values.host }}",
+        "tool s3cretpw\ntool",
+        "tool\ts3cretpw",
+        "${HOME}/tool s3cretpw",
+        "MODE=1 tool http://api s3cretpw",
+        "! tool s3cretpw",
+        '"tool s3cretpw"',
+        '["tool", "login", "s3cretpw"]',
+        "any(db, tool s3cretpw)",
+        "db:5432 -- app s3cretpw",
+    ],
+)
+def test_arguments_of_any_command_are_masked(text: str) -> None:
+    """The gate cannot know which arguments of a program are secrets."""
+    assert "s3cretpw" not in str(told(text))
+
+
+def test_a_masked_command_keeps_its_advice() -> None:
+    """The message names the program. It does not mask its own words, although `get` is a part of `target`."""
+    (message,) = told("vault kv get secret/app | any")
+    assert message.startswith("this is a command or several targets ('vault ***'); for a command")
+    assert message.count("***") == 1
 
 
 @pytest.mark.parametrize("text", ["udp://h:1", "sctp://h:1", "h:1/udp"])

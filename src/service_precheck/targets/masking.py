@@ -92,6 +92,12 @@ _STAND_IN = "xx"
 
 # An option of a command, except those that kubectl uses to find an object.
 _OPTION = re.compile(r"(?<!:)(?<=\w) +-(?!-?[nl]|-for|-selector)")
+# The text before a command: quotes, brackets, a negation, the start of a group, and variables.
+_BEFORE_PROGRAM = re.compile(r"""(?:[\s"'!(\[]|not |[a-z]+ ?\(|[A-Z_][A-Z_\d]*=\S* )*""")
+# A program before its arguments, in a line or in a JSON list. Unlike most targets, it has no colon.
+_PROGRAM = re.compile(
+    r"""(?:\$\w|\$[({]\w+[)}]|[\w./~-])+(?:",|["']?(?=[;|&]*\s+(?!and |or |[\s,#=])))"""
+)
 # A secret outside of a URL's query: `DB_PASSWORD=x psql postgresql://db`, `jdbc:mysql://(host=db,password=x)/shop`.
 _NAMED = re.compile(r"(?:^|(?<=[ (,&;]))\w+=")
 _SECRET_NAMES = ("passw", "pwd", "secret", "token")
@@ -185,6 +191,21 @@ def mask(text: str, harmless: Collection[str] = ()) -> Masked:
         else:
             shown.append("***")
     return Masked("#".join(shown))
+
+
+def _mask_input(text: str, harmless: Collection[str]) -> Masked:
+    """Mask a text that was given as a target. If it may be a command, any of its arguments may be a secret."""
+    before = _BEFORE_PROGRAM.match(text)
+    if before and (program := _PROGRAM.match(text, before.end())) and not _is_object(text):
+        start = mask(text[: program.end()], harmless)
+        return start if start.endswith("***") else Masked(f"{start} ***")
+    return mask(text, harmless)
+
+
+def _is_object(text: str) -> bool:
+    """Return True if a text names an object in Kubernetes, as `pod/web -n shop` does."""
+    scheme = schemes.load("kube")
+    return bool(scheme and scheme.translate and scheme.translate(text.partition("#")[0]))
 
 
 def _may_be_secret(name: str) -> bool:
@@ -327,7 +348,7 @@ class _View:
     def __init__(
         self, text: str, harmless: Collection[str], read: Callable[[str], Iterable[Finding]]
     ) -> None:
-        self._shown = mask(text, harmless)
+        self._shown = _mask_input(text, harmless)
         secrets = _masked_parts(text, self._shown)
         fragments = {fragment for secret in secrets for fragment in _fragments(secret)}
         words = _words(text) - _words(self._shown)
@@ -386,8 +407,8 @@ def without_secrets(
             views[finding.harmless] = _View(text, finding.harmless, read)
         view = views[finding.harmless]
         right = view.message(finding.right)
-        if finding.whole and "***" not in mask(finding.target, finding.harmless):
+        if finding.whole and "***" not in _mask_input(finding.target, finding.harmless):
             whole = view.message(finding.whole)
             right = right if "***" in whole else whole
-        given = view.part(mask(finding.given, finding.harmless))
+        given = view.part(_mask_input(finding.given, finding.harmless))
         yield Mistake(Masked(given), view.message(finding.wrong), right, is_unset=finding.is_unset)

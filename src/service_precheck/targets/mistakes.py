@@ -282,8 +282,11 @@ class Explainer:
             for word in words:
                 parse(word)
         except OperatorError:
-            wrong = "the target contains a space"
-            self._add(wrong if " " in self._text else "this is not a target", right)
+            first, space, _ = self._text.partition(" ")
+            if not may_be_command:
+                wrong = "the target contains a space" if space else "this is not a target"
+            # The other words are not targets, so they may be secrets.
+            self._findings.add(f"{first} ***" if space else first, wrong, right)
             return
         if len(words) == 1:
             self._add("there are other characters around the target", suggestion(words[0]))
@@ -656,7 +659,7 @@ class Explainer:
         self._add(wrong, right or f"see the options of {self._scheme.name}://", corrected)
 
 
-_ONE_EACH = "write one target per argument or line, and commas between members of a group"
+_ONE_EACH = "write one target per argument or line, or any(A, B) if one is enough"
 
 
 def _is_service(name: str, port: str) -> bool:
