@@ -241,6 +241,8 @@ def caveat(command: str, right: str) -> str:
         return caveat(command, rest) + " (in an init container, leave out the time limit)"
     if "ruok" in command:
         return " (unlike ruok, this needs a quorum; if other servers start only after this wait, write only HOST:PORT)"
+    if "rabbitmq" in command and " ping" in command:
+        return " (unlike ping, this needs a node that has finished starting; do not let its peers wait for this target)"
     if "pg_isready" in command and " -U" in command:
         return (
             " (like pg_isready, a target without a user does not log in; "

@@ -27,6 +27,9 @@ _REMARKS = {
     r"\bruok\W*\|": (
         " (unlike ruok, this needs a quorum; if other servers start only after this wait, write only HOST:PORT)"
     ),
+    r"\brabbitmq(?:-diagnostics|ctl) [^;&|]*\bping\b": (
+        " (unlike ping, this needs a node that has finished starting; do not let its peers wait for this target)"
+    ),
     r"pg_isready [^;&|]*(?<= )(?:-U|--username)": (
         " (like pg_isready, a target without a user does not log in; "
         "to check the user and the database, see psql in docs/arriving.md)"
