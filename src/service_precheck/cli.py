@@ -332,7 +332,7 @@ def read_words(
             if not right:
                 right = f"{program} --help lists all options"
                 # In `-pSECRET`, the value follows the letter.
-                shown = shown if word.startswith("--") else word[:2]
+                shown = shown if word.startswith("--") else word[:2] + "***" * (len(word) > 2)
             mistakes.append(Mistake(mask(shown), "unknown option", right, where))
             # The next word may be the value of the option, such as a password. Messages must not show it.
             if not equals and place < len(words) and not words[place].startswith("-"):

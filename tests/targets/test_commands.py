@@ -872,3 +872,21 @@ def test_the_warning_about_exec_is_a_sentence_of_its_own() -> None:
         'sh -c "until python manage.py migrate --check; do sleep 5; done && celery beat"'
     )
     assert "with -- COMMAND. Use exec:// only for a program that just checks" in message
+
+
+@pytest.mark.parametrize("text", ["ruok", "srvr"])
+def test_the_tool_after_echo(text: str) -> None:
+    """The message names the tool that gets the text, with or without a translation."""
+    assert told(f"echo {text} | nc zk 2181").startswith("this is written for nc ")
+
+
+@pytest.mark.parametrize(
+    "command",
+    ["openssl s_client -connect api:443", "healthcheck.sh --connect", "grep -q ready /shared/log"],
+)
+def test_an_unknown_command_without_quotes(command: str) -> None:
+    """The message advises quotes, and the message for the quoted command refers to the documentation."""
+    message = told(*command.split())
+    assert "put the whole command in quotes" in message
+    assert "'-c'" not in message
+    assert "docs/arriving.md" in told(command)

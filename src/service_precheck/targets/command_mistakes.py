@@ -100,6 +100,7 @@ def with_missing_dashes(mistake: Mistake, texts: Sequence[tuple[str, str]]) -> M
         right = f"if it belongs to a command, put -- before the command; otherwise, {mistake.right}"
     else:
         return mistake
+    right += ". To replace a command with targets, put the whole command in quotes"
     return Mistake(Masked(mistake.given), mistake.wrong, right, mistake.place)
 
 

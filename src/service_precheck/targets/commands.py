@@ -433,6 +433,9 @@ def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str]]:
     if len(words) > 1 and words[0] == "exec" and not re.match(r"\d*[<>]", words[1]):
         words = words[1:]
     name = _program(next((word for word in words if not _ASSIGNMENT.fullmatch(word)), ""))
+    if name in ("echo", "printf") and "|" in words[:-1]:
+        # These programs only write the input of the tool.
+        name = _program(words[words.index("|") + 1])
     label = _OWNERS.get(name, name)
     if re.match(r"for (\w+ in |\(\()", " ".join(words)):
         # Such a loop gives up after some attempts, and the script may then continue.
