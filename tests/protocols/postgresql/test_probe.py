@@ -245,6 +245,9 @@ LAGS = {
     ("9.9", "f"): "answers queries, 9.9 s behind",
     ("11", "t"): "replica-lag",
     ("11", "f"): "replica-lag",
+    ("9.9", None): "answers queries, 9.9 s behind",
+    ("11", None): "replica-lag",
+    (None, None): "replica-lag",
     ("nan", "t"): "protocol",
     ("inf", "t"): "protocol",
     (None, "t"): "replica-lag",
@@ -254,7 +257,7 @@ LAGS = {
 
 
 @pytest.mark.parametrize(("lag", "receives"), LAGS)
-def test_lag(lag: str | None, receives: str) -> None:
+def test_lag(lag: str | None, receives: str | None) -> None:
     """A standby is ready only if its lag is a number within the limit."""
     found = state("#max-lag=10s", "t", "on", lag, receives)
     assert (found.cause if isinstance(found, Verdict) else found) == LAGS[(lag, receives)]

@@ -1,7 +1,7 @@
 """Check a server's role, its lag and a table with a single query. If the table exists, try to read it.
 
 See "Recovery Control Functions" and `pg_stat_wal_receiver` in PostgreSQL's documentation. These functions
-take no locks, and any user may call them.
+take no locks, and any user may call them. But only members of `pg_read_all_stats` see the receiver's status.
 """
 
 from __future__ import annotations
@@ -19,18 +19,17 @@ if TYPE_CHECKING:
 _CENTURY = 3.2e9
 # These settings end with the query that follows them. They need no BEGIN, which some poolers refuse.
 _READ_SETTINGS = "SET TRANSACTION READ ONLY; SET LOCAL lock_timeout = '100ms'"
-_RECEIVES = (
-    "EXISTS (SELECT FROM pg_stat_wal_receiver WHERE coalesce(status, 'streaming') = 'streaming')"
-)
-# The lag is 0 if the standby is connected to its primary and has replayed everything that it received.
+# This is NULL if a receiver runs, but the user may not see its status. A running receiver proves nothing: it
+# also stays connected to a primary whose timeline it cannot follow.
+_RECEIVES = "'streaming' IN (SELECT status FROM pg_stat_wal_receiver)"
+# The lag is 0 if the standby streams from its primary and has replayed everything that it received.
 # Otherwise, the lag is the age of the last replayed transaction. The age alone would be wrong, because it
-# grows while nobody writes. A standby that has just connected reports the start of its WAL segment as
-# received until new data arrives. So it seems to have received less than it has replayed. If this has not
-# changed after 0.2 s, there is no new data (see `WalReceiverMain`).
-_RECEIVED, _REPLAYED = "pg_last_wal_receive_lsn()", "pg_last_wal_replay_lsn()"
+# grows while nobody writes. The state must last for 0.2 s, because a receiver reports `streaming` before
+# the primary has sent any data or refused the request. Until new data arrives, it may also seem to have
+# received less than it has replayed (see `WalReceiverMain`).
+_CAUGHT_UP = f"{_RECEIVES} AND pg_last_wal_receive_lsn() <= pg_last_wal_replay_lsn()"
 _LAG = (
-    f"CASE WHEN {_RECEIVES} AND ({_RECEIVED} = {_REPLAYED} OR {_RECEIVED} < {_REPLAYED} "
-    f"AND pg_sleep(0.2) IS NOT NULL AND {_RECEIVED} <= {_REPLAYED}) THEN 0 "
+    f"CASE WHEN ({_CAUGHT_UP}) IS TRUE AND pg_sleep(0.2) IS NOT NULL AND {_CAUGHT_UP} THEN 0 "
     "ELSE extract(epoch FROM clock_timestamp() - pg_last_xact_replay_timestamp()) END"
 )
 
@@ -108,7 +107,7 @@ def check(spec: Spec, peer: str, row: Row) -> str:
     if spec.max_lag is not None:
         lag, receives, *rest = rest
         if standby:
-            proven.append(_check_lag(spec.max_lag, peer, lag, receives == "t"))
+            proven.append(_check_lag(spec.max_lag, spec.user, peer, lag, receives))
     if spec.table:
         proven.append(_check_table(spec, peer, rest))
     return ", ".join(proven)
@@ -164,15 +163,20 @@ def read_table(spec: Spec, server: Client, row: Row) -> None:
         raise blocked(cause, seen, hint) from error
 
 
-def _check_lag(max_lag: float, peer: str, text: str | None, receives: bool) -> str:
+def _check_lag(max_lag: float, user: str, peer: str, text: str | None, receives: str | None) -> str:
     """Check how far a standby is behind its primary, and return a description for the verdict.
 
     Raises NotReady (`replica-lag`, `protocol`).
     """
-    disconnected = "" if receives else "; it receives nothing from its primary"
+    receiver = "" if receives == "t" else "; it receives nothing from its primary"
+    hint = ""
+    if receives is None:
+        user = printable(user)
+        receiver = f"; its primary may be idle, but {user} may not see whether the standby streams"
+        hint = f"run GRANT pg_read_all_stats TO {_identifier(user)} on the primary"
     if text is None:
-        seen = f"{peer} has not replayed any transaction since it started{disconnected}"
-        raise blocked("replica-lag", seen)
+        seen = f"{peer} has not replayed any transaction since it started{receiver}"
+        raise blocked("replica-lag", seen, hint)
     try:
         lag = float(text[:40])
     except ValueError:
@@ -182,10 +186,10 @@ def _check_lag(max_lag: float, peer: str, text: str | None, receives: bool) -> s
         raise blocked("protocol", f"{peer} does not report its lag as a number")
     if lag > max_lag:
         seen = f"{peer} is {seconds(lag)} behind, and #max-lag= allows {seconds(max_lag)}"
-        raise blocked("replica-lag", seen + disconnected)
-    if receives and lag == 0:
-        # The standby cannot know what it has not received. `last_msg_receipt_time` does not help: only
-        # privileged users see it, and an idle primary may be silent for half of `wal_receiver_timeout`.
+        raise blocked("replica-lag", seen + receiver, hint)
+    if receives == "t" and lag == 0:
+        # The standby cannot know what it has not received. `last_msg_receipt_time` does not help: an
+        # idle primary may be silent for half of `wal_receiver_timeout`.
         return "has replayed everything that it received"
     # If the primary's clock is ahead, the lag can be negative.
     return f"{seconds(max(0.0, lag))} behind"

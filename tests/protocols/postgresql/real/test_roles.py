@@ -1,6 +1,6 @@
 """Tests of roles, lag and promotion, with a primary and its hot standby.
 
-The probe logs in as a user without privileges.
+The probe logs in as a user whose only privilege is the role pg_read_all_stats, or as one without it.
 """
 
 from __future__ import annotations
@@ -21,14 +21,15 @@ Pair = tuple[PostgreSQL, PostgreSQL]
 QUICK = "wal_retrieve_retry_interval = 50ms"
 
 
-def target(server: PostgreSQL, options: str = "") -> str:
-    return f"postgresql://app:{WORD}@{server.address}/postgres{options}"
+def target(server: PostgreSQL, options: str = "", user: str = "app") -> str:
+    return f"postgresql://{user}:{WORD}@{server.address}/postgres{options}"
 
 
 def make_accounts(primary: PostgreSQL) -> None:
     """Create a user for the probe, and one for an application that writes."""
     for name in ("app", "writer"):
         primary.sql(f"CREATE ROLE {name} LOGIN PASSWORD '{WORD}'")
+    primary.sql("GRANT pg_read_all_stats TO app")
     primary.sql("CREATE TABLE IF NOT EXISTS stock (id int); GRANT ALL ON stock TO writer")
 
 
@@ -129,14 +130,46 @@ def test_lag(pair: Pair, ask: Ask) -> None:
     standby.sql("SELECT pg_wal_replay_resume()")
     standby.wait_until(lambda: ask(near).ready)
     assert standby.sql("SELECT count(*) FROM news") == [(1,)]
-    # A user with the role pg_monitor sees more of the server's state, but the probe gets the same result.
-    primary.sql("GRANT pg_monitor TO app")
-    standby.wait_until(
-        lambda: standby.sql("SELECT pg_has_role('app', 'pg_monitor', 'member')") == [(True,)]
-    )
-    assert ask(near).ready
-    primary.sql("REVOKE pg_monitor FROM app")
     assert ask(target(primary, "#max-lag=1ms")).ready
+
+
+def test_lag_without_the_grant(pair: Pair, ask: Ask) -> None:
+    """If the user may not see the receiver's status, only a recent transaction proves a small lag.
+
+    The command in the hint makes an idle standby ready.
+    """
+    primary, standby = pair
+    near = target(standby, "#max-lag=1ms", "writer")
+    assert takes_writes(primary)
+    standby.wait_until(lambda: ask(target(standby, "#max-lag=1h", "writer")).ready)
+    standby.wait_until(lambda: ask(target(standby, "#max-lag=1ms")).ready)
+    verdict = ask(near)
+    assert verdict.cause == "replica-lag"
+    assert verdict.seen.endswith("writer may not see whether the standby streams")
+    assert verdict.hint == "run GRANT pg_read_all_stats TO writer on the primary"
+    primary.sql("GRANT pg_read_all_stats TO writer")
+    standby.wait_until(lambda: ask(near).ready)
+    primary.sql("REVOKE pg_read_all_stats FROM writer")
+
+
+def test_standby_on_another_timeline(ask: Ask) -> None:
+    """A standby that is ahead of the new primary keeps its receiver, but never streams. It lags for every user."""
+    with PostgreSQL() as old:
+        make_accounts(old)
+        with old.standby() as new, old.standby(QUICK) as standby:
+            new.stop()
+            assert takes_writes(old)
+            standby.wait_until(lambda: standby.sql("TABLE stock") == [(1,)])
+            old.crash()
+            new.start()
+            new.wait_until(new.answers)
+            assert new.sql("SELECT pg_promote()") == [(True,)]
+            source = f"host={new.folder} port={new.port} user=postgres"
+            standby.sql(f"ALTER SYSTEM SET primary_conninfo = '{source}'")
+            standby.sql("SELECT pg_reload_conf()")
+            standby.wait_until(lambda: "forked off" in standby.log)
+            for user in ("writer", "app") * 10:
+                assert ask(target(standby, "#max-lag=1ms", user)).cause == "replica-lag"
 
 
 def test_standby_without_its_primary(pair: Pair, ask: Ask) -> None:
