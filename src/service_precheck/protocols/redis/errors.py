@@ -92,7 +92,7 @@ def explain(error: ServerError, client: Client, user: str) -> NotReady:
     if command[0] == "AUTH" and (cause == "auth-refused" or error.code == "ERR"):
         return _login_failed(client.peer, user, command[-1], message, cause, hint)
     # Name the command and its subcommand, but not its arguments.
-    name = " ".join(command[: 2 if command[0] in ("CLUSTER", "SENTINEL") else 1])
+    name = " ".join(command[: 2 if command[0] in ("CLUSTER", "CONFIG", "SENTINEL") else 1])
     seen = f"{client.peer} answered {name} with {message}"
     if command[0] == "SENTINEL" and cause == "unsupported":
         hint = "use the port of a sentinel, usually 26379"

@@ -60,13 +60,16 @@ def _check_memory(client: Client, info: Info) -> None:
 def _check_replicas(client: Client, in_sync: int) -> None:
     """Raise NotReady if fewer replicas are in sync than `min-replicas-to-write` requires.
 
-    If the user may not read this setting, check only that at least one replica is in sync.
+    Raise ServerError if the user may not read this setting. If the server has no command CONFIG, no
+    permission can help, so check only that at least one replica is in sync.
     """
     least = "1"
     if in_sync:
         try:
             reply = client.call("CONFIG", "GET", "min-replicas-to-write")
-        except ServerError:
+        except ServerError as error:
+            if "unknown command" not in error.message.lower():
+                raise
             reply = None
         least = reply[1] or "" if isinstance(reply, tuple) and len(reply) == 2 else ""
     known = least.isascii() and least.isdecimal() and len(least) < 9

@@ -113,18 +113,31 @@ def test_too_few_replicas(pair: tuple[Redis, Redis], ask: Ask) -> None:
 
 
 def test_too_few_replicas_without_rights(pair: tuple[Redis, Redis], ask: Ask) -> None:
-    """If the user may not read the setting min-replicas-to-write, one replica in sync is enough."""
+    """If the user may not read the setting min-replicas-to-write, the hint names the missing rule."""
     primary, _ = pair
     login = f"redis://probe:pw@{primary.place}#role=primary"
     words = ("ACL", "SETUSER", "probe", "reset", "on", ">pw")
     primary.client().config_set("min-replicas-to-write", 2)
     primary.tell(*words, *rights("every target", "`role`, `link`"))
-    assert ask(login).ready
-    more = "`role=primary`, if the server has a `min-replicas-to-write` above 1"
+    verdict = ask(login)
+    assert verdict.cause == "forbidden"
+    assert verdict.hint == "run ACL SETUSER probe '+config|get'"
+    more = "`role=primary`, if the server sets `min-replicas-to-write`"
     primary.tell(*words, *rights("every target", "`role`, `link`", more))
     assert ask(login).cause == "read-only"
     primary.client().config_set("min-replicas-to-write", 0)
     assert ask(login).ready
+
+
+@BOTH
+def test_too_few_replicas_without_config(make: type[Redis], enter: Enter, ask: Ask) -> None:
+    """If the command CONFIG is disabled, one replica in sync is enough."""
+    options = ("--rename-command", "CONFIG", "HIDDEN", "--min-replicas-to-write", "1")
+    primary = enter(make(*options, "--repl-diskless-sync-delay", "0"))
+    target = f"redis://{primary.place}#role=primary"
+    assert ask(target).cause == "read-only"
+    enter(replica_of(primary))
+    primary.daemon.wait_until(lambda: ask(target).ready)
 
 
 @BOTH
