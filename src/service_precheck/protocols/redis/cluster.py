@@ -1,7 +1,7 @@
 """Redis clusters: check the state that a node reports, and read its redirections to other nodes.
 
 See "MOVED Redirection" and "ASK redirection" in the Redis cluster specification, and the documentation of
-the command CLUSTER INFO.
+the commands CLUSTER INFO and CLUSTER NODES.
 """
 
 from __future__ import annotations
@@ -42,6 +42,18 @@ def check(client: Client, *, every_slot: bool) -> str:
     if state != "ok":
         raise blocked("not-ready", seen)
     return f"is in a cluster that serves all {SLOTS} slots"
+
+
+def check_own_slots(client: Client) -> None:
+    """Check that the connected node owns at least one slot. Raises NotReady (`not-ready`), ServerError."""
+    for line in client.text("CLUSTER", "NODES").splitlines():
+        # The third field contains the flags. Slots start at the ninth, and slots that move are in brackets.
+        fields = line.split(None, 8)
+        if len(fields) == 9 and "myself" in fields[2].split(",") and fields[8][0].isdecimal():
+            return
+    seen = f"{client.peer} owns no slots of its cluster, so it takes no writes"
+    hint = "assign slots to this node, or replace #role=primary with #cluster to check the whole cluster"
+    raise blocked("not-ready", seen, hint)
 
 
 def redirection(client: Client, error: ServerError) -> tuple[str, int]:

@@ -179,7 +179,7 @@ _REDIS = Scheme(
     proves="the server answers commands and passes the checks that the options add",
     not_proves="that the server takes writes, unless you set `role=primary` or `sentinel`",
     example="redis://cache.shop.svc#role=primary",
-    cost="one connection (two with a sentinel), and one to five read-only commands",
+    cost="one connection (two with a sentinel), and a few read-only commands",
     logins=("AUTH password", "AUTH user password"),
     causes=(
         "starting",

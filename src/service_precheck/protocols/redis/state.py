@@ -41,6 +41,7 @@ def check_primary(client: Client) -> str:
         from . import cluster
 
         cluster.check(client, every_slot=False)
+        cluster.check_own_slots(client)
     return f"takes writes ({info.version})"
 
 

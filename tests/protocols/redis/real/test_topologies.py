@@ -399,6 +399,31 @@ def test_cluster(enter: Enter, gate: Callable[..., Gate], ask: Ask) -> None:
     assert works(lambda: first.client().set("{3560}", "1"))
 
 
+def test_primary_without_slots(enter: Enter, ask: Ask) -> None:
+    """A node without slots takes no writes, even while it imports its first slot.
+
+    The permissions in the documentation are enough to find this out.
+    """
+    owner, empty = nodes = enter(cluster(2))
+    owner.tell("CLUSTER", "ADDSLOTSRANGE", 0, 16_383)
+    words = rights(
+        "every target", "`role`, `link`", "`role=primary`, if the server is in a cluster"
+    )
+    for node in nodes:
+        node.tell("ACL", "SETUSER", "probe", "reset", "on", ">pw", *words)
+    owner.daemon.wait_until(lambda: ask(f"redis://probe:pw@{owner.place}#role=primary").ready)
+    empty.daemon.wait_until(lambda: ask(f"redis://{empty.place}#cluster").ready)
+    target = f"redis://probe:pw@{empty.place}#role=primary"
+    verdict = ask(target)
+    assert verdict.cause == "not-ready"
+    assert verdict.seen == f"{empty.place} owns no slots of its cluster, so it takes no writes"
+    assert not writes(empty.client())
+    empty.tell("CLUSTER", "SETSLOT", 0, "IMPORTING", str(owner.tell("CLUSTER", "MYID")))
+    assert ask(target).cause == "not-ready"
+    empty.tell("CLUSTER", "SETSLOT", 0, "NODE", str(empty.tell("CLUSTER", "MYID")))
+    assert ask(target).ready
+
+
 def test_moving_slot(enter: Enter, ask: Ask) -> None:
     """While a slot moves from one node to another, each node has some of its keys.
 
