@@ -165,7 +165,7 @@ CAUSES = {
         "Compare the reply with `#contains=`, `#json=` or `#expect=`, including upper and lower case and "
         "spaces. For `#json=`, the message shows the value that differs. Otherwise, it quotes the "
         "beginning of a reply, but never of a file. The gate searches only the first 64 KiB of a page, 1 "
-        "MiB of a file, and 4 KiB of a TCP reply.",
+        "MiB of a file, and 4 KiB of a TCP reply. With `#json=`, a file must not be longer than 64 KiB.",
     ),
     "redirect": Advice(
         "The server sends a redirect that the gate does not follow. It leads to another host, port or "
