@@ -1268,7 +1268,8 @@ def test_a_young_pod_that_refuses(has_probe: bool) -> None:
     if has_probe:
         pod["spec"]["containers"][0]["readinessProbe"] = {"exec": {"command": ["true"]}}
     assert first_line(snapshot, "web").endswith("port 80.")
-    assert "# 127.0.0.1 is not enough" in snapshot.text("web")
+    advice = "# check that it listens on its port 80, and on 0.0.0.0 rather than 127.0.0.1;"
+    assert advice in snapshot.text("web")
     assert ("if it is only slow" in snapshot.text("web")) != has_probe
 
 

@@ -417,7 +417,7 @@ def not_listening(cluster: Cluster, pod: Pod, port: int | str = "") -> Cause:
     if local := re.search(r"\b(?:127\.0\.0\.1|localhost)\b", probe):
         sentence += f" at the pod's IP, and its readiness probe checks only {local[0]}"
     other = ASK_AGAIN if has_probe else "if it is only slow, give it a readiness probe"
-    advice = f"127.0.0.1 is not enough: it must listen on 0.0.0.0; {other}"
+    advice = f"check that it listens on {where}, and on 0.0.0.0 rather than 127.0.0.1; {other}"
     return Cause("port", sentence, (workload,), _logs(cluster, pod.server(port)), advice)
 
 
