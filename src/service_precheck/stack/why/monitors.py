@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from ...kubernetes.objects import parts, text
+from ...targets import Target
 from ...targets.groups import leaves
 from ..containers import command
 from ..names import LOCAL
-from . import gate_log, gates
+from . import gate_log, gates, programs
+from .answer import STARTING, Cause
 from .dependencies import Dependencies
 from .pods import time_of
+from .problems import Problems
+from .symptoms import Symptoms
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -39,11 +45,39 @@ def not_ready(cluster: Cluster, container: Container, log: str) -> list[Step]:
             if (node.option("on-lost") == "leave" if node else _is_local(line, node))
         }
         down = leaving or {line: node for line, node in down.items() if node is None}
-    # The application's own container explains why it does not answer.
-    down = {line: node for line, node in down.items() if not _is_local(line, node)}
+    local = {line: node for line, node in down.items() if _is_local(line, node)}
+    down = {line: node for line, node in down.items() if line not in local}
     leads = gates.follow(cluster, container, [node for node in down.values() if node], list(down))
     state = "is not ready, and its monitor reports that {} is down"
-    return Dependencies(cluster, container).steps(leads, state)
+    if steps := Dependencies(cluster, container).steps(leads, state):
+        return steps
+    # The application may need its dependencies before it answers, so it comes last.
+    return [
+        step
+        for line, node in local.items()
+        for step in _application(cluster, container, line, node or gates.node_in(line))
+    ]
+
+
+def _application(cluster: Cluster, monitor: Container, line: Line, node: Node | None) -> list[Step]:
+    """Return why a server in the monitor's own pod is down although its container is ready."""
+    if not isinstance(node, Target) or not node.port or node.option("optional"):
+        return []
+    pod = monitor.pod
+    server = pod.server(node.port)
+    others = [one for one in pod.containers if one is not monitor and not one.must_end]
+    # A container that crashes or fails its own probe has a step of its own.
+    if server not in others or any(not x.is_ready or x.is_crashing(cluster.now) for x in others):
+        return []
+    step = Problems(cluster, pod).not_ready(monitor)
+    if isinstance(step.to, Cause) and step.to.kind == STARTING:
+        return [step]
+    # Without a readiness probe, a container is ready while its command still waits.
+    waiting = gates.waiting if server.is_gate else programs.waiting
+    if line.cause == "refused" and (found := waiting(cluster, server)):
+        return found
+    cause = Symptoms(cluster, monitor).in_own_pod(node, line.cause, server)
+    return [replace(step, to=cause, quotes=(*step.quotes, *cause.quotes))]
 
 
 def _as_gate(container: Container) -> Json:

@@ -182,6 +182,16 @@ class Symptoms:
             quotes = tuple(f"{owner.name} logs: {line}" for line in errors.values())
         return Cause("dependency", sentence, (owner,), command, quotes=quotes)
 
+    def in_own_pod(self, target: Target, cause: str, server: Container) -> Cause:
+        """Return the cause that a monitor cannot use `server`, a ready container in its own pod."""
+        if cause != "refused":
+            return self.reported(target.name, cause, server)
+        cluster, owner = self._cluster, self._waiter
+        sentence = f"{cluster.called(owner)} runs, but refuses connections to its port {target.port} at {target.host}"
+        places = listed([owner, *_settings(server, ("configMap",))], "or")
+        advice = f"check the port and the address that it listens on, in {places}; {ASK_AGAIN}"
+        return Cause("port", sentence, (owner,), _logs(cluster, server), advice)
+
     def _missed(self, service: Service, found: Difference, *, is_ready: bool) -> Cause:
         """Return the cause that the name of a Service does not lead the container to this Service."""
         cluster, waiter = self._cluster, self._waiter
