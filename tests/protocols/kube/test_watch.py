@@ -18,7 +18,7 @@ from service_precheck.targets.grammar import parse
 from tests.bed.asking import Ask
 from tests.bed.process import Gate, own_threads
 from tests.bed.sockets import Server, say
-from tests.kubernetes.objects import READY_OBJECTS, Object, changed
+from tests.kubernetes.objects import READY_OBJECTS, Object, changed, condition
 from tests.kubernetes.scripted import (
     ApiServer,
     event,
@@ -177,3 +177,41 @@ def test_library_call_leaves_no_watch(api: ApiServer, config: Path) -> None:
         assert time.monotonic() < end, "the watch is still running"
         time.sleep(0.05)
     assert api.verbs() == ["list", "watch"]
+
+
+def _job(name: str, *conditions: str) -> Object:
+    return named(name, status={"conditions": [condition(one) for one in conditions]})
+
+
+def test_deleted_complete_job_counts_for_min(api: ApiServer, config: Path) -> None:
+    """A complete job counts for `min` after its deletion, also when the gate lists the jobs again before it opens."""
+    events: queue.Queue[Object | None] = queue.Queue()
+    first, second = _job("a", "Complete"), _job("b", "Complete")
+    api.lists, api.watches = [listed("10", first, _job("b")), listed("20", second)], [events]
+    events.put(event("DELETED", first))
+    events.put(event("MODIFIED", second))
+    with Server(say(b"x"), opened=False) as other:
+        target = f"kube://job#selector=a#min=2#interval=1ms#kubeconfig={config}"
+        with Gate(target, f"tcp://{other.address}") as gate:
+            gate.wait_output("2 of 2 jobs")
+            time.sleep(1.1)
+            other.open()
+            assert gate.wait(20).status == 0
+    assert api.verbs() == ["list", "watch", "list"]
+
+
+def test_deleted_failed_job_needs_a_new_one(api: ApiServer, config: Path) -> None:
+    """With `failed=wait`, a selected job that has failed blocks until a job with the same name is complete."""
+    events: queue.Queue[Object | None] = queue.Queue()
+    failed = _job("a", "Failed")
+    ending = changed(failed, {"metadata.deletionTimestamp": "x"})
+    api.lists, api.watches = [listed("10", failed, _job("b", "Complete"))], [events]
+    verdicts = watching(f"kube://job#selector=a#failed=wait#kubeconfig={config}")
+    assert not next(verdicts).ready
+    events.put(event("MODIFIED", ending))
+    assert "was deleted, so create it again" in next(verdicts).seen
+    events.put(event("DELETED", ending))
+    events.put(event("ADDED", _job("a")))
+    assert next(verdicts).seen.endswith("a has no pods yet")
+    events.put(event("MODIFIED", _job("a", "Complete")))
+    assert next(verdicts).ready

@@ -39,7 +39,7 @@ LEAST = 1.0
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """List the objects once, and return whether they are ready."""
     with _locate(target, attempt) as access, Client(access, attempt) as client:
-        objects = _Objects(target, access.namespace)
+        objects = _Objects(target, access.namespace, attempt)
         try:
             objects.list(client)
         except Gone as error:
@@ -54,7 +54,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 def watch(target: Target, attempt: Attempt) -> Iterator[Verdict]:
     """Yield the verdict on the target, and a new one whenever the verdict changes. Never end."""
     with _locate(target, attempt) as access:
-        objects = _Objects(target, access.namespace)
+        objects = _Objects(target, access.namespace, attempt)
         began = float("-inf")
         while True:
             try:
@@ -90,13 +90,14 @@ class _Objects:
 
     __slots__ = (
         *("_address", "_last_contact", "_last_news", "_namespace", "_query", "_spec", "_view"),
-        "version",
+        *("_ended", "version"),
     )
 
-    def __init__(self, target: Target, namespace: str) -> None:
+    def __init__(self, target: Target, namespace: str, attempt: Attempt) -> None:
         self._address = target.address()
         self._spec = Spec(target)
         self._namespace = namespace
+        self._ended = attempt.shared.ended.setdefault(str(target), {})
         self._query: Query | None = None
         self._view: View | None = None
         self._last_contact = net.monotonic()
@@ -157,7 +158,7 @@ class _Objects:
                 hint = f"remove {spec.namespace}/ from the target"
                 raise blocked("unsupported", f"a {kind.name} has no namespace", hint)
             self._query = spec.query(kind, self._namespace, _node() if spec.same_node else "")
-            self._view = View(spec, kind, self._query)
+            self._view = View(spec, kind, self._query, self._ended)
         return self._query, self._view
 
     def _not_served(self, query: Query, client: Client, error: NotReady) -> NotReady:

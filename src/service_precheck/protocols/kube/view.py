@@ -26,14 +26,16 @@ _EXPIRED = (
 )
 # A verdict names at most this many objects that are not ready, and only counts the others.
 MOST_NAMED = 5
+# A target remembers at most this many jobs that have ended.
+MOST_ENDED = 10_000
 
 
 class View:
     """The current state of a target's objects, as far as the API server has sent it."""
 
-    __slots__ = ("_ending", "_judged_by", "_kind", "_owned", "_query", "_seen", "_spec")
+    __slots__ = ("_ended", "_ending", "_judged_by", "_kind", "_owned", "_query", "_seen", "_spec")
 
-    def __init__(self, spec: Spec, kind: Kind, query: Query) -> None:
+    def __init__(self, spec: Spec, kind: Kind, query: Query, ended: dict[str, Verdict]) -> None:
         self._spec = spec
         self._kind = kind
         self._query = query
@@ -43,6 +45,8 @@ class View:
         self._seen: dict[str, Verdict | frozenset[str]] = {}
         # The names of the selected objects that Kubernetes is deleting. They do not count, but they still exist.
         self._ending: set[str] = set()
+        # The verdicts on the selected jobs that have ended. They outlast the jobs, each list, and this view.
+        self._ended = ended
         # The ReplicaSet or Job of each selected pod, the time of the pod's creation, and the time from which a
         # new pod replaces it. The last one is empty if the pod has not failed.
         self._owned: dict[str, tuple[str, str, str]] = {}
@@ -80,7 +84,7 @@ class View:
         return f"match {printable(' and '.join((*spec.conditions, *spec.paths)), 200)}"
 
     def clear(self) -> None:
-        """Forget all objects. Call this before reading a new list."""
+        """Forget all objects except the jobs that have ended. Call this before reading a new list."""
         self._seen.clear()
         self._ending.clear()
         self._owned.clear()
@@ -107,9 +111,11 @@ class View:
             ended = self._judge(thing).final
             self._seen[name] = Verdict("not-ready", "is being deleted", inconclusive=ended)
         else:
-            self._seen[name] = self._judge(thing)
+            self._seen[name] = verdict = self._judge(thing)
             if self._judged_by == RULES and self._query.kind.name == "pod" and not self._spec.name:
                 self._note_owner(name, thing)
+            if self._kind.name == "job" and not self._spec.name:
+                self._note_end(name, verdict)
 
     def _judge(self, thing: Json) -> Verdict:
         if self._judged_by == ABSENT:
@@ -133,6 +139,25 @@ class View:
             hint = "use #exists if its controller never sets a status"
             return verdict.replace(hint=hint)
         return verdict
+
+    def _note_end(self, name: str, verdict: Verdict) -> None:
+        self._ended.pop(name, None)
+        if (verdict.final or verdict.cause == "failed") and len(self._ended) < MOST_ENDED:
+            self._ended[name] = verdict
+
+    def _deleted_jobs(self) -> dict[str, Verdict]:
+        """Return the verdicts on the jobs that were deleted after their end. Their results still count.
+
+        Like a job that a target names, a complete job does not count while Kubernetes is deleting it.
+        """
+        return {
+            name: one.replace(seen=f"{one.seen} and was deleted, so create it again")
+            if not one.ready
+            else one
+            # An equal target in another thread may change the original.
+            for name, one in self._ended.copy().items()
+            if name not in self._seen and not (one.ready and name in self._ending)
+        }
 
     def _note_owner(self, name: str, pod: Json) -> None:
         created = text(pod, "metadata", "creationTimestamp")
@@ -174,7 +199,7 @@ class View:
             name: one
             for name, one in self._seen.items()
             if isinstance(one, Verdict) and name not in replaced
-        }
+        } | self._deleted_jobs()
         if self._judged_by == ABSENT:
             for name, one in seen.items():
                 return one.replace(seen=f"{self._named(name)} {one.seen}")
