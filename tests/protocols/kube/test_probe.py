@@ -279,6 +279,25 @@ def test_failed_pod_counts_until_it_is_replaced(
     assert ask(f"kube://pod#all#kubeconfig={config}").ready == is_newer
 
 
+@pytest.mark.parametrize(("index", "is_replaced"), [("0", True), ("1", False)])
+def test_only_the_same_index_replaces_a_failed_pod(
+    api: ApiServer, config: Path, ask: Ask, index: str, is_replaced: bool
+) -> None:
+    """In an indexed job, a newer pod with another index does other work, so the failed pod still counts."""
+
+    def pod(phase: str, second: int, index: str) -> Object:
+        metadata = {
+            "name": phase.lower(),
+            "creationTimestamp": f"2026-12-24T12:00:0{second}Z",
+            "ownerReferences": [{"kind": "Job", "uid": "u"}],
+            "annotations": {"batch.kubernetes.io/job-completion-index": index},
+        }
+        return {"metadata": metadata, "status": {"phase": phase}}
+
+    api.lists = [listed("1", pod("Failed", 0, "0"), pod("Succeeded", 5, index))]
+    assert ask(f"kube://pod#all#kubeconfig={config}").ready == is_replaced
+
+
 def test_all_namespaces(api: ApiServer, config: Path, ask: Ask) -> None:
     """With `all-namespaces`, objects with the same name in two namespaces count as two."""
     one, other = (

@@ -24,6 +24,7 @@ _EXPIRED = (
     "if the job has already run, something has deleted it; remove ttlSecondsAfterFinished from the job, or "
     "wait for what it creates, such as a table: mysql://USER@HOST/DATABASE#table=NAME"
 )
+_INDEX = "batch.kubernetes.io/job-completion-index"
 # A verdict names at most this many objects that are not ready, and only counts the others.
 MOST_NAMED = 5
 # A target remembers at most this many jobs that have ended.
@@ -170,7 +171,9 @@ class View:
                     ended = parts(pod, "status", "containerStatuses")
                     times = (text(one, "state", "terminated", "finishedAt") for one in ended)
                     failed = max([failed, *times])
-                self._owned[name] = text(owner, "uid"), created, failed
+                # In an indexed job, only a pod with the same index is a new attempt.
+                index = text(pod, "metadata", "annotations", _INDEX)
+                self._owned[name] = f"{text(owner, 'uid')}/{index}", created, failed
 
     def _replaced(self) -> set[str]:
         """Return the names of the failed pods for which their ReplicaSet or Job has created a new pod."""
