@@ -258,6 +258,12 @@ def test_outdated_condition_does_not_count(
         ({"metadata": {"generation": 2}, "status": {"conditions": [READY]}}, None),
         ({"status": {"conditions": [READY | {"status": "Unknown"}]}}, "not-ready"),
         ({"status": {"phase": "x"}}, None),
+        ({"status": {"conditions": None}}, None),
+        ({"status": {"conditions": [READY | {"status": False}]}}, "not-ready"),
+        ({"status": {"conditions": [{"type": "Ready"}]}}, "not-ready"),
+        ({"status": {"conditions": [{"type": "Stalled", "status": True}]}}, "not-ready"),
+        ({"status": {"conditions": {"Ready": "False"}}}, "not-ready"),
+        ({"status": {"conditions": ["Ready"]}}, "not-ready"),
         ({}, "not-ready"),
     ],
 )
@@ -266,6 +272,13 @@ def test_custom_resource_is_judged(body: Object, cause: str | None) -> None:
     verdict = rules.judge(CUSTOM, body)
     assert verdict.cause == cause
     assert not verdict.final
+
+
+def test_status_must_be_an_object() -> None:
+    """A kind without the subresource `status` needs no status. But a malformed status is not ready."""
+    kind = Kind("gadget", "gadgets", "example.org", "v1")
+    assert rules.judge(kind, {}).ready
+    assert not rules.judge(kind, {"status": "broken"}).ready
 
 
 @settings(max_examples=300, deadline=None)

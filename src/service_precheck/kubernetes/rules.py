@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 LONGEST = 200
 # `condition` returns this status if a condition describes an older version of the object.
 OUTDATED = "outdated"
+# It returns this status if the status of a condition is missing or is not a string.
+MALFORMED = "malformed"
 
 
 def has_rule(kind: Kind) -> bool:
@@ -75,6 +77,8 @@ def condition(thing: Json, name: str, *, outdated: bool = False) -> tuple[str, s
             newest = number(thing, "metadata", "generation")
             if isinstance(seen, int) and seen < newest and not outdated:
                 return OUTDATED, "the condition describes an older version of the object"
+            if not text(each, "status"):
+                return MALFORMED, 'the status of the condition must be a string such as "True"'
             reason = [text(each, "reason"), text(each, "message")]
             return printable(text(each, "status"), 40), printable(
                 ": ".join(filter(None, reason)), LONGEST
@@ -103,6 +107,9 @@ def _custom(thing: Json, has_status: bool) -> Verdict:
     seen = part(thing, "status").get("observedGeneration")
     if isinstance(seen, int) and seen != number(thing, "metadata", "generation"):
         return _not("has changes that its controller has not processed yet")
+    if _is_malformed(thing.get("status")):
+        hint = "use #jsonpath= to compare a field of the status"
+        return Verdict("not-ready", "has a status that does not have the usual form", hint)
     if has_status and not part(thing, "status"):
         return _not("has no status yet")
     for name, words, cause in (
@@ -112,12 +119,22 @@ def _custom(thing: Json, has_status: bool) -> Verdict:
         status, reason = condition(thing, name, outdated=True)
         if status == "True":
             return Verdict(cause, f"{words}{reason and f' ({reason})'}")
+        if status == MALFORMED:
+            return _not(f"has a malformed condition {name} ({reason})")
     status, reason = condition(thing, "Ready")
     if status == "True":
         return ready(f"is ready{reason and f' ({reason})'}")
     if status:
         return _not(f"is not ready{reason and f' ({reason})'}")
     return ready("exists, and its status reports no problem")
+
+
+def _is_malformed(status: object) -> bool:
+    """Return True if a status is not an object, or if its conditions are not a list of objects."""
+    if not isinstance(status, dict):
+        return status is not None
+    found = status.get("conditions")
+    return found is not None and found != parts(status, "conditions")
 
 
 def _pod(thing: Json) -> Verdict:
