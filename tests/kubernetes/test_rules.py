@@ -259,6 +259,8 @@ def test_outdated_condition_does_not_count(
         ({"status": {"conditions": [READY | {"status": "Unknown"}]}}, "not-ready"),
         ({"status": {"phase": "x"}}, None),
         ({"status": {"conditions": None}}, None),
+        ({"status": {"conditions": []}}, None),
+        ({"status": {}}, "not-ready"),
         ({"status": {"conditions": [READY | {"status": False}]}}, "not-ready"),
         ({"status": {"conditions": [{"type": "Ready"}]}}, "not-ready"),
         ({"status": {"conditions": [{"type": "Stalled", "status": True}]}}, "not-ready"),
