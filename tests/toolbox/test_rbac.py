@@ -143,6 +143,7 @@ def test_custom_kind_is_looked_up(tmp_path: Path) -> None:
     done = rbac("kube://gadget.example.org/one", KUBECONFIG=str(config))
     assert done.status == 1
     assert "refused the connection" in done.stderr
+    assert "cannot look up the custom kind of kube://gadget.example.org/one: " in done.stderr
 
 
 @pytest.mark.parametrize(

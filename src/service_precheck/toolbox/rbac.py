@@ -63,11 +63,17 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     if not targets:
         sys.stderr.write("precheck rbac: no target starts with kube://, so none needs rights\n")
         return MISTAKE
-    try:
-        rules = [_rule(target, namespace) for target in targets]
-    except NotReady as error:
-        sys.stderr.write(f"precheck rbac: {error.verdict.seen}\n")
-        return 1
+    rules = []
+    for target in targets:
+        try:
+            rules.append(_rule(target, namespace))
+        except NotReady as error:
+            sys.stderr.write(
+                f"precheck rbac: cannot look up the custom kind of {target.name}: {error.verdict.seen}\n"
+                "  hint: a Role needs the resource name of the kind, which only the API server knows; "
+                "use a kubeconfig file for a cluster that has this kind\n"
+            )
+            return 1
     sys.stdout.write("---\n".join(manifests(rules, namespace, account, name)))
     return 0
 
