@@ -140,6 +140,18 @@ CASES: list[tuple[str, Changes, str | None, str]] = [
     ("job", {"status.conditions.0.type": "FailureTarget"}, "failed", "has failed"),
     ("job", {"status.conditions.0.status": "False"}, "not-ready", "has no pods yet"),
     ("job", {"status": {"active": 2, "failed": 1}}, "not-ready", "with 2 active and 1 failed pods"),
+    (
+        "job",
+        {"status": {"succeeded": 1}},
+        "not-ready",
+        "is not complete yet, and has no active pods",
+    ),
+    (
+        "job",
+        {"status": {"uncountedTerminatedPods": {"succeeded": ["u"]}}},
+        "not-ready",
+        "has no active pods",
+    ),
     ("job", {"status": {}, "spec.suspend": True}, "not-ready", "is suspended"),
     ("pvc", {"status.phase": "Pending"}, "not-ready", "is Pending, not bound"),
     ("pvc", {"status": None}, "not-ready", "is new, not bound"),

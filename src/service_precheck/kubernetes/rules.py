@@ -249,10 +249,17 @@ def _job(thing: Json) -> Verdict:
         return _not("is suspended")
     active, failed = (number(thing, "status", name) for name in ("active", "failed"))
     seen = f"is running, with {active} active and {failed} failed pods"
+    if not (active or failed):
+        done = number(thing, "status", "succeeded")
+        # The controller lists a pod here for a moment, before it counts the pod.
+        uncounted = any(part(thing, "status", "uncountedTerminatedPods").values())
+        seen = (
+            "is not complete yet, and has no active pods"
+            if done or uncounted
+            else "has no pods yet"
+        )
     hint = "remove ttlSecondsAfterFinished from the job, or pods that start after its deletion wait for ever"
-    return Verdict(
-        "not-ready", seen if active or failed else "has no pods yet", hint if lifetime >= 0 else ""
-    )
+    return Verdict("not-ready", seen, hint if lifetime >= 0 else "")
 
 
 def _claim(thing: Json) -> Verdict:
