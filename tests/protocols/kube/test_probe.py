@@ -490,6 +490,8 @@ def test_object_that_is_being_deleted_is_not_ready(
     api.lists = [listed("1", changed(READY_OBJECTS[kind], ends))]
     verdict = ask(f"kube://{kind}/x#kubeconfig={config}")
     assert (verdict.cause, "is being deleted" in verdict.seen) == ("not-ready", True)
+    # The object still exists, so `not(...)` reports that it is still there.
+    assert ask(f"kube://{kind}/x#exists#kubeconfig={config}").ready
 
 
 @pytest.mark.parametrize(

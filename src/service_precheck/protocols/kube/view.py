@@ -107,6 +107,8 @@ class View:
             self._ending.add(name)
         elif self._judged_by == ENDPOINTS:
             self._seen[name] = _ready_endpoints(thing)
+        elif ends and self._spec.exists:
+            self._seen[name] = ready("exists, but is being deleted")
         elif ends:
             # This does not change what a job has done.
             ended = self._judge(thing).final
