@@ -58,7 +58,7 @@ class Shared:
 
     Each is loaded on its first use, because many targets need neither. `refused` contains the hosts and ports that
     refused the last connection. `local` contains the addresses that are known to belong to this machine.
-    `ended` contains the verdicts on the jobs that have ended, by target and by the name of the job.
+    `ended` contains the verdict on each job that has ended, and the time of its end, by target and by name.
     """
 
     __slots__ = ("_contexts", "_lock", "_resolver", "ended", "local", "refused")
@@ -69,7 +69,7 @@ class Shared:
         self._contexts: Contexts | None = None
         self.refused: set[tuple[str, int]] = set()
         self.local: set[str] = set()
-        self.ended: dict[str, dict[str, Verdict]] = {}
+        self.ended: dict[str, dict[str, tuple[Verdict, str]]] = {}
 
     def resolver(self) -> Resolver:
         """Return the resolver. Any thread may call this."""

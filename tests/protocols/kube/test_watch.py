@@ -215,3 +215,22 @@ def test_deleted_failed_job_needs_a_new_one(api: ApiServer, config: Path) -> Non
     assert next(verdicts).seen.endswith("a has no pods yet")
     events.put(event("MODIFIED", _job("a", "Complete")))
     assert next(verdicts).ready
+
+
+def test_new_job_may_have_another_name(api: ApiServer, config: Path) -> None:
+    """A job that was created after the failure replaces a deleted job. An older one does not."""
+
+    def created(job: Object, minute: int) -> Object:
+        return changed(job, {"metadata.creationTimestamp": f"2026-01-01T00:0{minute}:00Z"})
+
+    events: queue.Queue[Object | None] = queue.Queue()
+    failure = condition("Failed") | {"lastTransitionTime": "2026-01-01T00:03:00Z"}
+    failed = created(named("migrate-1", status={"conditions": [failure]}), 1)
+    api.lists = [listed("10", failed, created(_job("seed", "Complete"), 2))]
+    api.watches = [events]
+    verdicts = watching(f"kube://job#selector=a#failed=wait#kubeconfig={config}")
+    assert not next(verdicts).ready
+    events.put(event("DELETED", failed))
+    assert "was deleted, so create it again" in next(verdicts).seen
+    events.put(event("ADDED", created(_job("migrate-2", "Complete"), 4)))
+    assert next(verdicts).ready

@@ -34,9 +34,14 @@ MOST_ENDED = 10_000
 class View:
     """The current state of a target's objects, as far as the API server has sent it."""
 
-    __slots__ = ("_ended", "_ending", "_judged_by", "_kind", "_owned", "_query", "_seen", "_spec")
+    __slots__ = (
+        *("_ended", "_ending", "_judged_by", "_kind", "_newest"),
+        *("_owned", "_query", "_seen", "_spec"),
+    )
 
-    def __init__(self, spec: Spec, kind: Kind, query: Query, ended: dict[str, Verdict]) -> None:
+    def __init__(
+        self, spec: Spec, kind: Kind, query: Query, ended: dict[str, tuple[Verdict, str]]
+    ) -> None:
         self._spec = spec
         self._kind = kind
         self._query = query
@@ -46,8 +51,10 @@ class View:
         self._seen: dict[str, Verdict | frozenset[str]] = {}
         # The names of the selected objects that Kubernetes is deleting. They do not count, but they still exist.
         self._ending: set[str] = set()
-        # The verdicts on the selected jobs that have ended. They outlast the jobs, each list, and this view.
+        # The verdict on each selected job that has ended, and the time of its end. They outlast the job and this view.
         self._ended = ended
+        # The time at which the newest selected job was created.
+        self._newest = ""
         # The ReplicaSet or Job of each selected pod, the time of the pod's creation, and the time from which a
         # new pod replaces it. The last one is empty if the pod has not failed.
         self._owned: dict[str, tuple[str, str, str]] = {}
@@ -118,7 +125,7 @@ class View:
             if self._judged_by == RULES and self._query.kind.name == "pod" and not self._spec.name:
                 self._note_owner(name, thing)
             if self._kind.name == "job" and not self._spec.name:
-                self._note_end(name, verdict)
+                self._note_end(name, thing, verdict)
 
     def _judge(self, thing: Json) -> Verdict:
         if self._judged_by == ABSENT:
@@ -143,24 +150,31 @@ class View:
             return verdict.replace(hint=hint)
         return verdict
 
-    def _note_end(self, name: str, verdict: Verdict) -> None:
+    def _note_end(self, name: str, job: Json, verdict: Verdict) -> None:
+        self._newest = max(self._newest, text(job, "metadata", "creationTimestamp"))
         self._ended.pop(name, None)
         if (verdict.final or verdict.cause == "failed") and len(self._ended) < MOST_ENDED:
-            self._ended[name] = verdict
+            times = (text(one, "lastTransitionTime") for one in parts(job, "status", "conditions"))
+            self._ended[name] = verdict, max(times, default="")
 
     def _deleted_jobs(self) -> dict[str, Verdict]:
         """Return the verdicts on the jobs that were deleted after their end. Their results still count.
 
         Like a job that a target names, a complete job does not count while Kubernetes is deleting it.
         """
-        return {
-            name: one.replace(seen=f"{one.seen} and was deleted, so create it again")
-            if not one.ready
-            else one
-            # An equal target in another thread may change the original.
-            for name, one in self._ended.copy().items()
-            if name not in self._seen and not (one.ready and name in self._ending)
-        }
+        found = {}
+        # An equal target in another thread may change the original.
+        for name, (one, end) in self._ended.copy().items():
+            if name in self._seen or (one.ready and name in self._ending):
+                continue
+            if one.ready:
+                found[name] = one
+            elif self._newest > end:
+                # A new job replaces it. Its name often differs, because it contains a version.
+                self._ended.pop(name, None)
+            else:
+                found[name] = one.replace(seen=f"{one.seen} and was deleted, so create it again")
+        return found
 
     def _note_owner(self, name: str, pod: Json) -> None:
         created = text(pod, "metadata", "creationTimestamp")
