@@ -1273,6 +1273,17 @@ def test_a_young_pod_that_refuses(has_probe: bool) -> None:
     assert ("if it is only slow" in snapshot.text("web")) != has_probe
 
 
+@pytest.mark.parametrize("ports", [[], [{"containerPort": 80}]])
+def test_a_refused_port_that_only_the_service_names(ports: list[dict[str, int]]) -> None:
+    """If the pod declares no port, the mistake may be in the Service."""
+    snapshot = waiting_for_api("api:80: refused the connection [refused]")
+    pod = snapshot.one("Pod", "api")
+    condition(pod, "Ready")["lastTransitionTime"] = ago(snapshot, 90)
+    pod["spec"]["containers"][0].pop("readinessProbe", None)
+    pod["spec"]["containers"][0]["ports"] = ports
+    assert ("correct the targetPort of service/api" in snapshot.text("web")) == (not ports)
+
+
 @pytest.mark.parametrize(
     ("stack", "question", "reason"),
     [

@@ -240,7 +240,7 @@ class Symptoms:
             return None if fails_to_connect(log) else self._unfinished_rollout(service)
         if not is_refused or not deaf:
             return None
-        return self._unfinished_rollout(service) or not_listening(cluster, deaf[0], port)
+        return self._unfinished_rollout(service) or not_listening(cluster, deaf[0], port, service)
 
     def _contradicted(self, target: Target, service: Service) -> Cause:
         """Return the cause that the container reports a refusal on a port that the kubelet reaches."""
@@ -415,8 +415,13 @@ class Symptoms:
         return Cause("dependency", sentence, (one,), command)
 
 
-def not_listening(cluster: Cluster, pod: Pod, port: int | str = "") -> Cause:
-    """Return the cause that a pod is ready, but refuses connections. `port` is a number or a name, if known."""
+def not_listening(
+    cluster: Cluster, pod: Pod, port: int | str = "", service: Service | None = None
+) -> Cause:
+    """Return the cause that a pod is ready, but refuses connections.
+
+    `port` is the number or the name of the port to which `service` sends them, if known.
+    """
     named_ports = (f"{one} ({name})" for one, name in pod.ports().items() if name == port)
     where = f"its port {next(named_ports, port)}" if port else "its port"
     workload = cluster.subject(pod).workload
@@ -427,6 +432,9 @@ def not_listening(cluster: Cluster, pod: Pod, port: int | str = "") -> Cause:
     if local := re.search(r"\b(?:127\.0\.0\.1|localhost)\b", probe):
         sentence += f" at the pod's IP, and its readiness probe checks only {local[0]}"
     other = ASK_AGAIN if has_probe else "if it is only slow, give it a readiness probe"
+    if service and not pod.ports():
+        # Only the Service claims that the pod has this port.
+        other = f"if it uses another port, correct the targetPort of {service}; {other}"
     advice = f"check that it listens on {where}, and on 0.0.0.0 rather than 127.0.0.1; {other}"
     return Cause("port", sentence, (workload,), _logs(cluster, pod.server(port)), advice)
 
