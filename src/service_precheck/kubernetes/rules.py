@@ -35,6 +35,8 @@ LONGEST = 200
 OUTDATED = "outdated"
 # It returns this status if the status of a condition is missing or is not a string.
 MALFORMED = "malformed"
+# These controllers keep their pods running. Such a pod succeeds only if something stops it, such as an eviction.
+_KEEP_RUNNING = ("DaemonSet", "ReplicaSet", "ReplicationController", "StatefulSet")
 
 
 def has_rule(kind: Kind) -> bool:
@@ -140,6 +142,9 @@ def _is_malformed(status: object) -> bool:
 def _pod(thing: Json) -> Verdict:
     phase = text(thing, "status", "phase")
     if phase == "Succeeded":
+        for owner in parts(thing, "metadata", "ownerReferences"):
+            if (kind := text(owner, "kind")) in _KEEP_RUNNING:
+                return _not(f"has stopped, so its {kind} must replace it")
         return ready("has succeeded")
     if phase == "Failed":
         why = text(thing, "status", "message") or text(thing, "status", "reason")

@@ -193,9 +193,13 @@ def test_same_node_reads_the_node_from_the_environment(
     monkeypatch.setenv("NODE_NAME", "node-7")
     owners = [{"kind": "DaemonSet", "name": "agent"}]
     mine = {"metadata": {"name": "agent-x", "ownerReferences": owners}}
-    api.lists = [listed("1", mine | {"status": {"phase": "Succeeded"}}, named("other"))]
+    api.lists = [listed("1", READY_OBJECTS["pod"] | mine, named("other"))]
     assert ask(f"kube://ds/agent#same-node#kubeconfig={config}").ready
     assert "/pods?fieldSelector=spec.nodeName%3Dnode-7&" in api.requests[-1]
+    api.lists = [listed("1", mine | {"status": {"phase": "Succeeded"}})]
+    verdict = ask(f"kube://ds/agent#same-node#kubeconfig={config}")
+    assert verdict.cause == "too-few"
+    assert verdict.seen.endswith("agent-x has stopped, so its DaemonSet must replace it")
 
 
 def test_same_node_with_selector(
@@ -266,7 +270,7 @@ def test_failed_pod_counts_until_it_is_replaced(
     )
     ended = {"state": {"terminated": {"finishedAt": f"{day}12:00:10Z"}}}
     old["status"] = {"phase": "Failed", "reason": "Evicted", "containerStatuses": [ended]}
-    new["status"] = {"phase": "Succeeded"}
+    new["status"] = READY_OBJECTS["pod"]["status"]
     api.lists = [listed("1", old, new)]
     verdict = ask(f"kube://pod#all#kubeconfig={config}")
     if is_replaced:
@@ -277,6 +281,41 @@ def test_failed_pod_counts_until_it_is_replaced(
     old["status"]["containerStatuses"] = []
     is_newer = created > "12:00:00" and owner != "Workflow"
     assert ask(f"kube://pod#all#kubeconfig={config}").ready == is_newer
+
+
+@pytest.mark.parametrize("phase", ["Failed", "Succeeded"])
+@pytest.mark.parametrize(
+    ("owner", "node", "is_replaced"),
+    [
+        ("DaemonSet", "node-1", True),
+        ("DaemonSet", "node-2", False),
+        ("ReplicaSet", "node-2", True),
+        ("ReplicationController", "node-2", True),
+        # A pod with another name is another member of the set.
+        ("StatefulSet", "node-1", False),
+    ],
+)
+def test_stopped_pod_counts_until_it_is_replaced(
+    api: ApiServer, config: Path, ask: Ask, phase: str, owner: str, node: str, is_replaced: bool
+) -> None:
+    """A pod that must keep running is not ready after its end, whatever its exit status was."""
+
+    def pod(name: str, second: int, node: str) -> Object:
+        metadata = {
+            "name": name,
+            "creationTimestamp": f"2026-12-24T12:00:0{second}Z",
+            "ownerReferences": [{"kind": owner, "uid": "u"}],
+        }
+        return READY_OBJECTS["pod"] | {"metadata": metadata, "spec": {"nodeName": node}}
+
+    old = pod("old", 0, "node-1") | {"status": {"phase": phase}}
+    target = f"kube://pod#selector=app=web#kubeconfig={config}"
+    api.lists = [listed("1", old)]
+    assert ask(f"{target}#min=1").cause == "too-few"
+    api.lists = [listed("1", old, pod("new", 5, node))]
+    verdict = ask(target)
+    assert verdict.ready == is_replaced
+    assert verdict.seen.startswith("1 of 1 pods" if is_replaced else "1 of 2 pods")
 
 
 @pytest.mark.parametrize(("index", "is_replaced"), [("0", True), ("1", False)])

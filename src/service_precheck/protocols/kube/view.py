@@ -55,8 +55,8 @@ class View:
         self._ended = ended
         # The time at which the newest selected job was created.
         self._newest = ""
-        # The ReplicaSet or Job of each selected pod, the time of the pod's creation, and the time from which a
-        # new pod replaces it. The last one is empty if the pod has not failed.
+        # The controller of each selected pod, the time of the pod's creation, and the time from which a
+        # new pod replaces it. The last one is empty unless the pod has ended and is not ready.
         self._owned: dict[str, tuple[str, str, str]] = {}
 
     @property
@@ -123,7 +123,7 @@ class View:
         else:
             self._seen[name] = verdict = self._judge(thing)
             if self._judged_by == RULES and self._query.kind.name == "pod" and not self._spec.name:
-                self._note_owner(name, thing)
+                self._note_owner(name, thing, verdict)
             if self._kind.name == "job" and not self._spec.name:
                 self._note_end(name, thing, verdict)
 
@@ -176,30 +176,33 @@ class View:
                 found[name] = one.replace(seen=f"{one.seen} and was deleted, so create it again")
         return found
 
-    def _note_owner(self, name: str, pod: Json) -> None:
+    def _note_owner(self, name: str, pod: Json, verdict: Verdict) -> None:
         created = text(pod, "metadata", "creationTimestamp")
+        is_dead = text(pod, "status", "phase") in ("Failed", "Succeeded") and not verdict.ready
         for owner in parts(pod, "metadata", "ownerReferences"):
             kind = text(owner, "kind")
-            if kind in ("ReplicaSet", "Job"):
-                failed = created if text(pod, "status", "phase") == "Failed" else ""
-                if failed and kind == "Job":
+            # A StatefulSet is not listed, because its new pod takes the name of the old one.
+            if kind in ("DaemonSet", "Job", "ReplicaSet", "ReplicationController"):
+                died = created if is_dead else ""
+                if died and kind == "Job":
                     # A job may start several pods one after the other. Only those after the failure are new attempts.
                     ended = parts(pod, "status", "containerStatuses")
                     times = (text(one, "state", "terminated", "finishedAt") for one in ended)
-                    failed = max([failed, *times])
-                # In an indexed job, only a pod with the same index is a new attempt.
-                index = text(pod, "metadata", "annotations", _INDEX)
-                self._owned[name] = f"{text(owner, 'uid')}/{index}", created, failed
+                    died = max([died, *times])
+                # The new pod of a DaemonSet must be on the same node. That of an indexed job must have the same index.
+                if kind == "DaemonSet":
+                    slot = text(pod, "spec", "nodeName")
+                else:
+                    slot = text(pod, "metadata", "annotations", _INDEX)
+                self._owned[name] = f"{text(owner, 'uid')}/{slot}", created, died
 
     def _replaced(self) -> set[str]:
-        """Return the names of the failed pods for which their ReplicaSet or Job has created a new pod."""
+        """Return the names of the dead pods for which their controller has created a new pod."""
         newest: dict[str, str] = {}
         for owner, created, _ in self._owned.values():
             newest[owner] = max(created, newest.get(owner, ""))
         return {
-            name
-            for name, (owner, _, failed) in self._owned.items()
-            if failed and newest[owner] > failed
+            name for name, (owner, _, died) in self._owned.items() if died and newest[owner] > died
         }
 
     def _is_owned(self, thing: Json) -> bool:
