@@ -107,6 +107,14 @@ CASES: list[tuple[str, Changes, str | None, str]] = [
         "0 of 0 replicas available",
     ),
     ("statefulset", {"status.readyReplicas": 2}, "not-ready", "2 of 3 replicas ready"),
+    *(
+        ("statefulset", strategy | {"spec.minReadySeconds": 60} | change, cause, seen)
+        for strategy in ({}, ON_DELETE)
+        for change, cause, seen in (
+            ({"status.availableReplicas": 1}, "not-ready", "1 of 3 replicas available"),
+            ({"status.availableReplicas": 3}, None, "3 of 3 replicas ready"),
+        )
+    ),
     ("statefulset", {"status.updatedReplicas": 2}, "not-ready", "2 of 3 replicas updated"),
     ("statefulset", {"status.replicas": 4}, "not-ready", "4 replicas instead of 3"),
     ("statefulset", {"spec.replicas": 2}, "not-ready", "3 replicas instead of 2"),

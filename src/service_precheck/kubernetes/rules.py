@@ -193,6 +193,10 @@ def _statefulset(thing: Json) -> Verdict:
     )
     if able < wanted:
         return _not(f"is rolling out, with {able} of {wanted} replicas ready")
+    # Without `minReadySeconds`, every ready replica is available. Old clusters have neither field.
+    available = number(thing, "status", "availableReplicas")
+    if number(thing, "spec", "minReadySeconds") and available < wanted:
+        return _not(f"is rolling out, with {available} of {wanted} replicas available")
     if total > wanted:
         return _not(f"is rolling out, with {total} replicas instead of {wanted}")
     if text(thing, "spec", "updateStrategy", "type") == "OnDelete":
