@@ -318,6 +318,27 @@ def test_stopped_pod_counts_until_it_is_replaced(
     assert verdict.seen.startswith("1 of 1 pods" if is_replaced else "1 of 2 pods")
 
 
+@pytest.mark.parametrize(("deployment", "is_replaced"), [("web", True), ("web-admin", False)])
+def test_a_later_version_replaces_a_dead_pod(
+    api: ApiServer, config: Path, ask: Ask, deployment: str, is_replaced: bool
+) -> None:
+    """After a node's shutdown, its pods stay in the list, also when their ReplicaSet has no other pods left."""
+
+    def pod(deployment: str, version: int) -> Object:
+        owner = {"kind": "ReplicaSet", "name": f"{deployment}-v{version}", "uid": str(version)}
+        metadata = {
+            "name": f"{owner['name']}-x",
+            "creationTimestamp": f"2026-12-24T12:00:0{version}Z",
+            "labels": {"pod-template-hash": f"v{version}"},
+            "ownerReferences": [owner],
+        }
+        return READY_OBJECTS["pod"] | {"metadata": metadata}
+
+    dead = pod("web", 1) | {"status": {"phase": "Succeeded"}}
+    api.lists = [listed("1", dead, pod(deployment, 2))]
+    assert ask(f"kube://pod#selector=app=web#kubeconfig={config}").ready == is_replaced
+
+
 @pytest.mark.parametrize(("index", "is_replaced"), [("0", True), ("1", False)])
 def test_only_the_same_index_replaces_a_failed_pod(
     api: ApiServer, config: Path, ask: Ask, index: str, is_replaced: bool

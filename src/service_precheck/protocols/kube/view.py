@@ -55,7 +55,7 @@ class View:
         self._ended = ended
         # The time at which the newest selected job was created.
         self._newest = ""
-        # The controller of each selected pod, the time of the pod's creation, and the time from which a
+        # The slot of each selected pod, the time of the pod's creation, and the time from which a
         # new pod replaces it. The last one is empty unless the pod has ended and is not ready.
         self._owned: dict[str, tuple[str, str, str]] = {}
 
@@ -189,12 +189,7 @@ class View:
                     ended = parts(pod, "status", "containerStatuses")
                     times = (text(one, "state", "terminated", "finishedAt") for one in ended)
                     died = max([died, *times])
-                # The new pod of a DaemonSet must be on the same node. That of an indexed job must have the same index.
-                if kind == "DaemonSet":
-                    slot = text(pod, "spec", "nodeName")
-                else:
-                    slot = text(pod, "metadata", "annotations", _INDEX)
-                self._owned[name] = f"{text(owner, 'uid')}/{slot}", created, died
+                self._owned[name] = _slot(pod, owner), created, died
 
     def _replaced(self) -> set[str]:
         """Return the names of the dead pods for which their controller has created a new pod."""
@@ -312,3 +307,14 @@ def _ready_endpoints(thing: Json) -> frozenset[str]:
             first = addresses[0] if isinstance(addresses, list) and addresses else ""
             found.add(text(one, "targetRef", "uid") or str(first))
     return frozenset(found)
+
+
+def _slot(pod: Json, owner: Json) -> str:
+    """Return a text that is the same for a pod and for the pods that can replace it."""
+    if version := text(pod, "metadata", "labels", "pod-template-hash"):
+        # Each version of a Deployment has its own ReplicaSet. A dead pod outlasts a rollout.
+        deployment = text(owner, "name").removesuffix(version)
+        return f"{text(pod, 'metadata', 'namespace')}/{deployment}"
+    if text(owner, "kind") == "DaemonSet":
+        return f"{text(owner, 'uid')}/{text(pod, 'spec', 'nodeName')}"
+    return f"{text(owner, 'uid')}/{text(pod, 'metadata', 'annotations', _INDEX)}"
