@@ -24,11 +24,15 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     If the option `domain` is set, the greeting must also start with this domain.
     """
     with connect(target, attempt) as server:
-        greeting = server.read_until(b"\n", most=512, what="a greeting").decode("ascii", "replace")
+        first = line = server.read_until(b"\n", most=512, what="a greeting")
+        # In a greeting with several lines, a hyphen follows the code in all lines but the last.
+        while line[:3].isdigit() and line[3:4] == b"-":
+            line = server.read_until(b"\n", most=512, what="a greeting")
         server.write(b"QUIT\r\n")
-        code, _, words = greeting.strip().partition(" ")
+        greeting = first.decode("ascii", "replace").strip()
+        code, words = greeting[:4].rstrip(" -"), greeting[4:]
         if code != "220":
-            raise blocked("not-ready", f"{server.peer} greets with {greeting.strip()!r}, not 220")
+            raise blocked("not-ready", f"{server.peer} greets with {greeting!r}, not 220")
         domain = target.text("domain")
         if domain and words.split(" ")[0] != domain:
             raise blocked("unexpected-body", f"{server.peer} greets as {words!r}, not as {domain}")

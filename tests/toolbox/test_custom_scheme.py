@@ -56,6 +56,16 @@ def test_the_gate_uses_the_added_scheme(enter: Enter, installed: dict[str, str])
     assert "greets as mail.shop.example ESMTP" in done.stderr
 
 
+def test_a_greeting_with_several_lines(enter: Enter, installed: dict[str, str]) -> None:
+    """The domain is in the first line of a greeting. The server is ready only after the last line."""
+    start = b"220-mail.shop.example ESMTP\r\n220-no spam\r\n"
+    for greeting, status in ((start + b"220 please\r\n", 0), (start, 1)):
+        server = enter(Server(say(greeting)))
+        target = f"smtp://{server.address}#domain=mail.shop.example"
+        done = run("check", target, command=PRECHECK, env=installed)
+        assert done.status == status, done.stdout
+
+
 def test_the_causes_of_the_added_scheme(enter: Enter, installed: dict[str, str]) -> None:
     """`precheck check` shows the causes that the package's probe reports."""
     busy = enter(Server(say(b"421 try later\r\n")))
