@@ -229,7 +229,7 @@ SCHEMES = (
         not_proves="that the server takes writes, unless you set `role=primary`",
         example="mysql://app@db.shop.svc/orders#password-file=/run/secrets/db#role=primary",
         cost="one connection and one login",
-        logins=LOGINS,
+        logins=(*LOGINS, "auth_socket", "unix_socket"),
         causes=(
             *("auth-refused", "auth-required", "failed", "forbidden", "missing-object"),
             *("no-quorum", "no-such-database", "not-ready", "overloaded", "read-only"),

@@ -196,7 +196,10 @@ SCHEMES = (
         not_proves="that commits succeed: the disk may be full, or the primary may wait for a standby",
         example="postgresql://app@db.shop.svc/orders#password-file=/run/secrets/db#role=primary",
         cost="one backend process and one query; `table` and `query` each add a query",
-        logins=("trust", "password", "md5", "scram-sha-256", "cert", "peer"),
+        logins=(
+            *("scram-sha-256", "md5", "password", "ldap", "pam", "radius"),
+            *("cert", "trust", "peer", "ident"),
+        ),
         causes=(
             "starting",
             "read-only",
