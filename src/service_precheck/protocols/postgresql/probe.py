@@ -40,7 +40,10 @@ QUERY_SHARE = 0.8
 LONGEST_KEPT = 60.0
 # A working server may reply with one of these causes to a user that it does not know.
 UNKNOWN_USER = ("auth-refused", "forbidden", "no-such-database", "tls-client-cert")
-SILENT = "the server may be frozen or overloaded; with a pooler such as pgbouncer, check the server behind it"
+SILENT = (
+    "the server may be frozen or overloaded; with a pooler such as pgbouncer, check the server behind it, "
+    "and whether the pool is full or paused"
+)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:

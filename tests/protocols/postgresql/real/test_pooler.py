@@ -83,6 +83,8 @@ def test_dead_server(pooler: PgBouncer, ask: Ask) -> None:
     verdict = ask(target(pooler, "dead"), 0.5)
     assert verdict.cause == "no-reply"
     assert "check the server behind it" in verdict.hint
+    # A full or paused pool looks the same to a client.
+    assert "the pool is full or paused" in verdict.hint
     assert not works(target(pooler, "dead"), timeout=2)
     # pg_isready reports success, although the server is down.
     ready = [program("pg_isready"), "-h", "127.0.0.1", "-p", str(pooler.port), "-d", "dead"]
