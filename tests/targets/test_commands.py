@@ -139,6 +139,8 @@ sh -c "until redis-cli -h cache ping | grep -q PONG; do sleep 1; done" | redis:/
 sh -c "until curl -s http://x | grep -q healthy; do sleep 1; done" | http://x#status=200-599#contains=healthy
 sh -c "until curl -s http://x 2>/dev/null | grep -q '<b>up</b> now'; do sleep 1; done" | 'http://x#status=200-599#contains=<b>up</b> now'
 sh -c "until nslookup a.$(cat /x/serviceaccount/namespace).svc.cluster.local; do sleep 2; done;" | a
+bash -c "until curl -sf http://api:80/ok >& /dev/null; do sleep 1; done" | http://api:80/ok#status=200-399
+bash -c "until nc -z a 1 >&/dev/null; do sleep 1; done" | a:1
 bash -c "until (echo > /dev/tcp/db/5432) >/dev/null 2>&1; do sleep 1; done" | db:5432
 bash -c "</dev/tcp/$DB_HOST/5432" | $(DB_HOST):5432
 timeout 60 sh -c "until nc -z db 5432; do sleep 1; done" | --timeout 60s db:5432
@@ -384,6 +386,8 @@ def test_a_migration_is_not_a_target(command: str) -> None:
         "dig +norecurse db",
         "curl -o page.html http://x",
         "curl -o /dev/null http://x | grep up",
+        "curl http://x >& /dev/null | grep up",
+        "curl http://x >& page.html",
         "wget --spider http://x | grep up",
         "mysqladmin ping -h db --skip-ssl",
         "aws --region cn-north-1 s3 ls s3://uploads",

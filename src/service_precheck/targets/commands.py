@@ -138,7 +138,9 @@ _OWN_NAMESPACE = re.compile(
 _SUBSHELL = re.compile(r"\b(until|while !) ?\(([^()]*)\)")
 # A text in quotes, a redirection that only hides or moves messages, or the sign of another redirection.
 _REDIRECTION = re.compile(
-    r"""('[^']*'|"[^"]*")|(?:\s\d|\s?&)?(?:>>?|<)\s*(?:&[12]|/dev/null)(?![^\s;|&)])|([<>])"""
+    r"""('[^']*'|"[^"]*")"""
+    r"|(?:(?:\s\d|\s?&)?(?:>>?|<)\s*(?:&[12]|/dev/null)|(?<!\s\d)>&\s*/dev/null)(?![^\s;|&)])"
+    r"|([<>])"
 )
 # Parts of a script that lose their meaning when we split it into words: a `$` in single quotes, unless another shell
 # gets it, several spaces in the pattern of grep, and error messages that grep searches for more than a status.
@@ -146,7 +148,7 @@ _LITERAL_DOLLAR = re.compile(r"""-\w*c '[^']*'|"[^"]*"|('[^']*\$[\w{][^']*')|'[^
 _ODD_GREP = re.compile(r"""grep[^;|&\n'"]*['"][^'"]*(?:  |\t)|2>&1 ?\| ?grep(?![^;|&]*\b\d{3}\b)""")
 # Pipes in which grep gets nothing to search: the output is discarded, or wget's headers go to standard error.
 _BLIND_GREP = re.compile(
-    r"(?:(?<![2>])>>? ?/dev/null|wget(?=[^;|]* -(?:\w*S|-server))(?![^;|]*2>&1))[^;|\n]*\| ?grep"
+    r"(?:(?<![2>])>[>&]? ?/dev/null|wget(?=[^;|]* -(?:\w*S|-server))(?![^;|]*2>&1))[^;|\n]*\| ?grep"
 )
 # Pipes in which grep also gets the log of curl or wget. Only that of `wget -S` has a translation: the status.
 _GREP_IN_LOG = re.compile(r"(?:curl|wget(?![^;|]* -(?:\w*S|-server)))(?=[^;|]*2>&1)[^;|]*\|\s*grep")
