@@ -163,13 +163,12 @@ def _check(spec: Spec, server: Client, attempt: Attempt) -> str:
             proven.append(state.check_writable(server))
         elif spec.role:
             proven.append(state.check_replication(server, spec.max_lag))
-    if spec.tables or spec.query:
-        _limit_statements(server, attempt)
+    limit = _limit_statements(server, attempt) if spec.tables or spec.query else 0.0
     for table in spec.tables:
         _check_table(server, table)
         proven.append(f"has the table {printable(table)}")
     if spec.query:
-        _check_query(server, spec.query)
+        _check_query(server, spec.query, limit)
         proven.append("returns a row for the query")
     # A server may accept a login and then refuse every statement, for example if the password has expired. A
     # proxy may accept the login and the name of the database without asking a server.
@@ -189,22 +188,30 @@ def _check_table(server: Client, table: str) -> None:
         raise errors.explain(error, of_table=True) from error
 
 
-def _check_query(server: Client, query: str) -> None:
+def _check_query(server: Client, query: str, limit: float) -> None:
     from ...net.sql import check_row
 
+    started = net.monotonic()
     try:
         row = server.first_row(query)
     except ServerError as error:
         from . import errors
 
         raise errors.explain(error, of_query=True) from error
+    # If the limit interrupts SLEEP() or GET_LOCK(), the server may return a value instead of an error. The
+    # server's clock may run slightly faster than this one.
+    if net.monotonic() - started >= 0.99 * limit:
+        raise blocked("no-reply", f"{server.peer} did not finish the query within the time limit")
     check_row(server.peer, row)
 
 
-def _limit_statements(server: Client, attempt: Attempt) -> None:
-    """Forbid writes in this session, and let no statement or lock outlast the attempt."""
+def _limit_statements(server: Client, attempt: Attempt) -> float:
+    """Forbid writes in this session, and let no statement or lock outlast the attempt.
+
+    Return the time limit for each statement, in seconds.
+    """
     left = attempt.deadline - net.monotonic()
-    left = max(0.05, left - min(SPARE, left / 2))
+    left = round(max(0.05, left - min(SPARE, left / 2)), 3)
     if server.greeting.mariadb:
         limits = f"tx_read_only=1, max_statement_time={left:.3f}"
     else:
@@ -213,6 +220,7 @@ def _limit_statements(server: Client, attempt: Attempt) -> None:
     # end.
     lock_wait = max(1, int(left))
     server.query(f"SET SESSION {limits}, lock_wait_timeout={lock_wait}, sql_select_limit=1")
+    return left
 
 
 def _quoted(table: str) -> str:

@@ -310,6 +310,15 @@ def test_a_long_query_ends_with_the_attempt(ask: Ask, db: MariaDB) -> None:
     not_ready(verdict, "no-reply", "1969" if db.version.startswith("Maria") else "3024")
 
 
+@pytest.mark.parametrize("value", ["SLEEP(30)", "SLEEP(30) = 0", "GET_LOCK('migrate', 30)"])
+def test_an_interrupted_query_proves_nothing(ask: Ask, db: MariaDB, value: str) -> None:
+    """If the time limit interrupts a function, the value that it returns does not count."""
+    with db.connect() as holder, holder.cursor() as cursor:
+        cursor.execute("SELECT GET_LOCK('migrate', 5)")
+        verdict = ask(f"mysql://app:geheim-17@{db.place}/shop#query=SELECT {value}", timeout=1.0)
+    not_ready(verdict, "no-reply")
+
+
 def test_an_error_after_the_first_row(ask: Ask, db: MariaDB) -> None:
     """The server stops after one row, unless the query has a LIMIT. Then an error in a later row counts."""
     numbers = "(SELECT 0 AS n UNION ALL SELECT 1000) AS numbers"
