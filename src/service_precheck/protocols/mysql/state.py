@@ -74,6 +74,9 @@ def check_replication(server: Client, max_lag: float | None) -> str:
         behind = _field(row, "Seconds_Behind") or ""
         # Accept only digits, and not too many of them for `int`.
         lag = int(behind) if behind.isdecimal() and behind.isascii() and len(behind) < 12 else None
+        if max_lag is not None and lag == 0 and server.greeting.mariadb and _nothing_read(row):
+            seen = f"{server.peer} has not read anything from {source} yet, so its lag is unknown"
+            raise blocked("replica-lag", seen)
         if max_lag is not None and lag is None:
             seen = f"{server.peer} does not report how far it is behind {source}"
             raise blocked("replica-lag", seen)
@@ -139,6 +142,16 @@ def _field(row: Row, name: str) -> str | None:
     if name.endswith("_Running"):
         return row.get(f"{replica}_{name}")
     return row.get(f"{name}_{source}" if name == "Seconds_Behind" else f"{source}_{name}")
+
+
+def _nothing_read(row: Row) -> bool:
+    """Return True if the SQL thread is still at the start of the first relay log.
+
+    MariaDB discards its relay logs at CHANGE MASTER and, with GTIDs, at START REPLICA. It then reports a lag
+    of 0 until the first event arrives. Even an idle source sends a few events to each new connection.
+    """
+    first_file = (row.get("Relay_Log_File") or "").endswith(".000001")
+    return first_file and row.get("Relay_Log_Pos") == "4"
 
 
 def _stopped(server: Client, row: Row, source: str, thread: str, state: str) -> NotReady:

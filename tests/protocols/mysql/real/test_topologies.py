@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import contextlib
+import select
+import socket
+import threading
 from collections.abc import Callable, Iterator
 from functools import partial
 
@@ -159,3 +162,39 @@ def test_a_promotion(ask: Ask, group: Group, gate: Callable[..., Gate]) -> None:
     assert inserts(group.first, 30)
     assert ask(primary(group.first)).ready
     not_ready(ask(lost), "not-ready", "is not a replica")
+
+
+def forward(listener: socket.socket, source: MariaDB, release: threading.Event) -> None:
+    """Forward a replica's connection, but delay its request for the binary log until `release` is set."""
+    with listener.accept()[0] as near, socket.create_connection((source.host, source.port)) as far:
+        with contextlib.suppress(ConnectionError):
+            while data := (sender := select.select([near, far], [], [])[0][0]).recv(65_536):
+                # This is the sequence number 0, followed by COM_BINLOG_DUMP.
+                if sender is near and data[3:5] == b"\x00\x12":
+                    release.wait(30)
+                (far if sender is near else near).sendall(data)
+
+
+def test_a_replica_that_has_read_nothing(ask: Ask) -> None:
+    """MariaDB reports a lag of 0 before the first event arrives. This does not satisfy `max-lag`."""
+    release = threading.Event()
+    with contextlib.ExitStack() as stack:
+        group = Group(MariaDB, stack)
+        replica, lags = group.first, replica_of(group.first, "#max-lag=1s")
+        listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
+        stack.callback(release.set)
+        threading.Thread(
+            target=forward, args=(listener, group.primary, release), daemon=True
+        ).start()
+        port = listener.getsockname()[1]
+        replica.sql("STOP SLAVE", f"CHANGE MASTER TO MASTER_PORT={port}, MASTER_USE_GTID=slave_pos")
+        assert inserts(group.primary, 1)
+        replica.sql("START SLAVE")
+        until(lambda: ask(replica_of(replica)).ready)
+        assert replica.record("SHOW SLAVE STATUS")["Seconds_Behind_Master"] == 0
+        not_ready(ask(lags), "replica-lag", "has not read anything")
+        release.set()
+        until(lambda: has(replica, 1) and ask(lags).ready)
+        # The replica also becomes ready if the source has no changes to send.
+        group.second.sql("STOP SLAVE", "CHANGE MASTER TO MASTER_USE_GTID=slave_pos", "START SLAVE")
+        until(lambda: ask(replica_of(group.second, "#max-lag=1s")).ready)
