@@ -73,8 +73,7 @@ def _application(cluster: Cluster, monitor: Container, line: Line, node: Node | 
     if isinstance(step.to, Cause) and step.to.kind == STARTING:
         return [step]
     # Without a readiness probe, a container is ready while its command still waits.
-    waiting = gates.waiting if server.is_gate else programs.waiting
-    if line.cause == "refused" and (found := waiting(cluster, server)):
+    if line.cause == "refused" and (found := programs.waiting(cluster, server)):
         return found
     cause = Symptoms(cluster, monitor).in_own_pod(node, line.cause, server)
     return [replace(step, to=cause, quotes=(*step.quotes, *cause.quotes))]

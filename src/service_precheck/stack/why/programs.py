@@ -67,7 +67,9 @@ _PORTS = {"http": "80", "https": "443"}
 
 
 def waiting(cluster: Cluster, container: Container) -> list[Step]:
-    """Return why an init container or a loop in a command still waits. The list is empty if it does not seem to."""
+    """Return why a gate, an init container or a loop still waits. The list is empty if it does not seem to."""
+    if container.is_gate:
+        return gates.waiting(cluster, container)
     if (found := in_command(cluster, container)) or not (
         container.must_end or container.is_looping
     ):

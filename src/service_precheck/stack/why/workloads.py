@@ -175,7 +175,7 @@ def _failed_job(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[Ste
 
 def _ready_too_early(cluster: Cluster, pod: Pod) -> list[Step]:
     """Return why a pod refuses connections although it is ready. Its command may still be waiting."""
-    found = [step for container in pod.main for step in _waiting(cluster, container)]
+    found = [step for container in pod.main for step in programs.waiting(cluster, container)]
     return found or [Step(cluster.subject(pod), "is ready", not_listening(cluster, pod))]
 
 
@@ -252,7 +252,7 @@ def _container(cluster: Cluster, container: Container) -> list[Step]:
         is_early = text(container.waiting, "reason") in ("", "ContainerCreating", "PodInitializing")
         obstacles = Obstacles(cluster, container.pod)
         return obstacles.not_set_up() if is_early else [obstacles.not_created(container)]
-    if found := _waiting(cluster, container):
+    if found := programs.waiting(cluster, container):
         return found
     if container.must_end or container.is_ready:
         return [problems.busy(container)]
@@ -266,11 +266,6 @@ def _container(cluster: Cluster, container: Container) -> list[Step]:
         found = found or programs.just_ready(cluster, container, log)
         found = [replace(one, quotes=(*one.quotes, wrong)) if wrong else one for one in found]
     return found or [problems.not_ready(container)]
-
-
-def _waiting(cluster: Cluster, container: Container) -> list[Step]:
-    waiting = gates.waiting if container.is_gate else programs.waiting
-    return waiting(cluster, container)
 
 
 def _crash(cluster: Cluster, container: Container) -> list[Step]:
