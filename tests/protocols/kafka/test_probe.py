@@ -455,6 +455,31 @@ def test_refused_login_with_several_hosts(ask: Ask) -> None:
         assert not two.connections
 
 
+ACCEPTS = {"SaslHandshake": LOGIN, "SaslAuthenticate": struct.pack(">hhi", 0, -1, 0)}
+REFUSES = {"SaslHandshake": LOGIN, "SaslAuthenticate": struct.pack(">hhi", 58, -1, -1)}
+
+
+@pytest.mark.parametrize(
+    ("options", "cause"),
+    [
+        ("", None),
+        ("#topic=orders#min-isr=1", None),
+        ("#topic=orders#min-isr=2", "auth-refused"),
+        ("#topic=orders#min-isr=3", "auth-refused"),
+        ("#brokers=2", "auth-refused"),
+    ],
+)
+def test_refused_login_at_an_advertised_broker(options: str, cause: str | None, ask: Ask) -> None:
+    """A refused login ends the attempt. A broker that the probe does not need gets no login."""
+    with Broker(ACCEPTS) as one, Broker(REFUSES) as two, Broker(ACCEPTS) as three:
+        listed = [(node, at.host, at.port) for node, at in enumerate((one, two, three), 1)]
+        one.replies["Metadata"] = metadata(listed, topic("orders", partition(0, isr=(1, 2, 3))))
+        verdict = ask(f"kafka://a:secret@{one.address}#mechanism=PLAIN{options}")
+        assert verdict.cause == cause, verdict
+        assert len(two.connections) == (1 if cause else 0)
+        assert not three.connections
+
+
 def test_long_replies(ask: Ask) -> None:
     """The probe reads the long reply that describes a large topic.
 

@@ -109,7 +109,9 @@ def _check_brokers(
         except NotReady as error:
             failures += 1
             failed[broker.node] = error.verdict
-            if leads or len(brokers) - failures < required:
+            # As with the target's own hosts, do not repeat a refused login on another broker.
+            refused = error.verdict.cause == "auth-refused"
+            if refused or leads or len(brokers) - failures < required:
                 raise
             if failures >= max(MOST_FAILED, required) or net.monotonic() >= attempt.deadline:
                 check_in_sync(first.cluster, answered, failed, spec)
