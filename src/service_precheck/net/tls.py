@@ -319,7 +319,7 @@ class TlsClient:
             return "unsupported", f"{peer} does not support TLS 1.2 or later", ""
         if reason.endswith("unrecognized name"):
             hint = "set the name that the server expects with #server-name=NAME"
-            return "tls-name", f"{peer} does not know the name {self._name}", hint
+            return "tls-name", f"{peer} does not know the name {printable(self._name)}", hint
         if reason.endswith("no application protocol"):
             offered = ", ".join(self._settings.alpn)
             return "protocol", f"{peer} supports none of the offered protocols ({offered})", ""
@@ -338,12 +338,10 @@ class TlsClient:
             # OpenSSL never compares an address with the common name.
             if not self._has_alternative_names and (code == _IP or not self._settings.common_name):
                 seen = f"the certificate of {peer} has no subject alternative names (SAN)"
-                hint = (
-                    f"issue a certificate with the SAN {self._name}; the common name does not count"
-                )
+                hint = f"issue a certificate with the SAN {printable(self._name)}; the common name does not count"
                 return "tls-name", seen, hint
             hint = "use a name from the certificate as the host, or add #server-name=NAME"
-            return "tls-name", f"the certificate of {peer} is not for {self._name}", hint
+            return "tls-name", f"the certificate of {peer} is not for {printable(self._name)}", hint
         hint = "if you trust its issuer, add the issuer's certificate with #ca=PATH"
         return "tls-untrusted", f"the certificate of {peer} is not trusted: {message}", hint
 
