@@ -22,7 +22,8 @@ from service_precheck.targets.grammar import parse
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
 from tests.bed.recording import Recording
-from tests.bed.sockets import Connection, Server, close, hang
+from tests.bed.sockets import Connection, Server, close, hang, say
+from tests.bed.tls import TLS, Authority
 
 VERSIONS = {2: (0, 5), 3: (0, 9), 17: (0, 1), 18: (0, 3), 36: (0, 1)}
 
@@ -80,8 +81,13 @@ class Broker(Server):
     leads the only partition of the topic `orders`.
     """
 
-    def __init__(self, replies: Mapping[str, bytes] | None = None, host: str = "127.0.0.1") -> None:
-        super().__init__(self._behave, host=host)
+    def __init__(
+        self,
+        replies: Mapping[str, bytes] | None = None,
+        host: str = "127.0.0.1",
+        tls: TLS | None = None,
+    ) -> None:
+        super().__init__(self._behave, host=host, tls=tls)
         self.replies = dict(replies or {})
         self.requests: list[str] = []
 
@@ -478,6 +484,34 @@ def test_refused_login_at_an_advertised_broker(options: str, cause: str | None, 
         assert verdict.cause == cause, verdict
         assert len(two.connections) == (1 if cause else 0)
         assert not three.connections
+        assert not verdict.hint
+
+
+def test_hints_for_tls_at_an_advertised_broker(authority: Authority, ask: Ask) -> None:
+    """The hint fits the cause. It never suggests TLS options that would not help with this broker."""
+    others = {
+        "tls-expired": (Broker(tls=TLS(authority.issue(days=4))), ""),
+        "tls-name": (
+            Broker(tls=TLS(authority.issue("other"))),
+            "issue a certificate with the SAN 127.0.0.1",
+        ),
+        "tls-plaintext": (
+            Server(say(b"hello\n")),
+            "advertise the port of a listener that uses TLS",
+        ),
+        "no-reply": (Server(hang), "check whether this broker is frozen or overloaded"),
+        "closed-early": (Server(close), "if this broker is running"),
+    }
+    with ExitStack() as stack:
+        first = stack.enter_context(Broker(tls=TLS(authority.issue(days=60))))
+        for other, _ in others.values():
+            stack.enter_context(other)
+        for cause, (other, hint) in others.items():
+            first.replies["Metadata"] = metadata([(2, other.host, other.port)])
+            verdict = ask(f"kafka://{first.address}#ca={authority.file}#min-days=30", 1)
+            assert "advertises broker 2" in verdict.seen
+            assert verdict.cause == cause
+            assert verdict.hint.startswith(hint) if hint else not verdict.hint
 
 
 def test_long_replies(ask: Ask) -> None:

@@ -12,6 +12,17 @@ if TYPE_CHECKING:
 
 _LOOPBACK = ("localhost", "127.0.0.1", "::1")
 _ADVERTISE = "set advertised.listeners to an address that clients can reach"
+# A cluster still lists a broker for some seconds after the broker has stopped.
+_IF_RUNNING = f"if this broker is running, {_ADVERTISE}"
+# With these causes, the problem is the login, a certificate or the gate's own machine.
+_NOT_THE_ADDRESS = (
+    "auth-refused",
+    "unsupported",
+    "tls-expired",
+    "tls-untrusted",
+    "tls-client-cert",
+    "local",
+)
 
 
 def explain(error: ServerError) -> NotReady:
@@ -42,11 +53,22 @@ def explain_advertised(advertised: str, host: str, first_host: str, error: NotRe
     `first_host` is the host through which the probe found this broker.
     """
     verdict = error.verdict
-    hint = _ADVERTISE
-    if host in _LOOPBACK and first_host not in _LOOPBACK:
-        hint = f"{hint}: {printable(host)} is the client's own machine"
-    elif verdict.cause in ("refused", "unreachable", "connect-timeout", "closed-early"):
-        # A cluster still lists a broker for some seconds after the broker has stopped.
-        hint = f"if this broker is running, {hint}"
-    seen = f"{advertised}, but {verdict.seen}"
-    return NotReady(verdict.replace(seen=seen, hint=verdict.hint or hint))
+    # The first broker works with the target's TLS options. So replace any hint to remove them.
+    if verdict.cause in _NOT_THE_ADDRESS:
+        hint = verdict.hint
+    elif host in _LOOPBACK and first_host not in _LOOPBACK:
+        hint = f"{_ADVERTISE}: {printable(host)} is the client's own machine"
+    elif verdict.cause == "tls-name":
+        # #server-name= does not apply to this broker.
+        hint = f"issue a certificate with the SAN {printable(host)}, or advertise a name from the certificate"
+    elif verdict.cause == "no-reply":
+        hint = f"check whether this broker is frozen or overloaded; if it is not, {_ADVERTISE}"
+    elif verdict.cause == "tls-plaintext":
+        hint = "advertise the port of a listener that uses TLS"
+    elif verdict.cause == "closed-early":
+        hint = _IF_RUNNING
+    elif verdict.cause in ("refused", "unreachable", "connect-timeout"):
+        hint = verdict.hint or _IF_RUNNING
+    else:
+        hint = verdict.hint or _ADVERTISE
+    return NotReady(verdict.replace(seen=f"{advertised}, but {verdict.seen}", hint=hint))
