@@ -204,7 +204,7 @@ CAUSES = {
         "The service has too many connections or requests, and rejects new ones. In HTTP, this is status "
         "429.",
         "Wait. If the service sends a time for the next attempt, the gate respects it, up to five minutes. "
-        "If the problem lasts, check the service's limits, and which clients use up its connections.",
+        "The monitor waits for at most one interval. If the problem lasts, check the service's limits, and which clients use up its connections.",
     ),
     "alarm": Advice(
         "The service works, but has raised an alarm, usually about disk space or memory.",
@@ -221,9 +221,9 @@ CAUSES = {
         "password on only one side, or the variable with the password ends with a line break. "
         "A variable from a Secret keeps its old value until the pod restarts, so restart the pods "
         "that are older than the last change of the Secret. "
-        "The user may also not exist yet. The gate retries after 1 s, then after longer and longer "
-        "delays of up to 30 s, because many logins can lock an account. The option --interval limits "
-        "these delays. The gate retries at once when the password file changes.",
+        "The user may also not exist yet. Many logins can lock an account, so the pauses between attempts "
+        "grow from 1 s to 30 s, but not beyond the interval that you have set. The gate retries at once "
+        "when the password file changes.",
     ),
     "no-such-database": Advice(
         "The service accepts the login, but the database does not exist.",
