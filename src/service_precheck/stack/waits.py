@@ -216,7 +216,20 @@ def has_gate_image(container: Json) -> bool:
 def gate(
     container: Json, workload: Workload, stack: Stack, assumed: dict[str, str] | None = None
 ) -> Gate:
-    """Read the arguments and variables of a gate. `assumed` contains variables that its manifest does not set.
+    """Read the arguments and variables of a gate. `assumed` contains variables that its manifest does not set."""
+    whole = command(container)
+    after = whole[whole.index("--") :] if "--" in whole else []
+    return read_arguments([*_words(container), *after], container, workload, stack, assumed)
+
+
+def read_arguments(
+    arguments: list[str],
+    container: Json,
+    workload: Workload,
+    stack: Stack,
+    assumed: dict[str, str] | None = None,
+) -> Gate:
+    """Read `arguments` as a gate would, with the variables and files of a container.
 
     Some values are unknown here, such as those from Secrets. If a target contains one, this checks only the names of
     its options and its other variables.
@@ -226,7 +239,8 @@ def gate(
 
     mistakes: list[Mistake] = []
     rows = {option.name: option for option in OPTIONS}
-    words = [_as_started(word, values) for word in _words(container)]
+    end = arguments.index("--") if "--" in arguments else len(arguments)
+    words = [_as_started(word, values) for word in arguments[:end]]
     options, texts = read_words(words, rows, "service-precheck", mistakes)
     mistakes = [one for one in mistakes if "$(" not in one.given]
     paths = options.get("from")
@@ -272,9 +286,7 @@ def gate(
         mistakes += error.mistakes
     made_up = values | dict.fromkeys((*unknown, *unknown_in(_NAMED_VARIABLE)), "1")
     mistakes += [one for one in _unset_variables(texts, made_up) if one not in mistakes]
-    whole = command(container)
-    after = whole[whole.index("--") :] if "--" in whole else []
-    shown = explained(mistakes, [*words, *after], texts, rows)
+    shown = explained(mistakes, [*words, *arguments[end:]], texts, rows)
     if shown != mistakes:
         # The arguments of another tool are not targets, even if they look like hosts.
         targets, partial = [], []

@@ -14,7 +14,7 @@ from ...targets import Target
 from ...targets.groups import leaves
 from ..containers import command
 from ..mentions import valid_targets
-from ..waits import gate
+from ..waits import gate, read_arguments
 from . import gate_log
 from .answer import STARTING, Cause, Step, Subject
 from .dependencies import Dependencies, Lead
@@ -26,8 +26,8 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ...kubernetes.objects import Json
     from ...targets.groups import Node
+    from ..waits import Gate
     from .cluster import Cluster
     from .gate_log import Line
     from .pods import Container
@@ -92,9 +92,17 @@ def later(cluster: Cluster, container: Container) -> list[Step]:
     return dependencies.steps(leads, "will then wait for {}")
 
 
-def nodes_of(cluster: Cluster, container: Container, spec: Json | None = None) -> Sequence[Node]:
-    """Return the targets and groups whose addresses the spec of a gate shows. `spec` replaces the container's."""
-    found = gate(spec or container.spec, container.pod, cluster.stack)
+def nodes_of(cluster: Cluster, container: Container) -> Sequence[Node]:
+    """Return the targets and groups whose addresses the spec of a gate shows."""
+    return _addressed(gate(container.spec, container.pod, cluster.stack))
+
+
+def nodes_for(cluster: Cluster, container: Container, arguments: list[str]) -> Sequence[Node]:
+    """Return the targets and groups whose addresses these arguments and the container's variables show."""
+    return _addressed(read_arguments(arguments, container.spec, container.pod, cluster.stack))
+
+
+def _addressed(found: Gate) -> Sequence[Node]:
     return found.targets + found.partial
 
 

@@ -20,7 +20,6 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ...kubernetes.objects import Json
     from ...targets.groups import Node
     from .answer import Step
     from .cluster import Cluster
@@ -34,7 +33,7 @@ def not_ready(cluster: Cluster, container: Container, log: str) -> list[Step]:
     is_monitor = [word.rpartition("/")[2] for word in words[:2]] == ["precheck", "monitor"]
     if not is_monitor or text(container.spec, "readinessProbe", "httpGet", "path") != "/readyz":
         return []
-    nodes = gates.nodes_of(cluster, container, _as_gate(container))
+    nodes = gates.nodes_for(cluster, container, _target_arguments(words[2:]))
     down = {line: _source(line, nodes) for line in gate_log.read_monitor(log)}
     if _was_ready(container):
         # Now only a target with `#on-lost=leave` can fail the probe. The log does not show this option, so the
@@ -79,16 +78,16 @@ def _application(cluster: Cluster, monitor: Container, line: Line, node: Node | 
     return [replace(step, to=cause, quotes=(*step.quotes, *cause.quotes))]
 
 
-def _as_gate(container: Container) -> Json:
-    """Return the spec of a gate that gets the same targets as a monitor."""
-    words, kept = iter(command(container.spec)[2:]), []
+def _target_arguments(arguments: list[str]) -> list[str]:
+    """Return the arguments of a monitor that give it targets: the targets themselves, and `--from`."""
+    words, kept = iter(arguments), []
     for word in words:
         if not word.startswith("--") or word.partition("=")[0] == "--from":
             kept.append(word)
         elif "=" not in word:
             # Each option of the monitor takes a value.
             next(words, "")
-    return {**container.spec, "command": ["precheck"], "args": kept}
+    return kept
 
 
 def _source(line: Line, nodes: Sequence[Node]) -> Node | None:
