@@ -158,13 +158,20 @@ def _assigned(found: re.Match[str]) -> str:
     is_prose = re.match(r"(YES|NO)\)|serviceaccounts$", value) or (
         found["sign"] == ":" and _WRAPPED.match(found.string, found.start("value"))
     )
-    # PostgreSQL's detail follows the name of a constraint: `"users_email_key": Key (email)`.
+    # PostgreSQL's detail follows the name of a constraint: `"users_email_key": Key (email)`, or `duplicate key`.
     is_detail = re.fullmatch(r'key(\\?")?: Key', found[0]) and found.string.startswith(
         " (", found.end()
     )
+    is_duplicate = (
+        re.fullmatch(r'key(\\?")?: duplicate', found[0])
+        and found.string.startswith(" key", found.end())
+        and re.search(r"\b(?:index|constraint) \S+$", found.string[: found.end("name")])
+    )
     option = re.search(r"#[\w-]+$", word)
     is_advice = option and _ADVICE.match(found.string, found.end("name") - len(option[0]))
-    is_harmless = (found["sign"] == ":" and is_address) or is_prose or is_detail or is_advice
+    is_harmless = (
+        (found["sign"] == ":" and is_address) or is_prose or is_detail or is_duplicate or is_advice
+    )
     if is_harmless or not SECRET_NAME.search(name):
         return (
             found[0][: found.start("value") - found.start()]
