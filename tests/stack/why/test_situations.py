@@ -453,6 +453,7 @@ ALIAS = {"hostAliases": [{"ip": "10.96.250.17", "hostnames": ["api", "old"]}]}
 SILENT = "api:80: 10.96.250.17:80 did not answer within 3 s [connect-timeout]"
 UNKNOWN = "api:80: no such name: api (DNS server 10.0.0.2) [name-not-found]"
 READY = "the service api is ready at ADDRESS, but web"
+UNRESOLVED = "the service api is ready, but web"
 
 
 @pytest.mark.parametrize(
@@ -460,10 +461,18 @@ READY = "the service api is ready at ADDRESS, but web"
     [
         (ALIAS, SILENT, f"{READY} maps api to 10.96.250.17 in its hostAliases"),
         ({}, SILENT, f"{READY} resolves api to 10.96.250.17"),
-        ({"dnsPolicy": "Default"}, UNKNOWN, f"{READY} has dnsPolicy: Default, so it uses the node"),
-        ({"dnsPolicy": "None"}, "api:80: no [resolver-timeout]", f"{READY} has dnsPolicy: None"),
-        ({"hostNetwork": True}, UNKNOWN, f"{READY} has hostNetwork without dnsPolicy"),
-        ({"dnsConfig": {"searches": ["x"]}}, UNKNOWN, f"{READY} has its own dnsConfig"),
+        (
+            {"dnsPolicy": "Default"},
+            UNKNOWN,
+            f"{UNRESOLVED} has dnsPolicy: Default, so it uses the node",
+        ),
+        (
+            {"dnsPolicy": "None", "dnsConfig": {"nameservers": ["10.96.0.53"]}},
+            "api:80: no [resolver-timeout]",
+            f"{UNRESOLVED} has dnsPolicy: None with the name server 10.96.0.53, and cannot resolve api",
+        ),
+        ({"hostNetwork": True}, UNKNOWN, f"{UNRESOLVED} has hostNetwork without dnsPolicy"),
+        ({"dnsConfig": {"searches": ["x"]}}, UNKNOWN, f"{UNRESOLVED} has its own dnsConfig"),
         (ALIAS, SILENT.replace("api", "old"), "old:80, which hostAliases maps to 10.96.250.17,"),
         # These settings are not the reason.
         ({"dnsConfig": {"searches": ["x"]}}, "api:80: no [resolver-timeout]", "the cluster's DNS"),
@@ -529,7 +538,7 @@ def test_a_read_only_root(is_set: bool, error: str) -> None:
         ({"dnsPolicy": "Default"}, "set dnsPolicy: ClusterFirst"),
         ({"dnsPolicy": "Default", "hostNetwork": True}, "set dnsPolicy: ClusterFirstWithHostNet"),
         ({"hostNetwork": True}, "set dnsPolicy: ClusterFirstWithHostNet"),
-        ({"dnsPolicy": "None"}, "correct the DNS settings"),
+        ({"dnsPolicy": "None"}, "check the nameservers and searches of dnsConfig"),
     ],
 )
 def test_the_advice_for_a_lookup(spec: Json, advice: str) -> None:

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from ...kubernetes.objects import part, text
 from ...net import is_address
+from .answer import listed
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -20,10 +21,14 @@ NO_NAME = ("name-not-found", "no-addresses", "ambiguous-name", "wildcard", *NO_D
 
 
 class Difference(NamedTuple):
-    """How a pod's lookup misses a Service, and the change that removes it. The pod is the subject of `how`."""
+    """How a pod's lookup misses a Service, and the change that removes it. The pod is the subject of `how`.
+
+    `has_address` is True if the lookup returns another address, and False if it fails.
+    """
 
     how: str
     remedy: str
+    has_address: bool = False
 
 
 def difference(
@@ -38,14 +43,17 @@ def difference(
         return None
     if host in pod.aliases:
         how = f"maps {host} to {pod.aliases[host]} in its hostAliases"
-        return Difference(how, "correct hostAliases")
+        return Difference(how, "correct hostAliases", has_address=True)
     on_host = pod.pod.get("hostNetwork")
     setting, remedy = "", "correct the DNS settings"
     use_cluster = f"set dnsPolicy: ClusterFirst{'WithHostNet' if on_host else ''}"
     if policy == "Default":
         setting, remedy = "dnsPolicy: Default", use_cluster
     elif policy == "None" and cause:
-        setting = "dnsPolicy: None"
+        setting, remedy = (
+            f"dnsPolicy: None{_name_servers(pod)}",
+            "check the nameservers and searches of dnsConfig",
+        )
     elif on_host and policy in ("", "ClusterFirst"):
         setting, remedy = "hostNetwork without dnsPolicy: ClusterFirstWithHostNet", use_cluster
     elif part(pod.pod, "dnsConfig") and cause not in ("", *NO_DNS):
@@ -53,10 +61,20 @@ def difference(
         setting = "its own dnsConfig"
     if address := _other_address(target, service, words):
         how = f"resolves {host} to {address}{setting and f' and has {setting}'}"
-        return Difference(how, remedy)
+        return Difference(how, remedy, has_address=True)
     if policy == "Default":
         setting += f", so it uses the node's DNS, which normally cannot resolve {host}"
+    elif policy == "None" and setting:
+        setting += f", and cannot resolve {host}"
     return Difference(f"has {setting}", remedy) if setting and cause in ("", *NO_NAME) else None
+
+
+def _name_servers(pod: Pod) -> str:
+    """Return the words that name the servers in a pod's dnsConfig, or "" if it has none."""
+    servers = part(pod.pod, "dnsConfig").get("nameservers")
+    if not isinstance(servers, list) or not servers:
+        return ""
+    return f" with the name server{'s' * (len(servers) > 1)} {listed(servers)}"
 
 
 def _other_address(target: Target, service: Service, words: str) -> str:

@@ -195,7 +195,9 @@ class Symptoms:
     def _missed(self, service: Service, found: Difference, *, is_ready: bool) -> Cause:
         """Return the cause that the name of a Service does not lead the container to this Service."""
         cluster, waiter = self._cluster, self._waiter
-        where = "" if service.is_headless else f" at {text(service.thing, 'spec', 'clusterIP')}"
+        # The address of the Service matters only in comparison with another one.
+        is_compared = found.has_address and not service.is_headless
+        where = f" at {text(service.thing, 'spec', 'clusterIP')}" if is_compared else ""
         state = f"{'is ready' if is_ready else 'exists'}{where}"
         sentence = f"the service {cluster.called(service)} {state}, but {cluster.called(waiter)} {found.how}"
         command = cluster.command(waiter.namespace, f"get {waiter} -o yaml")
