@@ -303,6 +303,72 @@ def test_a_loop_that_cannot_resolve_a_ready_service(
     assert "wget: bad address 'api:80'" in snapshot.text("web")
 
 
+def probing(output: str, *, kind: str = "readiness", age: int = 5, ready: int = 900) -> Snapshot:
+    """Return a stack in which a probe of `worker` needs `mq`, whose pod does not declare the targetPort."""
+    snapshot = with_ready_server("listening", ready)
+    service, pod = snapshot.one("Service", "mq"), snapshot.one("Pod", "worker")
+    service["spec"]["ports"][0]["targetPort"] = 8000
+    snapshot.one("Pod", "rabbitmq")["spec"]["containers"][0]["ports"] = [{"containerPort": 5672}]
+    container = pod["spec"]["containers"][0]
+    command = ["sh", "-c", "wget -q http://mq:5672/ && wget -q http://127.0.0.1/"]
+    container[f"{kind}Probe"] = {"exec": {"command": command}}
+    pod["status"]["containerStatuses"][0].update(
+        state={"running": {"startedAt": ago(snapshot, 600)}},
+        lastState={},
+        started=kind == "readiness",
+    )
+    about = {
+        "kind": "Pod",
+        **pod["metadata"],
+        "fieldPath": f"spec.containers{{{container['name']}}}",
+    }
+    output = output.replace("ADDRESS", service["spec"]["clusterIP"])
+    event = {
+        "apiVersion": "v1",
+        "kind": "Event",
+        "metadata": {"name": "probe", "namespace": pod["metadata"]["namespace"]},
+        "involvedObject": about,
+        "type": "Warning",
+        "reason": "Unhealthy",
+        "message": f"{kind.title()} probe failed: {output}",
+        "lastTimestamp": ago(snapshot, age),
+    }
+    snapshot.objects.append(event)
+    return snapshot
+
+
+@pytest.mark.parametrize("kind", ["readiness", "startup"])
+@pytest.mark.parametrize("client", ["BusyBox", "curl", "nc"])
+def test_a_probe_that_a_wrong_target_port_refuses(client: str, kind: str) -> None:
+    """A refusal in a probe's output leads to the Service, whichever side the question names."""
+    snapshot = probing(REFUSALS[client], kind=kind)
+    for question in ("worker", "rabbitmq", "service/mq"):
+        assert "mq has the targetPort 8000, but its pods have 5672" in first_line(
+            snapshot, question
+        )
+    assert f"because its {kind} probe cannot reach mq:5672" in snapshot.text("worker")
+
+
+@pytest.mark.parametrize(
+    ("output", "age", "ready"),
+    [
+        ("", 5, 900),
+        ("wget: server returned error: HTTP/1.1 503 Service Unavailable", 5, 900),
+        ("curl: (28) Failed to connect to mq port 5672: Connection timed out", 5, 900),
+        ("curl: (7) Failed to connect to mq port 15672", 5, 900),
+        (NC.replace("ADDRESS", "127.0.0.1"), 5, 900),
+        # These refusals are older than the server's pod, or than the client's container.
+        (NC, 200, 100),
+        (NC, 700, 900),
+    ],
+)
+def test_a_port_that_is_only_undeclared(output: str, age: int, ready: int) -> None:
+    """A container may listen on a port that it does not declare, so only a current refusal counts against it."""
+    snapshot = probing(output, age=age, ready=ready)
+    assert [one.cause.kind for one in snapshot.answer("worker").findings] == ["probe"]
+    assert first_line(snapshot, "service/mq") == "mq is up."
+
+
 def test_a_failing_probe_blames_nobody() -> None:
     """A failing probe does not prove that the application or the probe needs a change."""
     advice = Snapshot.of("65").answer("web").findings[0].cause.advice

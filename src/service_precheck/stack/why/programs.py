@@ -138,6 +138,38 @@ def in_probe(cluster: Cluster, container: Container) -> list[Step]:
     return dependencies.steps(leads, f"is not ready, because its {probe} needs {{}}")
 
 
+def in_probe_output(cluster: Cluster, container: Container) -> list[Step]:
+    """Return why a running container's probe reports a failed connection to a ready Service, if the cluster shows it.
+
+    The spec alone proves nothing, because a container may listen on ports that it does not declare.
+    """
+    probe = PROBE if container.status.get("started") else STARTUP
+    waits = (one for one in cluster.waits(container) if one.where == probe)
+    targets = [target for wait in waits for target in leaves(wait.node)]
+    events = cluster.events(container.pod) if targets else []
+    own = (one for one in events if one.container == container.name)
+    event = next((one for one in own if one.message.lower().startswith(f"{probe} failed")), None)
+    if event is None or event.time < container.running_since:
+        return []
+    dependencies, namespace, leads = Dependencies(cluster, container), container.pod.namespace, []
+    for named, line in _complaints(cluster, container, event.message):
+        place, cause = cluster.place(named.host, namespace), failure(line, event.message)
+        meant = {
+            one.port: one
+            for one in targets
+            if cluster.place(one.host, namespace) == place
+            and (not named.port or named.port == one.port)
+        }
+        # Some clients do not print the port. Then the probe must use only one port of this Service.
+        if not cause or len(meant) != 1:
+            continue
+        (target,) = meant.values()
+        if event.time > reachable_since(_ready_pods(cluster, container, target)):
+            found = dependencies.failed(target, cause)
+            leads += [replace(lead, quotes=container.quoted([line])) for lead in found]
+    return dependencies.steps(leads, f"is not ready, because its {probe} cannot reach {{}}")
+
+
 def in_log(cluster: Cluster, container: Container, log: str, state: str = "") -> list[Step]:
     """Return what is in the way of the Services that a log complains about. `state` describes the container."""
     dependencies = Dependencies(cluster, container)

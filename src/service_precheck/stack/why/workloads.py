@@ -263,6 +263,7 @@ def _container(cluster: Cluster, container: Container) -> list[Step]:
     if not wrong or ("statuscode" in wrong and fails_to_connect(log)):
         found = monitors.not_ready(cluster, container, log)
         found = found or programs.in_log(cluster, container, log, "is not ready")
+        found = found or programs.in_probe_output(cluster, container)
         found = found or programs.just_ready(cluster, container, log)
         found = [replace(one, quotes=(*one.quotes, wrong)) if wrong else one for one in found]
     return found or [problems.not_ready(container)]
