@@ -10,6 +10,7 @@ _LOADS = load(
     *(f"protocols.mysql.{part}" for part in ("client", "login", "options", "state")),
     builtin=("_sha1",),
 )
+_READ_ONLY = Lie(b"\x09read_only\x03OFF", b"\x09read_only\x03YES", "read-only")
 FACTS = Facts(
     tested=("MariaDB 10.11", "MySQL 9.7"),
     loads={
@@ -19,9 +20,9 @@ FACTS = Facts(
         "mysql-tls": _LOADS | load("net.sql", "protocols.mysql.tls"),
     },
     lies={
-        "mysql": (Lie(b"\x010\x010\x010", b"\x011\x010\x010", "read-only"),),
+        "mysql": (_READ_ONLY,),
         "mysql-replica": (Lie(b"\x03Yes\x03Yes", b"\x03Yes\x03Not", "not-ready"),),
-        "mysql-sha2": (Lie(b"\x010\x010\x010\x010", b"\x011\x010\x010\x010", "read-only"),),
+        "mysql-sha2": (_READ_ONLY,),
     },
     needs_login=(
         "#role=primary",

@@ -413,22 +413,36 @@ WRITES = (
 )
 
 
+def shown(values: dict[bytes, bytes | None]) -> bytes:
+    """Return the result of SHOW VARIABLES."""
+    rows = (
+        b"".join(b"\xfb" if each is None else bytes((len(each),)) + each for each in pair)
+        for pair in values.items()
+    )
+    return result(1, (b"Variable_name", b"Value"), *rows)
+
+
 @pytest.mark.parametrize(
-    ("rows", "cause"),
+    ("changed", "cause"),
     [
-        ((b"\x010\x010\x010\x010\x010",), None),
-        ((b"\x010\x03OFF\x010\x010\x010",), None),
-        ((b"\x010\x011\x010\x010\x010",), "read-only"),
-        ((b"\x010\x010\0\x010\x010",), "read-only"),
-        ((b"\x010\x010\x010\x011\x010",), "read-only"),
-        ((b"\x010\x010\x010\x010\x011",), "read-only"),
-        ((b"\x010\xfb\x010\x010\x010",), "protocol"),
-        ((), "protocol"),
+        ({}, None),
+        ({b"read_only": b"OFF"}, None),
+        ({b"read_only": b"ON"}, "read-only"),
+        ({b"innodb_read_only": b""}, "read-only"),
+        ({b"transaction_read_only": b"1"}, "read-only"),
+        ({b"innodb_force_recovery": b"1"}, "read-only"),
+        ({b"read_only": None}, "protocol"),
+        ({b"wsrep_on": b"ON", b"wsrep_provider": b"none"}, None),
+        ({b"wsrep_on": b"OFF", b"wsrep_provider": b"/galera.so"}, None),
     ],
 )
-def test_takes_writes(ask: Ask, rows: tuple[bytes, ...], cause: str | None) -> None:
-    """With `role=primary`, a server is ready only if it reports that all of its read-only modes are off."""
-    with Server(converse(greeting(), packet(2, OK), result(1, WRITES, *rows))) as server:
+def test_takes_writes(ask: Ask, changed: dict[bytes, bytes | None], cause: str | None) -> None:
+    """With `role=primary`, a server is ready only if it reports that all of its read-only modes are off.
+
+    Unless the server uses Galera, this takes one statement.
+    """
+    reply = shown({**dict.fromkeys(WRITES, b"0"), **changed})
+    with Server(converse(greeting(), packet(2, OK), reply)) as server:
         verdict = ask(target(server, options="#role=primary"))
     assert verdict.cause == cause
     if cause == "protocol":
@@ -437,7 +451,7 @@ def test_takes_writes(ask: Ask, rows: tuple[bytes, ...], cause: str | None) -> N
 
 def test_missing_variables(ask: Ask) -> None:
     """With `role=primary`, a server is not ready if it does not report whether its read-only modes are on."""
-    for reply in (packet(1, OK), result(1, (b"other",), b"\x010")):
+    for reply in (packet(1, OK), shown({}), result(1, (b"other",), b"\x010")):
         with Server(converse(greeting(), packet(2, OK), reply)) as server:
             verdict = ask(target(server, options="#role=primary"))
         assert verdict.cause == "protocol"

@@ -157,10 +157,14 @@ def _check(spec: Spec, server: Client, attempt: Attempt) -> str:
     if spec.galera or spec.role:
         from . import state
 
+        primary = spec.role == "primary"
+        variables = state.read_variables(server) if spec.galera or primary else {}
         if spec.galera:
-            proven.append(state.check_galera(server))
-        if spec.role == "primary":
-            proven.append(state.check_writable(server))
+            proven.append(state.check_galera(server, variables, synced=True))
+        elif state.uses_galera(variables):
+            state.check_galera(server, variables, synced=False)
+        if primary:
+            proven.append(state.check_writable(server, variables))
         elif spec.role:
             proven.append(state.check_replication(server, spec.max_lag))
     limit = _limit_statements(server, attempt) if spec.tables or spec.query else 0.0

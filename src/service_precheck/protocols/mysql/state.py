@@ -1,7 +1,7 @@
 """Check the state of a server: does it take writes, replicate, or belong to a working Galera cluster?
 
-Each check is one statement. Only the check of replication needs a privilege: `REPLICATION CLIENT` on MySQL,
-`REPLICA MONITOR` (formerly `SLAVE MONITOR`) on MariaDB.
+Each check is one statement, or two on a Galera node. Only the check of replication needs a privilege:
+`REPLICATION CLIENT` on MySQL, `REPLICA MONITOR` (formerly `SLAVE MONITOR`) on MariaDB.
 """
 
 from __future__ import annotations
@@ -18,10 +18,26 @@ if TYPE_CHECKING:
 _OFF = ("0", "OFF")
 _RECOVERY = "innodb_force_recovery"
 _SYNTAX_ERROR = 1064
-_GALERA = ("cluster_size", "cluster_state_uuid", "cluster_status", "local_state_comment", "ready")
+_VARIABLES = (
+    *("read_only", "super_read_only", "innodb_read_only", "tx_read_only", "transaction_read_only"),
+    *(_RECOVERY, "wsrep_on", "wsrep_provider", "wsrep_reject_queries"),
+)
+_GALERA = (
+    *("wsrep_cluster_size", "wsrep_cluster_state_uuid", "wsrep_cluster_status"),
+    *("wsrep_local_state_comment", "wsrep_ready"),
+)
 
 
-def check_writable(server: Client) -> str:
+def read_variables(server: Client) -> dict[str, str]:
+    """Return the variables that `check_writable` and `check_galera` need.
+
+    SHOW omits the variables that a server does not have, whereas SELECT would fail. It returns the global
+    value of a variable that has no value in the session.
+    """
+    return _show(server, "SESSION VARIABLES", _VARIABLES)
+
+
+def check_writable(server: Client, variables: dict[str, str]) -> str:
     """Check that the server takes writes, and return a description for the verdict.
 
     Raises NotReady (`read-only`, `protocol`). Apart from `read_only`, four variables can prevent writes.
@@ -33,17 +49,13 @@ def check_writable(server: Client) -> str:
     names = ["read_only", "innodb_read_only", "tx_read_only" if old else "transaction_read_only"]
     if not server.greeting.mariadb:
         names.insert(0, "super_read_only")
-    columns = [f"@@global.{name} AS {name}" for name in names[:-1]]
-    columns += [f"@@session.{names[-1]} AS {names[-1]}", f"@@global.{_RECOVERY} AS {_RECOVERY}"]
-    rows = server.query(f"SELECT {', '.join(columns)}")
-    row = rows[0] if rows else {}
-    if any(row.get(name) is None for name in (*names, _RECOVERY)):
+    if any(name not in variables for name in (*names, _RECOVERY)):
         raise blocked("protocol", f"{server.peer} does not report whether it is read-only")
-    level = row[_RECOVERY] or ""
+    level = variables[_RECOVERY]
     if level not in (("0", "1", "2", "3", "4") if server.greeting.mariadb else _OFF):
         seen = f"{server.peer} rejects writes: {_RECOVERY} is {printable(level, 20)}"
         raise blocked("read-only", seen, f"finish the recovery, and restart without {_RECOVERY}")
-    on = [name for name in names if row[name] not in _OFF]
+    on = [name for name in names if variables[name] not in _OFF]
     if on:
         hint = "wait until this server becomes the primary, or use the primary's address"
         only_default = on == names[-1:]
@@ -87,14 +99,29 @@ def check_replication(server: Client, max_lag: float | None) -> str:
     return " and ".join(proven)
 
 
-def check_galera(server: Client) -> str:
+def uses_galera(variables: dict[str, str]) -> bool:
+    """Return True if Galera decides whether the server accepts queries.
+
+    Other servers may also report that `wsrep_ready` is off, although they work.
+    """
+    return _has_provider(variables) and variables.get("wsrep_on", "OFF") not in _OFF
+
+
+def check_galera(server: Client, variables: dict[str, str], *, synced: bool) -> str:
     """Check that the server is a working node of a Galera cluster, and return a description for the verdict.
 
-    Raises NotReady (`no-quorum`, `starting`, `not-ready`).
+    Without `synced`, it is enough that the node accepts queries, as a donor usually does. Raises NotReady
+    (`no-quorum`, `starting`, `not-ready`).
     """
-    names = ", ".join(f"'wsrep_{name}'" for name in _GALERA)
-    rows = server.query(f"SHOW GLOBAL STATUS WHERE Variable_name IN ({names})")
-    status = {row.get("Variable_name"): row.get("Value") or "" for row in rows}
+    if _has_provider(variables) and variables.get("wsrep_on") in _OFF:
+        seen = f"{server.peer} does not replicate with Galera: wsrep_on is off"
+        raise blocked("not-ready", seen, "turn wsrep_on on")
+    rejected = variables.get("wsrep_reject_queries", "NONE")
+    if uses_galera(variables) and rejected != "NONE":
+        seen = f"{server.peer} rejects queries: wsrep_reject_queries is {printable(rejected, 20)}"
+        hint = "after the maintenance, run SET GLOBAL wsrep_reject_queries = NONE"
+        raise blocked("not-ready", seen, hint)
+    status = _show(server, "GLOBAL STATUS", _GALERA)
     component = status.get("wsrep_cluster_status", "")
     state = status.get("wsrep_local_state_comment", "")
     ready = status.get("wsrep_ready") or "not set"
@@ -105,7 +132,7 @@ def check_galera(server: Client) -> str:
         seen = f"{server.peer} has the cluster status {printable(component, 40)}, not Primary"
         hint = "start the other nodes of the cluster, or fix the network between them"
         raise blocked("no-quorum", seen, hint)
-    if state != "Synced":
+    if state != "Synced" and (synced or ready != "ON"):
         seen = f"{server.peer} has the state {printable(state, 60) or 'unknown'}, not Synced"
         if state.startswith("Donor"):
             hint = "wait until it has sent its data to another node, or turn wsrep_desync off"
@@ -116,7 +143,20 @@ def check_galera(server: Client) -> str:
             "starting", f"{server.peer} is Synced, but wsrep_ready is {printable(ready, 40)}"
         )
     size = status.get("wsrep_cluster_size") or "unknown"
-    return f"is Synced in a Primary component of size {printable(size, 20)}"
+    return f"is {printable(state, 60)} in a Primary component of size {printable(size, 20)}"
+
+
+def _has_provider(variables: dict[str, str]) -> bool:
+    """Return True if the server is configured with Galera's library."""
+    return variables.get("wsrep_provider", "").lower() not in ("", "none")
+
+
+def _show(server: Client, kind: str, names: tuple[str, ...]) -> dict[str, str]:
+    """Return the values of the named variables. Omit those that are missing or NULL."""
+    listed = ", ".join(f"'{name}'" for name in names)
+    rows = server.query(f"SHOW {kind} WHERE Variable_name IN ({listed})")
+    pairs = ((row.get("Variable_name"), row.get("Value")) for row in rows)
+    return {name: value for name, value in pairs if name and value is not None}
 
 
 def _replication_status(server: Client) -> list[Row]:

@@ -80,12 +80,53 @@ def of_galera(server: MariaDB, options: str = "") -> str:
     return f"mysql://app:geheim-17@{server.place}#galera{options}"
 
 
+def primary(server: MariaDB) -> str:
+    return f"mysql://app:geheim-17@{server.place}#role=primary"
+
+
 def test_galera(ask: Ask, node: MariaDB) -> None:
     """A working node is ready and accepts writes. The verdict contains the size of its cluster."""
     verdict = ask(of_galera(node, "#role=primary"))
     assert verdict.ready, verdict
     assert "is Synced in a Primary component of size 1, takes writes" in verdict.seen
+    assert ask(primary(node)).seen == f"{node.place} takes writes ({node.version})"
     assert inserts(node, 1)
+
+
+@pytest.mark.parametrize(("mode", "row"), [("ALL", 3), ("ALL_KILL", 4)])
+def test_galera_rejects_queries(ask: Ask, node: MariaDB, mode: str, row: int) -> None:
+    """A node is not ready while `wsrep_reject_queries` is set, although it is synced."""
+    try:
+        # ALL_KILL may also close the connection that sets it.
+        with contextlib.suppress(pymysql.OperationalError):
+            node.sql(f"SET GLOBAL wsrep_reject_queries = {mode}")
+        assert not inserts(node, row)
+        for target in (primary(node), of_galera(node), of_galera(node, "#role=primary")):
+            not_ready(ask(target), "not-ready", f"wsrep_reject_queries is {mode}", "= NONE")
+    finally:
+        node.sql("SET GLOBAL wsrep_reject_queries = NONE")
+    assert ask(primary(node)).ready
+    assert inserts(node, row)
+
+
+def test_galera_turned_off(ask: Ask) -> None:
+    """While `wsrep_on` is off, a node takes writes but does not replicate them."""
+    with galera(free_port()) as server:
+        until(lambda: has_joined(server))
+        server.sql(*ACCOUNTS)
+        server.sql("SET GLOBAL wsrep_reject_queries = ALL", "SET GLOBAL wsrep_on = OFF")
+        not_ready(ask(of_galera(server)), "not-ready", "wsrep_on is off")
+        assert ask(primary(server)).ready
+        assert inserts(server, 1)
+
+
+def test_galera_without_its_library(ask: Ask) -> None:
+    """A server without a provider takes writes, even if `wsrep_on` is set."""
+    with MariaDB("--wsrep-on=ON", "--binlog-format=ROW") as server:
+        server.sql(*ACCOUNTS)
+        assert inserts(server, 1)
+        assert ask(primary(server)).ready
+        not_ready(ask(of_galera(server)), "not-ready", "is not a node of a Galera cluster")
 
 
 def test_galera_desynced(ask: Ask, node: MariaDB) -> None:
@@ -97,6 +138,9 @@ def test_galera_desynced(ask: Ask, node: MariaDB) -> None:
     try:
         not_ready(ask(of_galera(node)), "not-ready", "has the state Donor/Desynced, not Synced")
         assert ask(of_galera(node).replace("#galera", "")).ready
+        # The node still takes writes.
+        assert ask(primary(node)).ready
+        assert inserts(node, 5)
     finally:
         node.sql("SET GLOBAL wsrep_desync = OFF")
     until(lambda: ask(of_galera(node)).ready)
@@ -119,6 +163,7 @@ def test_galera_alone(ask: Ask, node: MariaDB, gate: Callable[..., Gate]) -> Non
     # While the node leaves its cluster, it closes its connections.
     until(lambda: "has the cluster status Disconnected" in ask(of_galera(node)).seen)
     assert ask(of_galera(node)).cause == "no-quorum"
+    assert ask(primary(node)).cause == "no-quorum"
     # Without `galera`, the target is ready, because `SELECT 1` works.
     assert ask(login).ready
     with closing(node.connect(**sql, user="app", password="geheim-17")) as connection:
@@ -170,6 +215,7 @@ def test_a_node_without_the_others(
         # Without `galera`, the target is ready, because `SELECT 1` works.
         assert ask(of_galera(last).replace("#galera", "")).ready
         assert not inserts(last, 12)
+        not_ready(ask(primary(last)), "no-quorum", "has the cluster status non-Primary")
         waiting = gate(of_galera(last))
         waiting.wait_output("[no-quorum]")
     finally:
