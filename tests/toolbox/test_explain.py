@@ -222,6 +222,24 @@ def test_what_not_proves(pod: Path) -> None:
     assert fields(about_pod)["proof"][0] == "an attempt ends with the cause missing-object"
 
 
+@pytest.mark.parametrize(
+    ("server", "option"),
+    [
+        ("amqp://app:secret@a/shop", "#queue=new"),
+        ("amqp://app:secret@a/shop", "#exchange=events"),
+        ("redis://a#sentinel=main", "#key=lock"),
+        ("postgresql://app@a/shop", "#table=orders"),
+        ("postgresql://app@a/shop", "#query=SELECT 1"),
+        ("mysql://app@a/shop", "#table=orders"),
+        ("cassandra://a/shop", "#table=orders"),
+    ],
+)
+def test_only_a_named_object_can_be_missing(server: str, option: str) -> None:
+    """A missing vhost or primary proves nothing, so `missing-object` is a proof only for an object in it."""
+    assert fields(told(f"not({server})").stdout)["proof"][0].endswith("refused")
+    assert fields(told(f"not({server}{option})").stdout)["proof"][0].endswith("missing-object")
+
+
 def test_a_host_that_needs_no_dns_query(pod: Path) -> None:
     """An address needs no DNS query, and neither does a name in /etc/hosts. But a pod does not use this
     machine's /etc/hosts."""

@@ -27,6 +27,8 @@ OPTIONS = (
     Option("resolv-conf", PATH, "look up names as a pod with this resolv.conf would"),
     FROM,
 )
+# The options that name something inside a database or a vhost.
+IN_DATABASE = frozenset(("exchange", "key", "query", "queue", "table"))
 PURPOSE = "Shows what each TARGET means and when it is probed, without sending anything."
 # Show the delay between two attempts after these waiting times, in seconds.
 MOMENTS = (10.0, 60.0, 600.0, 3600.0)
@@ -90,13 +92,21 @@ def _condition(group: Group) -> str:
 
 def _absence(group: Group) -> Iterator[str]:
     """Yield what proves that the member of a `not` group is gone, and what this does not prove."""
-    causes = dict.fromkeys(cause for leaf in leaves(group) for cause in leaf.scheme.gone)
+    causes = dict.fromkeys(cause for leaf in leaves(group) for cause in _proofs(leaf))
     which = "the cause" if len(causes) == 1 else "one of the causes"
     yield _line("proof", f"an attempt ends with {which} {', '.join(causes)}")
     if "refused" in causes:
         reason = "a Service also refuses connections while its pods are not ready"
         yield _line("does not prove", f"that the server has stopped: {reason}")
         yield _line("", "before you start a new primary, wait for not(kube://pod/NAME)")
+
+
+def _proofs(target: Target) -> tuple[str, ...]:
+    """Return the causes that prove that a target is gone."""
+    if target.scheme.databases and IN_DATABASE.isdisjoint(dict(target.given)):
+        # A missing vhost, primary or replica set has this cause too, but it proves nothing.
+        return tuple(cause for cause in target.scheme.gone if cause != "missing-object")
+    return target.scheme.gone
 
 
 def _line(label: str, text: str) -> str:
