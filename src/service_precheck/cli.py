@@ -410,7 +410,7 @@ def help_text() -> str:
         "`precheck explain TARGET` shows what a target checks.\n\n"
         "exit status:\n"
         "  0    every target is ready, except perhaps optional ones\n"
-        "  1    a target can never become ready\n"
+        "  1    a target has failed, so the gate stopped waiting\n"
         "  2    a mistake in the input\n"
         "  124  time ran out\n"
         "  126  COMMAND cannot be executed\n"

@@ -60,7 +60,7 @@ class DependencyError(PrecheckError):
 
 
 class DependencyFailed(DependencyError):
-    """Raised when a dependency can never become ready, so waiting longer does not help."""
+    """Raised when a dependency has failed: it can never become ready, or one of its options ended the wait."""
 
 
 class WaitTimeout(DependencyError, TimeoutError):
@@ -81,7 +81,7 @@ def wait(
     attempts, in seconds. With `keep_waiting`, the call keeps waiting after a dependency has failed.
 
     Raises `OperatorError` for a mistake in the arguments, `WaitTimeout` when time runs out, and
-    `DependencyFailed` when a dependency can never become ready.
+    `DependencyFailed` when a dependency has failed.
     """
     return wait_for(parsed(targets), timeout, interval, keep_waiting)
 
