@@ -299,7 +299,7 @@ class Verdict(Frozen):
     seen: what the probe proved, or what it saw and expected, in one sentence without a full stop.
     hint: what the reader can do about it; empty if unknown.
     retry_after: the number of seconds to wait before a retry can be useful; None if unknown.
-    final: True if waiting longer cannot change the result. A final success counts even after the target is gone.
+    final: True if waiting longer cannot change the result.
     inconclusive: True if the verdict proves nothing about the dependency itself, because the probe failed or saw
         only a part of it. Such a verdict never makes `not(...)` ready.
     age: how many seconds before the probe another target's probe learned this; 0 if the probe itself did.

@@ -136,19 +136,12 @@ def test_final_verdict_of_a_watch_ends_the_gate(sim: Simulation) -> None:
     assert (outcome.status, outcome.waited) == (FAILED, 7.0)
 
 
-@pytest.mark.parametrize("threads", [0, 64])
-@pytest.mark.parametrize("keep_waiting", [False, True])
-def test_complete_job_stays_ready_after_its_deletion(
-    sim: Simulation, threads: int, keep_waiting: bool
-) -> None:
-    """Kubernetes deletes a complete job after its time to live. The gate still opens, even if it could not reach the
-    API server in between. It does not matter whether the gate watches the job or probes it."""
-    sim.threads = threads
-    sim.reports("job", (0.0, COMPLETE), (5.0, AWAY.verdict), (10.0, DELETED))
+def test_watch_continues_after_a_complete_job(sim: Simulation) -> None:
+    """If the replacement of a complete job fails, the gate ends at once."""
+    sim.reports("job", (0.0, COMPLETE), (10.0, FINAL), (20.0, DELETED))
     sim.up("db", 30.0)
-    outcome = sim.run("w://job", "x://db", timeout=60.0, keep_waiting=keep_waiting)
-    assert outcome.status == OPEN
-    assert outcome.waited < 31.0
+    outcome = sim.run("w://job", "x://db")
+    assert (outcome.status, outcome.waited) == (FAILED, 10.0)
 
 
 def test_new_job_with_the_same_name_counts(sim: Simulation) -> None:

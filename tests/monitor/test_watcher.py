@@ -331,14 +331,15 @@ def test_watch(sim: Simulation) -> None:
 
 
 def test_complete_job(sim: Simulation) -> None:
-    """A complete job stays ready, although Kubernetes deletes it. Like the gate, a monitor looks at it once more before
-    the replica becomes ready, and then never again."""
-    sim.script("a", lambda t: COMPLETE if t < 1 else REFUSED)
+    """A monitor looks at a complete job once more before the replica becomes ready, and then never again. The next
+    process trusts this result, because Kubernetes may have deleted the job."""
+    sim.script("a", lambda t: COMPLETE if t < 50 else REFUSED)
     sim.up("b", 30.0)
     watched = Watched(sim, "all(x://a)", "x://b")
     health = watched.run(100.0)
     assert health.status == PASS
     assert len(sim.probed["a"]) == 2
+    sim.up("b", 130.0)
     again = Watched(sim, "all(x://a)", "x://b", before=Health(health.dependencies))
     assert again.run(200.0).status == PASS
     assert len(sim.probed["a"]) == 2

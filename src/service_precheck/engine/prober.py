@@ -60,10 +60,12 @@ class Prober:
         "_planned",
         "_plans",
         "_shared",
+        "_stops_at_final",
         "_tree",
         "_workers",
         "confirming",
         "is_confirming",
+        "trusted",
     )
 
     def __init__(
@@ -73,6 +75,7 @@ class Prober:
         *,
         interval: float | None = None,
         once: bool = False,
+        stops_at_final: bool = False,
         workers: Workers | None = None,
         shared: Shared | None = None,
         on_defect: Callable[[BaseException], None] | None = None,
@@ -82,6 +85,8 @@ class Prober:
         self._begun = begun
         self._interval = interval
         self._once = once
+        # If True, a final success ends a watch. A gate keeps watching, because a new job may replace the old one.
+        self._stops_at_final = stops_at_final
         self._workers = workers or Workers()
         self._shared = shared or Shared()
         # A heap of (when, number, leaf, soonest). Ignore an entry if its leaf is now due at another time.
@@ -100,6 +105,8 @@ class Prober:
         self.confirming: set[Leaf] = set()
         # True if one of those attempts was slow.
         self._met_slow = False
+        # The leaves that `confirm` never probes again.
+        self.trusted: set[Leaf] = set()
         # The jitter of the next delays. Attempts that started together get the same, so they stay together.
         self._draw = 0.0
 
@@ -184,7 +191,7 @@ class Prober:
             assert target.scheme.watch is not None
             attempt.cancelled = lambda: workers.closed
             for verdict in target.scheme.watch(target, attempt):
-                if verdict.final and verdict.ready and leaf.wanted:
+                if self._stops_at_final and verdict.final and verdict.ready and leaf.wanted:
                     return verdict
                 report(verdict)
             return Verdict("closed-early", "the watch ended", inconclusive=True)
@@ -215,6 +222,7 @@ class Prober:
             leaf.credentials = credentials
             attempt = Attempt(net.monotonic() + leaf.attempt_timeout, self._shared)
             attempt.kept, attempt.lifetime = leaf.kept, leaf.lifetime
+            attempt.memory = leaf.memory
             attempt.sends_login = leaf.target.has_login
             attempt.note = note
             attempt.is_abandoned = lambda: self._workers.closed
@@ -286,7 +294,10 @@ class Prober:
             result = self._explain_defect(leaf, result)
         self._met_slow |= leaf.is_slow and leaf in self.confirming
         self.confirming.discard(leaf)
-        return leaf, _lasting(leaf, result)
+        if result.final and not leaf.wanted:
+            # Below `not`, a job that has ended can still be deleted.
+            result = result.replace(final=False)
+        return leaf, result
 
     def _explain_defect(self, leaf: Leaf, result: object) -> Verdict:
         """Return the verdict after an attempt that ended with an unexpected exception, or without a verdict."""
@@ -387,6 +398,8 @@ class Prober:
         """
         if self._once or leaf.optional or leaf.watching or not leaf.settled:
             return False
+        if leaf in self.trusted:
+            return False
         interval = None if leaf.greetings else leaf.interval or self._interval
         return now - leaf.checked > min(FRESH, interval or FRESH)
 
@@ -436,18 +449,6 @@ def _late(leaf: Leaf) -> Callable[[], News]:
     if scheme not in schemes.BUILT_IN:
         hint = f"the probe of {scheme}:// may ignore attempt.deadline; report this to its authors"
     return lambda: News(Verdict("local", DOES_NOT_END, hint, inconclusive=True))
-
-
-def _lasting(leaf: Leaf, verdict: Verdict) -> Verdict:
-    """Return the verdict that counts for a leaf after this new one.
-
-    Kubernetes deletes a complete job after its time to live. This does not undo what the job has done.
-    """
-    if verdict.final and not leaf.wanted:
-        # Below `not`, a job that has ended can still be deleted.
-        return verdict.replace(final=False)
-    is_gone = verdict.cause in leaf.target.scheme.gone and not verdict.inconclusive
-    return leaf.completed if leaf.completed is not None and is_gone else verdict
 
 
 def _draw() -> float:

@@ -31,7 +31,6 @@ class Leaf:
         "attempts",
         "causes",
         "checked",
-        "completed",
         "credentials",
         "deadline",
         "due",
@@ -44,6 +43,7 @@ class Leaf:
         "late_at",
         "lifetime",
         "longest_attempt",
+        "memory",
         "name",
         "needed",
         "notes",
@@ -95,8 +95,6 @@ class Leaf:
         self.causes: dict[str | None, float] = {}
 
         self.verdict: Verdict | None = None
-        # The last final success, unless the target has changed since then. It counts even after the target is gone.
-        self.completed: Verdict | None = None
         self.attempts = self.successes = self.refusals = 0
         # How many attempts in a row have received MySQL's greeting, although the scheme cannot answer it.
         self.greetings = 0
@@ -117,6 +115,8 @@ class Leaf:
         self.late_at = float("inf")
         # How long the target has kept connections open before it closed them.
         self.lifetime = 0.0
+        # What the scheme remembers from earlier attempts.
+        self.memory: dict[str, object] = {}
         # The last notes that attempts have written to the log.
         self.notes: tuple[str, ...] = ()
         # The secrets of the target that the last attempt has used.
@@ -325,9 +325,6 @@ class Tree:
         if verdict.ready and verdict.final:
             # All further attempts would succeed, too.
             leaf.successes = int(leaf.needed)
-            leaf.completed = verdict
-        elif not verdict.inconclusive:
-            leaf.completed = None
         self.failures += verdict.final and not verdict.ready
         self._update(leaf)
 

@@ -69,7 +69,7 @@ class Watcher:
         begun = net.monotonic()
         self._tree = Tree(root, begun)
         self._workers = Workers(MOST_PROBES)
-        self._prober = Prober(self._tree, begun, workers=self._workers)
+        self._prober = Prober(self._tree, begun, stops_at_final=True, workers=self._workers)
         # When the attempts that run now began, how often each leaf has failed since it was last ready, and the
         # dependency that it belongs to. A leaf that was never ready is not doubtful.
         self._starts: dict[Leaf, float] = {}
@@ -93,6 +93,7 @@ class Watcher:
         for leaf in self._tree.leaves:
             if leaf.text in final:
                 self._tree.note(leaf, final[leaf.text])
+                self._prober.trusted.add(leaf)
 
     def health(self) -> Health:
         """Return everything that is known. Any thread may call this."""

@@ -18,7 +18,7 @@ from . import os
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
-    from typing import Protocol, Self
+    from typing import Any, Protocol, Self
 
     from .dns.resolver import Resolver
     from .tls import Contexts, Session, Settings, TlsClient
@@ -58,10 +58,9 @@ class Shared:
 
     Each is loaded on its first use, because many targets need neither. `refused` contains the hosts and ports that
     refused the last connection. `local` contains the addresses that are known to belong to this machine.
-    `ended` contains the verdict on each job that has ended, and the time of its end, by target and by name.
     """
 
-    __slots__ = ("_contexts", "_lock", "_resolver", "ended", "local", "refused")
+    __slots__ = ("_contexts", "_lock", "_resolver", "local", "refused")
 
     def __init__(self, resolver: Resolver | None = None) -> None:
         self._lock = net.Lock()
@@ -69,7 +68,6 @@ class Shared:
         self._contexts: Contexts | None = None
         self.refused: set[tuple[str, int]] = set()
         self.local: set[str] = set()
-        self.ended: dict[str, dict[str, tuple[Verdict, str]]] = {}
 
     def resolver(self) -> Resolver:
         """Return the resolver. Any thread may call this."""
@@ -96,9 +94,10 @@ class Attempt:
     `started` and `deadline` are `monotonic()` times. `shared` contains the resolver and the certificates.
 
     `cancelled()` returns True when the gate no longer needs a watch (`Scheme.watch`). With `several_hosts`,
-    messages also contain the name of each host. Two fields pass something from one attempt to the next:
-    `kept` is something like an open connection (`Stream.keep`), and `lifetime` is how long the target has
-    kept connections open before it closed them (`Stream.check_stays_open`). `sends_login()` returns True if
+    messages also contain the name of each host. Three fields pass something from one attempt to the next:
+    `kept` is something like an open connection (`Stream.keep`), `lifetime` is how long the target has
+    kept connections open before it closed them (`Stream.check_stays_open`), and `memory` contains whatever
+    the scheme stores there. `sends_login()` returns True if
     the target contains a login. `note` writes a sentence to the gate's log at once.
     `accepted` lists the servers that have accepted a connection, and `mysql_servers` those that have sent MySQL's
     greeting. `is_abandoned()` returns True once the gate or the monitor has ended, so that nobody needs the verdict.
@@ -111,7 +110,7 @@ class Attempt:
     __slots__ = (
         *("accepted", "cancelled", "deadline", "kept", "lifetime", "note", "reuses_addresses"),
         *("mysql_servers", "sends_login", "several_hosts", "shared", "since", "started"),
-        "is_abandoned",
+        *("is_abandoned", "memory"),
     )
 
     def __init__(self, deadline: float, shared: Shared) -> None:
@@ -125,6 +124,7 @@ class Attempt:
         self.is_abandoned: Callable[[], bool] = lambda: False
         self.kept: Kept | None = None
         self.lifetime = 0.0
+        self.memory: dict[str, Any] = {}
         self.sends_login: Callable[[], bool] = lambda: False
         self.note: Callable[[str], None] = lambda _: None
         self.since = float("inf")

@@ -122,9 +122,9 @@ def test_complete_job_counts_after_its_deletion(api: ApiServer, config: Path, na
         target = f"kube://{name}#interval=1ms#kubeconfig={config}"
         with Gate(target, f"tcp://{other.address}") as gate:
             gate.wait_output("ready: kube://")
-            api.lists = [listed("20", ending)]
+            deleted.put(event("MODIFIED", ending))
+            gate.wait_output("being deleted")
             other.open()
-            gate.wait_output("being deleted [lost]")
             deleted.put(event("DELETED", ending))
             assert gate.wait(20).status == 0
 
@@ -184,7 +184,7 @@ def _job(name: str, *conditions: str) -> Object:
 
 
 def test_deleted_complete_job_counts_for_min(api: ApiServer, config: Path) -> None:
-    """A complete job counts for `min` after its deletion, also when the gate lists the jobs again before it opens."""
+    """A complete job counts for `min` after its deletion, also when the gate has to list the jobs again."""
     events: queue.Queue[Object | None] = queue.Queue()
     first, second = _job("a", "Complete"), _job("b", "Complete")
     api.lists, api.watches = [listed("10", first, _job("b")), listed("20", second)], [events]
@@ -194,10 +194,11 @@ def test_deleted_complete_job_counts_for_min(api: ApiServer, config: Path) -> No
         target = f"kube://job#selector=a#min=2#interval=1ms#kubeconfig={config}"
         with Gate(target, f"tcp://{other.address}") as gate:
             gate.wait_output("2 of 2 jobs")
-            time.sleep(1.1)
+            events.put(event("ERROR", {"kind": "Status", "code": 500}))
+            gate.wait_output("last known state")
             other.open()
             assert gate.wait(20).status == 0
-    assert api.verbs() == ["list", "watch", "list"]
+    assert api.verbs()[:3] == ["list", "watch", "list"]
 
 
 def test_deleted_failed_job_needs_a_new_one(api: ApiServer, config: Path) -> None:
@@ -233,4 +234,80 @@ def test_new_job_may_have_another_name(api: ApiServer, config: Path) -> None:
     events.put(event("DELETED", failed))
     assert "was deleted, so create it again" in next(verdicts).seen
     events.put(event("ADDED", created(_job("migrate-2", "Complete"), 4)))
+    assert next(verdicts).ready
+
+
+@pytest.mark.parametrize("keep_waiting", [False, True])
+def test_complete_job_counts_without_a_watch(
+    api: ApiServer, config: Path, monkeypatch: pytest.MonkeyPatch, keep_waiting: bool
+) -> None:
+    """A gate that only lists a complete job also remembers it after its deletion."""
+    monkeypatch.setattr("service_precheck.engine.workers.MOST_WATCHES", 0)
+    api.lists = [listed("10", _job("x", "Complete")), listed("20")]
+    with Server(say(b"x")) as other:
+        slow = f"tcp://{other.address}#successes=3#interval=100ms"
+        target = f"kube://job/x#interval=1ms#kubeconfig={config}"
+        library.wait(target, slow, timeout=20, keep_waiting=keep_waiting)
+    assert api.verbs() == ["list", "list"]
+
+
+@pytest.mark.parametrize("conditions", [(), ("Failed",)])
+def test_replacement_of_a_complete_job_counts(
+    api: ApiServer, config: Path, conditions: tuple[str, ...]
+) -> None:
+    """The result of a complete job does not count again when its replacement is deleted."""
+    events: queue.Queue[Object | None] = queue.Queue()
+    old, new = _job("x", "Complete"), _job("x", *conditions)
+    api.lists, api.watches = [listed("10", old)], [events]
+    verdicts = watching(f"kube://job/x#kubeconfig={config}")
+    assert next(verdicts).ready
+    for kind, job in (("DELETED", old), ("ADDED", new), ("DELETED", new)):
+        events.put(event(kind, job))
+    assert not next(verdicts).ready
+    assert next(verdicts).cause == ("failed" if conditions else "missing-object")
+
+
+def _pod(owner: str, index: int, minute: int, phase: str, kind: str = "Job") -> Object:
+    metadata = {
+        "name": f"{owner}-{index}-{minute}",
+        "creationTimestamp": f"2026-01-01T00:0{minute}:00Z",
+        "ownerReferences": [{"kind": kind, "uid": owner}],
+        "annotations": {"batch.kubernetes.io/job-completion-index": str(index)},
+    }
+    return {"metadata": metadata, "status": {"phase": phase}}
+
+
+def test_failed_pod_of_a_deleted_job_needs_a_new_one(api: ApiServer, config: Path) -> None:
+    """Kubernetes deletes the pods of a job one by one. The failed pod counts until a new job has a pod."""
+    events: queue.Queue[Object | None] = queue.Queue()
+    failed, good = _pod("a", 0, 1, "Failed"), _pod("a", 1, 2, "Succeeded")
+    api.lists, api.watches = [listed("10", failed, good)], [events]
+    verdicts = watching(f"kube://pod#selector=a#kubeconfig={config}")
+    assert not next(verdicts).ready
+    events.put(event("DELETED", failed))
+    assert next(verdicts).seen.endswith("a-0-1 has failed and was deleted, so run its job again")
+    events.put(event("ADDED", _pod("b", 0, 3, "Succeeded")))
+    assert next(verdicts).ready
+
+
+def test_replaced_pod_stays_replaced(api: ApiServer, config: Path) -> None:
+    """A failed attempt of a job does not count again when Kubernetes deletes the successful one."""
+    events: queue.Queue[Object | None] = queue.Queue()
+    retry = _pod("a", 0, 2, "Succeeded")
+    pods = _pod("a", 0, 1, "Failed"), retry, _pod("b", 0, 0, "Succeeded")
+    api.lists, api.watches = [listed("10", *pods)], [events]
+    verdicts = watching(f"kube://pod#selector=a#kubeconfig={config}")
+    assert next(verdicts).ready
+    events.put(event("DELETED", retry))
+    assert next(verdicts).ready
+
+
+def test_deleted_pod_of_a_replicaset_needs_no_new_one(api: ApiServer, config: Path) -> None:
+    """After a scale-down, no new pod replaces an evicted one. So its deletion ends the wait."""
+    events: queue.Queue[Object | None] = queue.Queue()
+    evicted = _pod("a", 0, 1, "Failed", "ReplicaSet")
+    api.lists, api.watches = [listed("10", evicted, _pod("b", 0, 0, "Succeeded"))], [events]
+    verdicts = watching(f"kube://pod#selector=a#kubeconfig={config}")
+    assert not next(verdicts).ready
+    events.put(event("DELETED", evicted))
     assert next(verdicts).ready

@@ -21,6 +21,7 @@ from ...kubernetes.locate import locate
 from ...kubernetes.objects import part, text
 from ...model import Verdict, printable, seconds
 from ...targets import Scheme, Target
+from .history import History
 from .options import NODE_NAME_HINT, OPTIONS, Spec, check
 from .view import View
 
@@ -90,14 +91,14 @@ class _Objects:
 
     __slots__ = (
         *("_address", "_last_contact", "_last_news", "_namespace", "_query", "_spec", "_view"),
-        *("_ended", "version"),
+        *("_history", "version"),
     )
 
     def __init__(self, target: Target, namespace: str, attempt: Attempt) -> None:
         self._address = target.address()
         self._spec = Spec(target)
         self._namespace = namespace
-        self._ended = attempt.shared.ended.setdefault(str(target), {})
+        self._history = History(attempt.memory)
         self._query: Query | None = None
         self._view: View | None = None
         self._last_contact = net.monotonic()
@@ -131,6 +132,7 @@ class _Objects:
             if error.verdict.cause != "missing-object":
                 raise
             raise self._not_served(query, client, error) from error
+        view.drop_replaced()
         self._last_contact = net.monotonic()
 
     def watch(self, client: Client) -> Iterator[None]:
@@ -146,6 +148,7 @@ class _Objects:
                 )
             if kind != "BOOKMARK":
                 view.take(thing, gone=kind == "DELETED")
+                view.drop_replaced()
             self.version = text(thing, "metadata", "resourceVersion") or self.version
             yield
 
@@ -158,7 +161,7 @@ class _Objects:
                 hint = f"remove {spec.namespace}/ from the target"
                 raise blocked("unsupported", f"a {kind.name} has no namespace", hint)
             self._query = spec.query(kind, self._namespace, _node() if spec.same_node else "")
-            self._view = View(spec, kind, self._query, self._ended)
+            self._view = View(spec, kind, self._query, self._history)
         return self._query, self._view
 
     def _not_served(self, query: Query, client: Client, error: NotReady) -> NotReady:

@@ -17,6 +17,7 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from ...kubernetes.kinds import Kind, Query
     from ...kubernetes.objects import Json
+    from .history import History
     from .options import Spec
 
 # The hint for a job that is missing, perhaps because Kubernetes has deleted it after its time to live.
@@ -24,24 +25,16 @@ _EXPIRED = (
     "if the job has already run, something has deleted it; remove ttlSecondsAfterFinished from the job, or "
     "wait for what it creates, such as a table: mysql://USER@HOST/DATABASE#table=NAME"
 )
-_INDEX = "batch.kubernetes.io/job-completion-index"
 # A verdict names at most this many objects that are not ready, and only counts the others.
 MOST_NAMED = 5
-# A target remembers at most this many jobs that have ended.
-MOST_ENDED = 10_000
 
 
 class View:
     """The current state of a target's objects, as far as the API server has sent it."""
 
-    __slots__ = (
-        *("_ended", "_ending", "_judged_by", "_kind", "_newest"),
-        *("_owned", "_query", "_seen", "_spec"),
-    )
+    __slots__ = ("_ending", "_history", "_judged_by", "_kind", "_query", "_seen", "_spec")
 
-    def __init__(
-        self, spec: Spec, kind: Kind, query: Query, ended: dict[str, tuple[Verdict, str]]
-    ) -> None:
+    def __init__(self, spec: Spec, kind: Kind, query: Query, history: History) -> None:
         self._spec = spec
         self._kind = kind
         self._query = query
@@ -51,13 +44,7 @@ class View:
         self._seen: dict[str, Verdict | frozenset[str]] = {}
         # The names of the selected objects that Kubernetes is deleting. They do not count, but they still exist.
         self._ending: set[str] = set()
-        # The verdict on each selected job that has ended, and the time of its end. They outlast the job and this view.
-        self._ended = ended
-        # The time at which the newest selected job was created.
-        self._newest = ""
-        # The slot of each selected pod, the time of the pod's creation, and the time from which a
-        # new pod replaces it. The last one is empty unless the pod has ended and is not ready.
-        self._owned: dict[str, tuple[str, str, str]] = {}
+        self._history = history
 
     @property
     def what(self) -> str:
@@ -92,10 +79,10 @@ class View:
         return f"match {printable(' and '.join((*spec.conditions, *spec.paths)), 200)}"
 
     def clear(self) -> None:
-        """Forget all objects except the jobs that have ended. Call this before reading a new list."""
+        """Forget all objects, except for the results that outlast them. Call this before reading a new list."""
         self._seen.clear()
         self._ending.clear()
-        self._owned.clear()
+        self._history.clear()
 
     def take(self, thing: Json, gone: bool = False) -> None:
         """Store the verdict on the current state of an object, or forget the object if it is gone."""
@@ -106,7 +93,7 @@ class View:
             return
         ends = bool(text(thing, "metadata", "deletionTimestamp"))
         self._ending.discard(name)
-        self._owned.pop(name, None)
+        self._history.forget(name, thing)
         if gone:
             self._seen.pop(name, None)
         elif ends and self._judged_by != ABSENT and not self._spec.name:
@@ -117,15 +104,19 @@ class View:
         elif ends and self._spec.exists:
             self._seen[name] = ready("exists, but is being deleted")
         elif ends:
-            # This does not change what a job has done.
-            ended = self._judge(thing).final
-            self._seen[name] = Verdict("not-ready", "is being deleted", inconclusive=ended)
+            self._seen[name] = Verdict("not-ready", "is being deleted")
         else:
             self._seen[name] = verdict = self._judge(thing)
-            if self._judged_by == RULES and self._query.kind.name == "pod" and not self._spec.name:
-                self._note_owner(name, thing, verdict)
-            if self._kind.name == "job" and not self._spec.name:
-                self._note_end(name, thing, verdict)
+            kind = self._query.kind.name if self._judged_by == RULES else ""
+            if kind == "job":
+                self._history.note_job(name, thing, verdict)
+            elif kind == "pod" and not self._spec.name:
+                self._history.note_pod(name, thing, verdict)
+
+    def drop_replaced(self) -> None:
+        """Stop counting the objects that newer ones have replaced. Call this after a list and after each change."""
+        for name in self._history.drop_replaced(self._seen):
+            self._seen.pop(name, None)
 
     def _judge(self, thing: Json) -> Verdict:
         if self._judged_by == ABSENT:
@@ -150,56 +141,6 @@ class View:
             return verdict.replace(hint=hint)
         return verdict
 
-    def _note_end(self, name: str, job: Json, verdict: Verdict) -> None:
-        self._newest = max(self._newest, text(job, "metadata", "creationTimestamp"))
-        self._ended.pop(name, None)
-        if (verdict.final or verdict.cause == "failed") and len(self._ended) < MOST_ENDED:
-            times = (text(one, "lastTransitionTime") for one in parts(job, "status", "conditions"))
-            self._ended[name] = verdict, max(times, default="")
-
-    def _deleted_jobs(self) -> dict[str, Verdict]:
-        """Return the verdicts on the jobs that were deleted after their end. Their results still count.
-
-        Like a job that a target names, a complete job does not count while Kubernetes is deleting it.
-        """
-        found = {}
-        # An equal target in another thread may change the original.
-        for name, (one, end) in self._ended.copy().items():
-            if name in self._seen or (one.ready and name in self._ending):
-                continue
-            if one.ready:
-                found[name] = one
-            elif self._newest > end:
-                # A new job replaces it. Its name often differs, because it contains a version.
-                self._ended.pop(name, None)
-            else:
-                found[name] = one.replace(seen=f"{one.seen} and was deleted, so create it again")
-        return found
-
-    def _note_owner(self, name: str, pod: Json, verdict: Verdict) -> None:
-        created = text(pod, "metadata", "creationTimestamp")
-        is_dead = text(pod, "status", "phase") in ("Failed", "Succeeded") and not verdict.ready
-        for owner in parts(pod, "metadata", "ownerReferences"):
-            kind = text(owner, "kind")
-            # A StatefulSet is not listed, because its new pod takes the name of the old one.
-            if kind in ("DaemonSet", "Job", "ReplicaSet", "ReplicationController"):
-                died = created if is_dead else ""
-                if died and kind == "Job":
-                    # A job may start several pods one after the other. Only those after the failure are new attempts.
-                    ended = parts(pod, "status", "containerStatuses")
-                    times = (text(one, "state", "terminated", "finishedAt") for one in ended)
-                    died = max([died, *times])
-                self._owned[name] = _slot(pod, owner), created, died
-
-    def _replaced(self) -> set[str]:
-        """Return the names of the dead pods for which their controller has created a new pod."""
-        newest: dict[str, str] = {}
-        for owner, created, _ in self._owned.values():
-            newest[owner] = max(created, newest.get(owner, ""))
-        return {
-            name for name, (owner, _, died) in self._owned.items() if died and newest[owner] > died
-        }
-
     def _is_owned(self, thing: Json) -> bool:
         """Return whether a pod belongs to the target's daemonset."""
         return any(
@@ -211,12 +152,11 @@ class View:
         """Return the verdict on all objects together."""
         if self._judged_by == ENDPOINTS:
             return self._endpoints()
-        replaced = self._replaced()
-        seen = {
-            name: one
-            for name, one in self._seen.items()
-            if isinstance(one, Verdict) and name not in replaced
-        } | self._deleted_jobs()
+        seen = {name: one for name, one in self._seen.items() if isinstance(one, Verdict)}
+        for name, one in self._history.results():
+            # A complete job does not count while Kubernetes is deleting it.
+            if not (one.ready and name in self._ending):
+                seen.setdefault(name, one)
         if self._judged_by == ABSENT:
             for name, one in seen.items():
                 return one.replace(seen=f"{self._named(name)} {one.seen}")
@@ -307,14 +247,3 @@ def _ready_endpoints(thing: Json) -> frozenset[str]:
             first = addresses[0] if isinstance(addresses, list) and addresses else ""
             found.add(text(one, "targetRef", "uid") or str(first))
     return frozenset(found)
-
-
-def _slot(pod: Json, owner: Json) -> str:
-    """Return a text that is the same for a pod and for the pods that can replace it."""
-    if version := text(pod, "metadata", "labels", "pod-template-hash"):
-        # Each version of a Deployment has its own ReplicaSet. A dead pod outlasts a rollout.
-        deployment = text(owner, "name").removesuffix(version)
-        return f"{text(pod, 'metadata', 'namespace')}/{deployment}"
-    if text(owner, "kind") == "DaemonSet":
-        return f"{text(owner, 'uid')}/{text(pod, 'spec', 'nodeName')}"
-    return f"{text(owner, 'uid')}/{text(pod, 'metadata', 'annotations', _INDEX)}"

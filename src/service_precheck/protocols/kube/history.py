@@ -1,0 +1,129 @@
+"""Decide how long the result of a job or pod counts after its end.
+
+A failure counts until a newer object replaces it. The result of a job and the failure of a job's pod also
+count after their deletion. Other pods do not, because their controller may no longer need them.
+"""
+
+from __future__ import annotations
+
+from ...kubernetes.objects import parts, text
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Container, Iterator
+
+    from ...kubernetes.objects import Json
+    from ...model import Verdict
+
+_INDEX = "batch.kubernetes.io/job-completion-index"
+# If a target has this many records, no further results outlast their objects.
+MOST_RECORDS = 10_000
+
+
+class Record:
+    """What a target knows about one job or pod. All times are the API server's texts."""
+
+    __slots__ = ("created", "failed", "owner", "result", "slot")
+
+    def __init__(self, name: str, thing: Json) -> None:
+        self.created = text(thing, "metadata", "creationTimestamp")
+        # A controller replaces a pod with one that has the same owner and slot. Other objects are their own owners.
+        self.owner, self.slot = name, ""
+        # The time of the failure, if a newer object can replace this one.
+        self.failed: str | None = None
+        # The verdict that counts after the object's deletion.
+        self.result: Verdict | None = None
+
+
+class History:
+    """The records of a target's objects, by name. They pass from one attempt to the next."""
+
+    __slots__ = ("_records",)
+
+    def __init__(self, records: dict[str, Record]) -> None:
+        self._records = records
+
+    def clear(self) -> None:
+        """Forget all objects whose results do not outlast them."""
+        for name in [name for name, one in self._records.items() if one.result is None]:
+            del self._records[name]
+
+    def forget(self, name: str, thing: Json) -> None:
+        """Forget the object with this name, unless it is `thing` and its result outlasts it."""
+        one = self._records.get(name)
+        created = text(thing, "metadata", "creationTimestamp")
+        if one is not None and (one.result is None or one.created != created):
+            del self._records[name]
+
+    def note_job(self, name: str, job: Json, verdict: Verdict) -> None:
+        """Record the current state of a job."""
+        one = self._records[name] = Record(name, job)
+        if verdict.cause == "failed":
+            times = (
+                text(each, "lastTransitionTime") for each in parts(job, "status", "conditions")
+            )
+            one.failed = max(times, default="")
+            verdict = verdict.replace(seen=f"{verdict.seen} and was deleted, so create it again")
+        if verdict.final or one.failed is not None:
+            self._keep(one, verdict)
+
+    def note_pod(self, name: str, pod: Json, verdict: Verdict) -> None:
+        """Record the current state of a pod."""
+        one = self._records[name] = Record(name, pod)
+        is_dead = text(pod, "status", "phase") in ("Failed", "Succeeded") and not verdict.ready
+        for owner in parts(pod, "metadata", "ownerReferences"):
+            kind = text(owner, "kind")
+            # A StatefulSet is not listed, because its new pod takes the name of the old one.
+            if kind in ("DaemonSet", "Job", "ReplicaSet", "ReplicationController"):
+                one.owner, one.slot = _slot(pod, owner)
+                one.failed = one.created if is_dead else None
+            if kind == "Job" and is_dead:
+                # A job may start several pods one after the other. Only those after the failure are new attempts.
+                ended = parts(pod, "status", "containerStatuses")
+                times = (text(each, "state", "terminated", "finishedAt") for each in ended)
+                one.failed = max([one.created, *times])
+                seen = "has failed and was deleted, so run its job again"
+                self._keep(one, verdict.replace(seen=seen))
+
+    def _keep(self, one: Record, result: Verdict) -> None:
+        if len(self._records) <= MOST_RECORDS:
+            one.result = result
+
+    def drop_replaced(self, existing: Container[str]) -> list[str]:
+        """Forget the failed objects that a newer object has replaced, and return their names.
+
+        After a deletion, the new object may also have another owner, because a job's name often contains a version.
+        """
+        in_slot: dict[tuple[str, str], str] = {}
+        of_owner: dict[str, str] = {}
+        for one in self._records.values():
+            slot = one.owner, one.slot
+            in_slot[slot] = max(one.created, in_slot.get(slot, ""))
+            of_owner[one.owner] = max(one.created, of_owner.get(one.owner, ""))
+        # One of these two is the newest object of another owner.
+        latest = sorted((created, owner) for owner, created in of_owner.items())[-2:]
+        replaced = []
+        for name, one in self._records.items():
+            times = [in_slot[one.owner, one.slot]]
+            if name not in existing:
+                times += [created for created, owner in latest if owner != one.owner]
+            if one.failed is not None and max(times) > one.failed:
+                replaced.append(name)
+        for name in replaced:
+            del self._records[name]
+        return replaced
+
+    def results(self) -> Iterator[tuple[str, Verdict]]:
+        """Yield the name of each object whose result outlasts it, and the verdict after its deletion."""
+        return ((name, one.result) for name, one in self._records.items() if one.result is not None)
+
+
+def _slot(pod: Json, owner: Json) -> tuple[str, str]:
+    """Return two texts that are the same for a pod and its replacements: the owner, and the node or index."""
+    if version := text(pod, "metadata", "labels", "pod-template-hash"):
+        # Each version of a Deployment has its own ReplicaSet. A dead pod outlasts a rollout.
+        deployment = text(owner, "name").removesuffix(version)
+        return f"{text(pod, 'metadata', 'namespace')}/{deployment}", ""
+    if text(owner, "kind") == "DaemonSet":
+        return text(owner, "uid"), text(pod, "spec", "nodeName")
+    return text(owner, "uid"), text(pod, "metadata", "annotations", _INDEX)
