@@ -3,7 +3,9 @@ library."""
 
 from __future__ import annotations
 
+import io
 import json as stdlib
+import tracemalloc
 from typing import cast
 
 import pytest
@@ -26,12 +28,11 @@ class Pieces:
     peer = "peer"
 
     def __init__(self, text: bytes, size: int) -> None:
-        self._text = text
+        self._text = io.BytesIO(text)
         self._size = size
 
     def read_some(self, _most: int = 0) -> bytes:
-        piece, self._text = self._text[: self._size], self._text[self._size :]
-        return piece
+        return self._text.read(self._size)
 
 
 def read(text: bytes, size: int) -> tuple[list[Object], object]:
@@ -93,3 +94,17 @@ def test_objects_arrive_one_at_a_time() -> None:
     text = b'{"items":[{"a":1},' + b" " * 100_000
     stream = cast("Stream", Pieces(text, 100))
     assert next(ListReader(stream, Response(200, "", (), -1)).items()) == {"a": 1}
+
+
+def test_a_large_object_needs_three_times_its_size() -> None:
+    """The reader needs memory for the bytes, the decoded text and the value, but for no other copy."""
+    size = 1_400_000
+    text = stdlib.dumps({"items": [{"data": {"k": "x" * size}}]}).encode()
+    tracemalloc.start()
+    try:
+        objects, _ = read(text, 16_384)
+        _, peak = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert len(objects) == 1
+    assert peak < 3.5 * size

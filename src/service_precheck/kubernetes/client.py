@@ -88,6 +88,7 @@ class Client:
                     seen = f"{self._peer} has more than {MOST_OBJECTS} matching objects"
                     raise blocked("protocol", seen)
                 take(thing)
+                del thing
             self._end_response(head)
             more = text(page.metadata, "continue")
             if not more:
@@ -107,14 +108,15 @@ class Client:
         assert self._stream is not None
         self._stream.keep_alive()
         self._stream.deadline = net.monotonic() + duration + LATE
-        rest = bytearray()
+        line = bytearray()
         for piece in http1.body(self._stream, head):
-            rest += piece
-            if b"\n" in piece:
-                *lines, left = bytes(rest).split(b"\n")
-                rest = bytearray(left)
-                yield from map(self._event, filter(bytes.strip, lines))
-            if len(rest) > MOST:
+            *ends, start = piece.split(b"\n")
+            for end in ends:
+                line += end
+                if line and not line.isspace():
+                    yield self._event(_drain(line))
+            line += start
+            if len(line) > MOST:
                 raise blocked(
                     "protocol", f"{self._peer} sent an event of more than {MOST >> 20} MiB"
                 )
@@ -248,6 +250,13 @@ class Client:
         if retry_after is None and cause == "overloaded":
             retry_after = 1.0
         return blocked(cause, seen, retry_after=retry_after)
+
+
+def _drain(buffer: bytearray) -> bytes:
+    """Return the content of a buffer, and free its memory."""
+    content = bytes(buffer)
+    buffer.clear()
+    return content
 
 
 def _accept(query: Query, form: str) -> str:

@@ -67,6 +67,7 @@ class ListReader:
                     value = self._value()
                     if isinstance(value, dict):
                         yield value
+                    del value
             elif name == "metadata":
                 self.metadata = self._value()
             else:
@@ -117,7 +118,7 @@ class ListReader:
             pass
         is_all = len(self._buffer) <= size
         try:
-            found = json.first(bytes(self._buffer[:size]))
+            found = json.first(self._buffer if is_all else self._buffer[:size])
         except ValueError:
             if is_all:
                 raise

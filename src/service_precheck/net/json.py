@@ -53,7 +53,7 @@ def parse(raw: bytes) -> object:
     return value
 
 
-def first(raw: bytes) -> tuple[object, int]:
+def first(raw: bytes | bytearray) -> tuple[object, int]:
     """Return the value at the start of a JSON text, and the number of its bytes.
 
     Raises ValueError if the value is invalid, incomplete or nested too deeply.
@@ -73,7 +73,7 @@ def first(raw: bytes) -> tuple[object, int]:
     return _without_surrogates(value) if surrogates else value, length
 
 
-def _is_too_deep(raw: bytes) -> bool:
+def _is_too_deep(raw: bytes | bytearray) -> bool:
     """Return True if a JSON text has more than DEEPEST levels of lists and objects."""
     if raw.count(b"[") + raw.count(b"{") <= DEEPEST:
         return False

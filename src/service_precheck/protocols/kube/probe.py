@@ -150,6 +150,8 @@ class _Objects:
                 view.take(thing, gone=kind == "DELETED")
                 view.drop_replaced()
             self.version = text(thing, "metadata", "resourceVersion") or self.version
+            # The object may be large, and the next event may not arrive for minutes.
+            del event, thing
             yield
 
     def _prepare(self, client: Client) -> tuple[Query, View]:
