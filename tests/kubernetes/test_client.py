@@ -81,7 +81,7 @@ def test_client_refuses_objects_above_the_size_limit(
     """If an object is too large, the cause is `protocol`."""
     monkeypatch.setattr(list_reader, "MOST", 1 << 20)
     api.lists = [listed("1", named("x", data={"a": "x" * (1 << 20)}))]
-    verdict = ask(f"kube://cm/x#key=a#kubeconfig={config}")
+    verdict = ask(f"kube://cm/x#jsonpath=data.a#kubeconfig={config}")
     assert verdict.cause == "protocol"
     assert "more than 1 MiB" in verdict.seen
 

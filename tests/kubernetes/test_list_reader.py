@@ -3,10 +3,9 @@ library."""
 
 from __future__ import annotations
 
-import io
 import json as stdlib
 import tracemalloc
-from typing import cast
+from collections.abc import Iterator
 
 import pytest
 from hypothesis import given
@@ -14,31 +13,21 @@ from hypothesis import strategies as st
 
 from service_precheck.errors import NotReady
 from service_precheck.kubernetes.list_reader import ListReader
-from service_precheck.net.http1 import Response
-from service_precheck.net.stream import Stream
+from service_precheck.kubernetes.long_texts import LONGEST, shortened
 from tests.kubernetes.objects import ANY_OBJECT, Object
 
 VALUES = st.none() | st.integers() | st.text(max_size=300) | ANY_OBJECT
 LISTS = st.dictionaries(st.sampled_from(["kind", "metadata", "items", "x"]), VALUES)
 
 
-class Pieces:
-    """A connection on which a text arrives in pieces of the given size."""
-
-    peer = "peer"
-
-    def __init__(self, text: bytes, size: int) -> None:
-        self._text = io.BytesIO(text)
-        self._size = size
-
-    def read_some(self, _most: int = 0) -> bytes:
-        return self._text.read(self._size)
+def pieces(text: bytes, size: int) -> Iterator[bytes]:
+    """Return a text in pieces of the given size."""
+    return (text[start : start + size] for start in range(0, len(text), size))
 
 
 def read(text: bytes, size: int) -> tuple[list[Object], object]:
     """Return the objects and the metadata that the reader finds in a text."""
-    stream = cast("Stream", Pieces(text, size))
-    reader = ListReader(stream, Response(200, "", (), -1))
+    reader = ListReader("peer", pieces(text, size))
     return list(reader.items()), reader.metadata
 
 
@@ -92,8 +81,7 @@ def test_an_incomplete_list(text: bytes) -> None:
 def test_objects_arrive_one_at_a_time() -> None:
     """The reader returns the first object before the rest of the list has arrived."""
     text = b'{"items":[{"a":1},' + b" " * 100_000
-    stream = cast("Stream", Pieces(text, 100))
-    assert next(ListReader(stream, Response(200, "", (), -1)).items()) == {"a": 1}
+    assert next(ListReader("peer", pieces(text, 100)).items()) == {"a": 1}
 
 
 def test_a_large_object_needs_three_times_its_size() -> None:
@@ -108,3 +96,20 @@ def test_a_large_object_needs_three_times_its_size() -> None:
         tracemalloc.stop()
     assert len(objects) == 1
     assert peak < 3.5 * size
+
+
+@given(
+    texts=st.lists(st.tuples(st.text('"\\xn\n😀', max_size=6), st.sampled_from((1, 400, LONGEST)))),
+    ascii_only=st.booleans(),
+    size=st.integers(1, 5000),
+)
+def test_only_long_strings_are_left_out(
+    texts: list[tuple[str, int]], ascii_only: bool, size: int
+) -> None:
+    """A piece may end anywhere, also within an escape or a character."""
+    values = [text * times for text, times in texts]
+    written = [stdlib.dumps(value, ensure_ascii=ascii_only).encode() for value in values]
+    expected = [one if len(one) - 2 <= LONGEST else b'"..."' for one in written]
+    found = list(shortened(pieces(b"[%b]" % b", ".join(written), size)))
+    assert b"".join(found) == b"[%b]" % b", ".join(expected)
+    assert all(found)

@@ -66,6 +66,17 @@ def test_fifty_pods_of_a_mesh(tmp_path: Path) -> None:
     assert "50 of 50 pods with app=web in shop are ready" in done.stderr
 
 
+def test_keys_of_large_configmaps(tmp_path: Path) -> None:
+    """To find a key, the gate does not keep the values. An emoji would make each four times larger (fault 40)."""
+    data = {"dashboard": '{"title": "📈"}' + '"panel", ' * 110_000, "last": ""}
+    with closing(ApiServer()) as api:
+        api.lists = [listed("1", {"metadata": {"name": "a"}, "data": data})] * 8
+        config = kubeconfig(tmp_path, f"http://127.0.0.1:{api.port}")
+        done = run_in_16_mib(*(f"kube://n{n}/cm/a#key=last#kubeconfig={config}" for n in range(8)))
+    assert done.status == 0, done.stderr
+    assert done.stderr.count("has the key last") == 8
+
+
 def test_a_service_with_5000_endpoints(tmp_path: Path) -> None:
     """A large service has 50 EndpointSlices with 100 endpoints each (fault 40)."""
     slices: list[Object] = [

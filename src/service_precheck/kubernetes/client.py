@@ -80,8 +80,7 @@ class Client:
         count = 0
         while True:
             head = self._request(path + (more and f"&continue={encoded(more)}"), accept)
-            assert self._stream is not None
-            page = ListReader(self._stream, head)
+            page = ListReader(self._peer, self._body(head, query))
             for thing in page.items():
                 count += 1
                 if count > MOST_OBJECTS:
@@ -109,7 +108,7 @@ class Client:
         self._stream.keep_alive()
         self._stream.deadline = net.monotonic() + duration + LATE
         line = bytearray()
-        for piece in http1.body(self._stream, head):
+        for piece in self._body(head, query):
             *ends, start = piece.split(b"\n")
             for end in ends:
                 line += end
@@ -124,6 +123,15 @@ class Client:
     @property
     def _peer(self) -> str:
         return "the API server" if self._stream is None else self._stream.peer
+
+    def _body(self, head: Response, query: Query) -> Iterator[bytes]:
+        assert self._stream is not None
+        pieces = http1.body(self._stream, head)
+        if not query.short_texts:
+            return pieces
+        from .long_texts import shortened
+
+        return shortened(pieces)
 
     def _event(self, raw: bytes) -> Json:
         event = self._parse(raw)

@@ -56,17 +56,19 @@ class Query(Frozen):
     """A request for a list of objects of one kind.
 
     The list contains all objects unless `name`, the label selector `labels` or the field selector `fields`
-    restricts it. With `metadata_only`, the API server sends only the objects' metadata. An empty `namespace`
-    means all namespaces. For kinds without namespaces, it is ignored.
+    restricts it. With `metadata_only`, the API server sends only the objects' metadata. With `short_texts`, the
+    client leaves out long strings. An empty `namespace` means all namespaces. For kinds without namespaces,
+    it is ignored.
     """
 
-    __slots__ = ("fields", "kind", "labels", "metadata_only", "name", "namespace")
+    __slots__ = ("fields", "kind", "labels", "metadata_only", "name", "namespace", "short_texts")
     kind: Kind
     namespace: str
     name: str
     labels: str
     fields: str
     metadata_only: bool
+    short_texts: bool
 
     def __init__(
         self,
@@ -77,6 +79,7 @@ class Query(Frozen):
         labels: str = "",
         fields: str = "",
         metadata_only: bool = False,
+        short_texts: bool = False,
     ) -> None:
         self._set(
             kind=kind,
@@ -85,6 +88,7 @@ class Query(Frozen):
             labels=labels,
             fields=fields,
             metadata_only=metadata_only,
+            short_texts=short_texts,
         )
 
     def path(self) -> str:

@@ -8,14 +8,12 @@ from __future__ import annotations
 
 from ..errors import NotReady, blocked
 from ..model import printable
-from ..net import http1, json
+from ..net import json
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..net.http1 import Response
-    from ..net.stream import Stream
     from .objects import Json
 
 # The most bytes that an object may have. etcd stores none above 1.5 MiB.
@@ -38,9 +36,9 @@ class ListReader:
 
     __slots__ = ("_buffer", "_last", "_peer", "_pieces", "_start", "metadata")
 
-    def __init__(self, stream: Stream, response: Response) -> None:
-        self._peer = stream.peer
-        self._pieces = http1.body(stream, response)
+    def __init__(self, peer: str, pieces: Iterator[bytes]) -> None:
+        self._peer = peer
+        self._pieces = pieces
         # The start of the reply, for an error message.
         self._start = b""
         # The bytes that have arrived, but were not parsed yet.

@@ -53,7 +53,7 @@ def test_a_watch_does_not_keep_its_last_event(api: ApiServer, config: Path) -> N
     """Between two events, a watch keeps neither the last object nor its text in memory (fault 40)."""
     events: queue.Queue[Object | None] = queue.Queue()
     api.lists, api.watches = [listed("10")], [events]
-    verdicts = watching(f"kube://secret/a#key=k#kubeconfig={config}")
+    verdicts = watching(f"kube://secret/a#jsonpath=data.k#kubeconfig={config}")
     assert next(verdicts).cause == "missing-object"
     events.put(event("ADDED", named("a", "11", data={"k": "x" * 1_400_000})))
     tracemalloc.start()

@@ -175,8 +175,14 @@ class Spec(Frozen):
             return Query(_ENDPOINT_SLICES, namespace, labels=labels)
         if self.same_node:
             return Query(_PODS, namespace, labels=self.selector, fields=f"spec.nodeName={node}")
-        metadata_only = rule in (EXISTS, ABSENT)
-        return Query(kind, namespace, self.name, labels=self.selector, metadata_only=metadata_only)
+        return Query(
+            kind,
+            namespace,
+            self.name,
+            labels=self.selector,
+            metadata_only=rule in (EXISTS, ABSENT),
+            short_texts=rule == KEYS,
+        )
 
 
 def _read_names(target: Target) -> tuple[str, str, str]:
