@@ -13,7 +13,16 @@ from service_precheck.kubernetes import client, list_reader
 from service_precheck.model import Verdict
 from tests.bed.asking import Ask
 from tests.bed.sockets import Server, answer, close, hang
-from tests.kubernetes.scripted import ApiServer, Reply, kubeconfig, listed, named, status, watching
+from tests.kubernetes.scripted import (
+    ApiServer,
+    Reply,
+    kubeconfig,
+    listed,
+    named,
+    ok,
+    status,
+    watching,
+)
 
 
 def test_client_reads_a_rotated_token_after_one_refusal(api: ApiServer, tmp_path: Path) -> None:
@@ -84,6 +93,14 @@ def test_client_refuses_objects_above_the_size_limit(
     verdict = ask(f"kube://cm/x#jsonpath=data.a#kubeconfig={config}")
     assert verdict.cause == "protocol"
     assert "more than 1 MiB" in verdict.seen
+
+
+def test_objects_of_a_list_get_their_kind(api: ApiServer, config: Path, ask: Ask) -> None:
+    """The API server leaves out the kind and the API version of the objects in a list, but not in a watch."""
+    secrets = [{"metadata": {"name": "x"}}]
+    api.lists = [ok({"kind": "SecretList", "apiVersion": "v1", "items": secrets})]
+    fields = "#jsonpath={.kind}=Secret#jsonpath={.apiVersion}=v1"
+    assert ask(f"kube://secret/x{fields}#kubeconfig={config}").ready
 
 
 def test_incomplete_error_keeps_its_message(tmp_path: Path, ask: Ask) -> None:

@@ -28,7 +28,7 @@ def pieces(text: bytes, size: int) -> Iterator[bytes]:
 def read(text: bytes, size: int) -> tuple[list[Object], object]:
     """Return the objects and the metadata that the reader finds in a text."""
     reader = ListReader("peer", pieces(text, size))
-    return list(reader.items()), reader.metadata
+    return list(reader.items()), reader.fields.get("metadata")
 
 
 @given(

@@ -86,12 +86,15 @@ class Client:
                 if count > MOST_OBJECTS:
                     seen = f"{self._peer} has more than {MOST_OBJECTS} matching objects"
                     raise blocked("protocol", seen)
+                # In the list of a built-in kind, only the list itself has these two fields.
+                thing.setdefault("kind", text(page.fields, "kind").removesuffix("List"))
+                thing.setdefault("apiVersion", text(page.fields, "apiVersion"))
                 take(thing)
                 del thing
             self._end_response(head)
-            more = text(page.metadata, "continue")
+            more = text(page.fields, "metadata", "continue")
             if not more:
-                return text(page.metadata, "resourceVersion")
+                return text(page.fields, "metadata", "resourceVersion")
 
     def watch(self, query: Query, version: str) -> Iterator[Json]:
         """Yield the events that follow a version of a list, until the server ends the watch.

@@ -30,11 +30,11 @@ def not_an_object(peer: str, raw: bytes) -> NotReady:
 class ListReader:
     """Reads a JSON object whose field `items` contains the objects of a list.
 
-    Once `items` has returned all objects, `metadata` contains the metadata of the list. The fields of a list
-    may have any order.
+    `fields` contains the list's own kind, API version and metadata, as far as they have arrived. The fields of a
+    list may have any order.
     """
 
-    __slots__ = ("_buffer", "_last", "_peer", "_pieces", "_start", "metadata")
+    __slots__ = ("_buffer", "_last", "_peer", "_pieces", "_start", "fields")
 
     def __init__(self, peer: str, pieces: Iterator[bytes]) -> None:
         self._peer = peer
@@ -45,7 +45,7 @@ class ListReader:
         self._buffer = bytearray()
         # The size of the last value. The next one is probably similar.
         self._last = 0
-        self.metadata: object = None
+        self.fields: dict[str, object] = {}
 
     def items(self) -> Iterator[Json]:
         """Yield the objects of the list. Raises NotReady."""
@@ -66,8 +66,8 @@ class ListReader:
                     if isinstance(value, dict):
                         yield value
                     del value
-            elif name == "metadata":
-                self.metadata = self._value()
+            elif name in ("kind", "apiVersion", "metadata"):
+                self.fields[name] = self._value()
             else:
                 self._value()
         # This also reads the end of the response, so that the connection can be used again.
