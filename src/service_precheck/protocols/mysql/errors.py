@@ -134,7 +134,11 @@ def explain(
         _INVALID_QUERY.get(error.state[:2], "not-ready") if of_query else _cause_by_state(error)
     )
     hint = _HINTS.get(error.code, "")
-    if tls_off and error.code == 1045:
+    if error.code == 1045 and (of_query or of_table):
+        # The login has succeeded, so this is about another account or a missing privilege.
+        cause = "forbidden"
+        hint = "check the user's privileges, and that the DEFINER of each view or function exists"
+    elif tls_off and error.code == 1045:
         hint = "if the account requires TLS, use #tls=prefer"
     elif "(using password: NO)" in str(error):
         hint = USER_ALONE

@@ -196,6 +196,22 @@ def test_table(ask: Ask, db: MariaDB) -> None:
     assert not driver(db, "SELECT 1 FROM shop.orders", user="poor")
 
 
+def test_a_view_without_its_definer(ask: Ask, db: MariaDB) -> None:
+    """For such a view, the server returns the same error as for a wrong password. But the login has succeeded."""
+    db.sql(
+        "CREATE USER author",
+        "GRANT SELECT ON shop.* TO author",
+        "CREATE DEFINER = author VIEW shop.orphan AS SELECT * FROM shop.orders",
+        "DROP USER author",
+    )
+    try:
+        for option in ("table=orphan", "query=SELECT 1 FROM orphan"):
+            verdict = ask(f"mysql://app:geheim-17@{db.place}/shop#{option}")
+            not_ready(verdict, "forbidden", "1045", "DEFINER")
+    finally:
+        db.sql("DROP VIEW shop.orphan")
+
+
 def test_query(ask: Ask, db: MariaDB) -> None:
     """`query` waits until the query returns a row."""
     of = f"mysql://app:geheim-17@{db.place}/shop"
