@@ -135,6 +135,10 @@ def test_no_common_version(ask: Ask) -> None:
             error(0x0100, "Unable to perform authentication: Cannot achieve consistency level ONE"),
             *("no-quorum", "nodetool status system_auth"),
         ),
+        (
+            error(0x1000, "Cannot achieve consistency level", struct.pack(">hii", 6, 1, 0)),
+            *("no-quorum", "`nodetool status system_auth`"),
+        ),
         (error(0x1001), "overloaded", "error 0x1001"),
         (error(0x1002), "starting", "error 0x1002"),
         ((CHALLENGE, blob(b"next")), "unsupported", "does not accept a password alone: Kerberos"),

@@ -39,18 +39,20 @@ _CAUSES = {
 def explain(error: ServerError, spec: Spec, doing: str = "") -> NotReady:
     """Return the exception for an error of the server.
 
-    `doing` completes the sentence "The node cannot ...". By default, the error itself is the sentence.
+    If the error concerns a read from the target's table, `doing` completes the sentence "The node cannot ...".
+    Otherwise, the error itself is the sentence.
     """
     cause, hint = _CAUSES.get(error.code, "not-ready"), ""
     seen = f"{error.peer} cannot {doing}: {error}" if doing else f"{error.peer} returned {error}"
     if error.required:
         state = "up" if error.code == UNAVAILABLE else "replied"
         seen = f"{seen} ({error.required} replicas required, {error.replicas} {state})"
-    if "Unable to perform auth" in error.message:
+    # Besides the target's table, only the accounts and the permissions need replicas on other nodes.
+    if "Unable to perform auth" in error.message or (error.code == UNAVAILABLE and not doing):
         # The node could not read the accounts or the permissions. They are in the keyspace system_auth.
         cause = "no-quorum"
         hint = "start the missing nodes: `nodetool status system_auth` lists them"
-    elif cause == "no-quorum":
+    elif cause == "no-quorum" and doing:
         hint = f"start the missing nodes: `nodetool status {spec.keyspace}` lists them"
         if spec.consistency.startswith("local_"):
             hint += "; the keyspace must have replicas in this node's data center"
