@@ -92,6 +92,7 @@ class Node:
             # One test blocks writes in the same way as a server whose disk is full. By default, the server
             # removes such a block after 30 s.
             *("cluster.info.update.interval=1h", "discovery.type=single-node"),
+            f"path.repo={self.folder}/snapshots",
             *(*own, *self._settings),
         ]
         values = dict(setting.split("=", 1) for setting in settings)

@@ -53,7 +53,7 @@ def verdict_on(response: bytes, ask: Ask, options: str = "") -> tuple[str | None
 
 
 def test_one_request(pages: ScriptedHTTP, ask: Ask) -> None:
-    """If the target names no index, the probe sends only one request: it gets the health of the cluster."""
+    """If the target names no index and the cluster is green, the probe sends only one request."""
     pages.on("*", reply(HEALTH))
     verdict = ask(f"elasticsearch://127.0.0.1:{pages.port}")
     assert verdict.seen.endswith(": cluster logs is green (12 of 12 shards active, 3 nodes)")
@@ -248,6 +248,21 @@ def test_index_deleted_between_requests(pages: ScriptedHTTP, ask: Ask) -> None:
         "/_cluster/state/metadata,blocks/a",
         "/_cluster/health/a",
     ]
+
+
+@pytest.mark.parametrize(
+    ("indexes", "active", "cause"),
+    [(10_000, 20_000, None), (10_000, 19_999, "starting"), (0, 0, "starting")],
+)
+def test_primaries_of_yellow_indexes(
+    indexes: int, active: int, cause: str | None, pages: ScriptedHTTP, ask: Ask
+) -> None:
+    """If the status is yellow, the indexes must still exist, and each of their primary shards must be active."""
+    indices = {f"logs-2026.11.23-{number:06}": {"number_of_shards": 2} for number in range(indexes)}
+    state = {"metadata": {"indices": {"logs-1": {"state": "open"}}}}
+    counts = {"status": "yellow", "active_primary_shards": active, "indices": indices}
+    pages.on("*", *map(reply, (state, HEALTH | {"status": "yellow"}, counts)))
+    assert ask(f"elasticsearch://127.0.0.1:{pages.port}#index=logs-*").cause == cause
 
 
 @pytest.mark.parametrize(

@@ -10,6 +10,8 @@ documentation. The probe speaks HTTP/1.1 (RFC 9112), and opens a new connection 
 3. `GET /ALIAS/_alias`, for each alias if the target has the option `writable`.
 4. `GET /_cluster/health`. The reply comes from the elected master. The server waits up to a second for a
    master, but it never waits for a better status.
+5. If the status is yellow, `GET /_cluster/health` again, for the number of primary shards of the indexes. If the
+   target has no index, `GET /_cluster/state` instead, for the running restores.
 
 The servers reply from memory, without using any shard. The probe does not send `GET /`, because servers
 reply to it with the status 200 even while shards are missing.
@@ -58,8 +60,17 @@ def _check(client: Client, spec: Spec) -> str:
         notes.append(note_reads(state))
         written = _written(client, spec, name, nested(state, "metadata", "indices"))
         notes.append(check_writes(spec, state, name, written, client.peer))
-    health = client.get(_health_path(spec.indexes))
-    return ", ".join(filter(None, (check_health(spec, health, client.peer), *notes)))
+    path = _health_path(spec.indexes)
+    health = client.get(path)
+    seen = check_health(spec, health, client.peer)
+    if health["status"] == "yellow":
+        from .primaries import check_primaries, check_restores
+
+        if spec.indexes:
+            check_primaries(client, path, seen)
+        else:
+            check_restores(client, seen)
+    return ", ".join(filter(None, (seen, *notes)))
 
 
 def _written(client: Client, spec: Spec, name: str, indexes: Json) -> list[str]:
@@ -95,7 +106,7 @@ SCHEMES = (
         not_proves="that a search or a write succeeds",
         example="elasticsearch://search.logs.svc#index=orders#status=green#nodes=3",
         cost="one request that the server answers from memory, and one more for each `index`; without `index`, "
-        "`writable` adds one request; it also adds one for each alias",
+        "`writable` adds one request; it also adds one for each alias; the status yellow adds one",
         logins=("Basic", "ApiKey", "Bearer", "client certificate"),
         causes=(
             "auth-refused",

@@ -139,6 +139,17 @@ def test_permissions(user: str, options: str, missing: str, client: Client, ask:
         assert f"No permissions for [{missing}]" in line
 
 
+def test_permissions_while_yellow(client: Client, ask: Ask) -> None:
+    """The additional request for the status yellow needs only the two cluster permissions."""
+    assert client.node.request("PUT", "/copied", {"settings": {"number_of_replicas": 1}})[0] == 200
+    try:
+        for options in ("", "#index=copied", "#index=cop*#writable"):
+            verdict = ask(client.target(f"precheck:{PASSWORD}@", options))
+            assert (verdict.ready, " is yellow " in verdict.seen) == (True, True), verdict.seen
+    finally:
+        client.node.request("DELETE", "/copied")
+
+
 def test_permissions_for_an_index(client: Client, ask: Ask) -> None:
     """A target with #index can be ready even if the user may not search that index."""
     for user, status in (("app", 200), ("precheck", 403)):

@@ -5,6 +5,7 @@ A target must be ready exactly when the driver opensearch-py works.
 
 from __future__ import annotations
 
+import contextlib
 import logging
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -200,6 +201,57 @@ def test_write_index_of_alias(node: Node, ask: Ask) -> None:
         assert words in verdict.seen
         assert verdict.ready == accepts_writes(node, alias)
     assert ask(target(node, "#index=<alone>#writable")).ready
+
+
+@contextlib.contextmanager
+def primaries_held_back(node: Node) -> Iterator[None]:
+    """Keep the node from starting new primary shards, as if it were busy with others."""
+    name = "cluster.routing.allocation.node_initial_primaries_recoveries"
+    assert node.request("PUT", "/_cluster/settings", {"transient": {name: 0}})[0] == 200
+    try:
+        yield
+    finally:
+        assert node.request("PUT", "/_cluster/settings", {"transient": {name: None}})[0] == 200
+        node.request("POST", "/_cluster/reroute")
+
+
+def test_new_index(node: Node, ask: Ask) -> None:
+    """A new index is yellow before its primary shards are active. Only targets that name it wait."""
+    with primaries_held_back(node):
+        assert node.request("PUT", "/fresh.1?wait_for_active_shards=0")[0] == 200
+        assert node.health() == "yellow"
+        assert driver_error(lambda: driver(node).search(index="fresh.1"))
+        for rest in ("fresh.1", "fresh.1#writable", "fresh*", "orders-*#index=fresh.1"):
+            verdict = ask(target(node, f"#index={rest}"))
+            assert verdict.cause == "starting", verdict.seen
+            assert verdict.seen.endswith(" primary shards are active")
+        # The last target matches a closed index, and overlaps with itself.
+        for rest in ("", "#writable", "#index=*t#index=orders-*#index=orders-1"):
+            verdict = ask(target(node, rest))
+            assert verdict.ready, verdict.seen
+    node.daemon.wait_until(lambda: ask(target(node, "#index=fresh.1")).ready)
+    assert not driver_error(lambda: driver(node).search(index="fresh.1"))
+
+
+def test_restore(node: Node, ask: Ask) -> None:
+    """During a restore, the status is yellow. A target waits unless it names only other indexes."""
+    create(node, "saved")
+    repository = {"type": "fs", "settings": {"location": "backup"}}
+    assert node.request("PUT", "/_snapshot/backup", repository)[0] == 200
+    snapshot, indexes = "/_snapshot/backup/first", {"indices": "saved"}
+    assert node.request("PUT", f"{snapshot}?wait_for_completion=true", indexes)[0] == 200
+    assert node.request("DELETE", "/saved")[0] == 200
+    waiting = ("", "#writable", "#index=saved", "#index=saved#writable")
+    with primaries_held_back(node):
+        assert node.request("POST", f"{snapshot}/_restore", indexes)[0] == 200
+        assert node.health() == "yellow"
+        assert driver_error(lambda: driver(node).search(index="saved"))
+        for rest in waiting:
+            verdict = ask(target(node, rest))
+            assert verdict.cause == "starting", verdict.seen
+        assert ask(target(node, "#index=orders-*")).ready
+    node.daemon.wait_until(lambda: all(ask(target(node, rest)).ready for rest in waiting))
+    assert not driver_error(lambda: driver(node).search(index="saved"))
 
 
 def test_read_only_cluster(node: Node, ask: Ask) -> None:
