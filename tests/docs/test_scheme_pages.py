@@ -95,20 +95,29 @@ def test_page_has_examples(name: str) -> None:
     assert len(shown) >= 2
 
 
+def causes_on(page: Path) -> set[str]:
+    """Return the causes in the table of a page."""
+    table = page.read_text().partition("\n## Causes")[2].partition("\n## ")[0]
+    cells = re.findall(r"^\| (\[?`[^|]*) \|", table, re.MULTILINE)
+    return {word for cell in cells for word in re.findall(r"`([a-z-]+)`", cell)}
+
+
 @pytest.mark.parametrize(
     "page", [page for page in PAGES if schemes_of(page)], ids=lambda page: page.stem
 )
 def test_causes_match_the_code(page: Path) -> None:
     """The page about a scheme lists all causes that are specific to the scheme, and only causes that can
     occur."""
-    table = page.read_text().partition("\n## Causes")[2].partition("\n## ")[0]
-    cells = re.findall(r"^\| (\[?`[^|]*) \|", table, re.MULTILINE)
-    listed = {word for cell in cells for word in re.findall(r"`([a-z-]+)`", cell)}
+    listed = causes_on(page)
     own: set[str] = set()
     known = set(OF_CONNECTIONS)
+    # The pages refer to these three tables. Causes such as `protocol` also occur without TLS, so the table of
+    # `tls` does not cover them.
+    shared = causes_on(DOCS / "schemes/tcp.md") | causes_on(DOCS / "schemes/dns.md")
+    shared |= {cause for cause in causes_on(DOCS / "schemes/tls.md") if cause.startswith("tls-")}
     for name in schemes_of(page):
         scheme = docs_tables.scheme(name)
-        own |= set(scheme.causes)
+        own |= set(scheme.causes) | (causes_in(module_of(name), set()) - shared)
         known |= causes_in(module_of(name), set())
         if scheme.option("ca") is not None:
             known |= causes_in(PACKAGE / "net/tls.py", set())
