@@ -222,8 +222,8 @@ CAUSES = {
         "A variable from a Secret keeps its old value until the pod restarts, so restart the pods "
         "that are older than the last change of the Secret. "
         "The user may also not exist yet. Many logins can lock an account, so the pauses between attempts "
-        "grow from 1 s to 30 s, but not beyond the interval that you have set. The gate retries at once "
-        "when the password file changes.",
+        "grow from 1 s to 30 s. If you set an interval, it limits them, but not to less than 1 s. "
+        "The gate retries at once when the password file changes.",
     ),
     "no-such-database": Advice(
         "The service accepts the login, but the database does not exist.",
