@@ -538,7 +538,14 @@ def test_a_read_only_root(is_set: bool, error: str) -> None:
         ({"dnsPolicy": "Default"}, "set dnsPolicy: ClusterFirst"),
         ({"dnsPolicy": "Default", "hostNetwork": True}, "set dnsPolicy: ClusterFirstWithHostNet"),
         ({"hostNetwork": True}, "set dnsPolicy: ClusterFirstWithHostNet"),
-        ({"dnsPolicy": "None"}, "check the nameservers and searches of dnsConfig"),
+        (
+            {"dnsPolicy": "None"},
+            "set dnsPolicy: ClusterFirst, or check the nameservers and searches of dnsConfig",
+        ),
+        (
+            {"dnsPolicy": "None", "hostNetwork": True},
+            "set dnsPolicy: ClusterFirstWithHostNet, or check the nameservers and searches of dnsConfig",
+        ),
     ],
 )
 def test_the_advice_for_a_lookup(spec: Json, advice: str) -> None:

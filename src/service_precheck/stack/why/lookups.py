@@ -52,7 +52,7 @@ def difference(
     elif policy == "None" and cause:
         setting, remedy = (
             f"dnsPolicy: None{_name_servers(pod)}",
-            "check the nameservers and searches of dnsConfig",
+            f"{use_cluster}, or check the nameservers and searches of dnsConfig",
         )
     elif on_host and policy in ("", "ClusterFirst"):
         setting, remedy = "hostNetwork without dnsPolicy: ClusterFirstWithHostNet", use_cluster
