@@ -555,6 +555,19 @@ def test_the_advice_for_a_lookup(spec: Json, advice: str) -> None:
     assert f"# then {advice} in deployment/web" in snapshot.text("web")
 
 
+def test_the_log_of_a_container_that_a_probe_kills() -> None:
+    """The answer quotes the last line of the killed run, masked. This needs no second log."""
+    snapshot = Snapshot.of("63")
+    (key,) = (key for key in snapshot.logs if key.endswith("/reports --previous"))
+    status = snapshot.one("Pod", "reports")["status"]["containerStatuses"][0]
+    status["state"] = {"running": {"startedAt": ago(snapshot, 1)}}
+    snapshot.logs[key] = "starting\nloading model, token=hunter2\n"
+    text = snapshot.text("reports")
+    assert "its log: loading model, token=***\n" in text
+    assert "its log: starting" not in text
+    assert sum(request.startswith("logs reports") for request in snapshot.requests) == 1
+
+
 @pytest.mark.parametrize("limit", ["", "24Mi", "160Mi"])
 def test_the_advice_for_a_memory_limit(limit: str) -> None:
     """If the template has a new limit already, `why` does not ask for it again."""

@@ -60,6 +60,7 @@ class Problems(Explainer):
             sentence = f"the postStart hook of {self._name} fails, so the kubelet keeps killing it"
             cause = self._cause("container", sentence, f"then correct the hook in {self._workload}")
             return self._step(f"was killed{which}", cause, *container.quoted([message]))
+        quotes = container.quoted(last_words(self.last_log(container)))
         for probe in ("liveness", "startup") if status in (0, *_SIGNALS) else ():
             if f"{probe}Probe" in container.spec and (
                 message := self._probe_failure(container, probe)
@@ -71,8 +72,8 @@ class Problems(Explainer):
                 advice = f"if it needs more than {allowed} to start, set a startup probe with more time in {self._workload}"
                 words = f"was restarted {_times(container.restarts)}{which}"
                 cause = self._cause("probe", sentence, advice, logs)
-                return self._step(words, cause, message, _probe_command(container, probe))
-        quotes = container.quoted(last_words(self.last_log(container)))
+                last = (f"its log: {line}" for line in quotes[-1:])
+                return self._step(words, cause, message, _probe_command(container, probe), *last)
         how = f"{status} ({_SIGNALS[status]})" if status in _SIGNALS else str(status)
         sentence = f"{self._name} keeps crashing with exit status {how}"
         if which and status:
