@@ -98,6 +98,13 @@ from tests.kubernetes.scripted import ApiServer, listed
         ("kube://endpointslice/db-x1", "write kube://service/NAME, or add #exists"),
         ("kube://pod/a#failed=wait", "#failed= is for jobs and deployments, not for a pod"),
         (
+            "kube://job/a#condition=Complete#failed=fail",
+            "remove #failed=, or remove #condition to wait for the job to complete",
+        ),
+        ("kube://deploy/a#jsonpath=.a#failed=fail", "remove #jsonpath to wait for the rollout"),
+        ("kube://job/a#exists#failed=wait", "#failed= has no effect with #exists"),
+        ("kube://job/a#absent#failed=fail", "#failed= has no effect with #absent"),
+        (
             "kube://pod/a#same-node",
             "write kube://daemonset/NAME#same-node or kube://pod#selector=...#same-node",
         ),

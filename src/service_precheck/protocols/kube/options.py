@@ -271,6 +271,11 @@ def check(target: Target) -> tuple[str, ...]:
         wrong_ones.append(f"#same-node needs a daemonset or pods; {right}")
     if "failed" in given and kind not in ("job", "deployment"):
         wrong_ones.append(f"#failed= is for jobs and deployments, not for a {kind}; remove it")
+    elif "failed" in given and (replacing := given & _REPLACE_RULES):
+        names = " and ".join(f"#{name}" for name in sorted(replacing))
+        goal = "the job to complete" if kind == "job" else "the rollout"
+        right = f"remove #failed=, or remove {names} to wait for {goal}"
+        wrong_ones.append(f"#failed= has no effect with {names}; {right}")
     return tuple(wrong_ones)
 
 
