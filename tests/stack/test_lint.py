@@ -979,3 +979,39 @@ def test_peers_are_the_likely_backend() -> None:
     """A StatefulSet belongs behind its own Service."""
     wrong = service("zk", "x", clusterIP="None")
     assert rules_besides_role(three("zk-0.zk"), wrong) == ["error selector"]
+
+
+def allowing(group: str, **more: object) -> Json:
+    """Return the rules of a role for a resource with an irregular plural."""
+    rule = {"apiGroups": [group], "resources": ["mice"], "verbs": ["list", "watch"], **more}
+    return {"rules": [rule]}
+
+
+@pytest.mark.parametrize(
+    ("target", "role", "rules"),
+    [
+        ("mouse.x.io/m", {}, ["role"]),
+        ("mouse.x.io/m", allowing("y.io"), ["role"]),
+        ("mouse.x.io/m", allowing("x.io", verbs=["get"]), ["role"]),
+        ("mouse.x.io/m", allowing("x.io", resourceNames=["n"]), ["role"]),
+        ("mouse.x.io/m", allowing("x.io", resourceNames=["m"]), []),
+        ("mouse.v1beta1.x.io/m", allowing("x.io"), []),
+        ("ms.x.io#all", allowing("*"), []),
+        ("mouse.x.io/m", {"aggregationRule": {"clusterRoleSelectors": [{}]}}, []),
+        ("mouse.x.io/m#context=other", {}, []),
+    ],
+)
+def test_the_role_for_a_custom_kind(target: str, role: Json, rules: list[str]) -> None:
+    """The API group is known, but the plural is not."""
+    head = {"apiVersion": "rbac.authorization.k8s.io/v1", "metadata": {"name": "r"}}
+    binding = {
+        "kind": "RoleBinding",
+        "roleRef": {"kind": "ClusterRole", "name": "r"},
+        "subjects": [{"kind": "ServiceAccount", "name": "default"}],
+    }
+    things = (
+        workload("a", f"kube://{target}"),
+        head | binding,
+        head | role | {"kind": "ClusterRole"},
+    )
+    assert [one.rule for one in findings(graph_of(*things))] == rules

@@ -73,14 +73,16 @@ def _key(word: str, client: Client) -> tuple[str, int, str]:
     return client.access.host, client.access.port, word
 
 
-def _discover(word: str, client: Client) -> Kind:
+def split_kind(word: str) -> tuple[str, str, str]:
+    """Return the name, the version or "", and the group in `KIND.GROUP` or `KIND.VERSION.GROUP`."""
     name, _, rest = word.partition(".")
     version, _, group = rest.partition(".")
-    if _is_version(version) and group:
-        versions = [version]
-    else:
-        group = rest
-        versions = _versions(_get(client, f"/apis/{group}"))
+    return (name, version, group) if _is_version(version) and group else (name, "", rest)
+
+
+def _discover(word: str, client: Client) -> Kind:
+    name, given, group = split_kind(word)
+    versions = [given] if given else _versions(_get(client, f"/apis/{group}"))
     for version in versions:
         if found := _find(name, group, version, _get(client, f"/apis/{group}/{version}")):
             return found

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from ...kubernetes.kinds import built_in
+from ...kubernetes.discovery import split_kind
+from ...kubernetes.kinds import Kind, built_in
 from ...kubernetes.objects import part, parts, text
 from ...kubernetes.rights import VERBS, Rule, rule
 from ...protocols.kube.options import Spec
@@ -27,12 +28,17 @@ def lacks_token(workload: Workload, container: str) -> bool:
 def missing_right(workload: Workload, target: Target, stack: Stack) -> Rule | None:
     """Return the permission that a target needs and that no role in the manifests grants, or None.
 
-    A role that is not in the manifests may grant everything.
+    A role that is not in the manifests may grant everything. The plural of a custom kind is unknown, so its
+    permission has no `resource`, and a rule for any resource of its API group is enough.
     """
     spec = Spec(target)
     kind = built_in(spec.kind)
     if kind is None:
-        return None
+        if target.text("kubeconfig") or target.text("context"):
+            return None
+        name, version, group = split_kind(spec.kind)
+        # If the kind has no namespace, this accepts too many bindings, but never too few.
+        kind = Kind(name, "", group, version)
     needed = rule(spec.query(kind, workload.namespace))
     for rules in _roles(workload, needed.namespace, stack):
         if rules is None or any(_grants(one, needed) for one in rules):
@@ -52,7 +58,11 @@ def _roles(workload: Workload, namespace: str, stack: Stack) -> Iterator[list[Js
                 continue
             kind, name = (text(binding.thing, "roleRef", field) for field in ("kind", "name"))
             role = next((o for o in stack.objects if (o.kind, o.name) == (kind, name)), None)
-            yield None if role is None else parts(role.thing, "rules")
+            # Kubernetes fills an aggregated role with the rules of other roles.
+            if role is None or part(role.thing, "aggregationRule"):
+                yield None
+            else:
+                yield parts(role.thing, "rules")
 
 
 def _grants(given: Json, needed: Rule) -> bool:
@@ -62,7 +72,7 @@ def _grants(given: Json, needed: Rule) -> bool:
     )
     return (
         not {needed.group, "*"}.isdisjoint(groups)
-        and not {needed.resource, "*"}.isdisjoint(resources)
+        and (not needed.resource or not {needed.resource, "*"}.isdisjoint(resources))
         and (not names or needed.name in names)
         and ("*" in verbs or set(VERBS) <= verbs)
     )

@@ -434,7 +434,8 @@ def _object(workload: Workload, target: Target, wait: Wait, graph: Graph) -> Ite
         wrong = f"it waits for {target}, but its pod gets no token of a service account"
         yield Finding(WARNING, "role", workload, wrong, "set automountServiceAccountToken: true")
     if wait.is_gate and (needed := missing_right(workload, target, graph.stack)):
-        wrong = f"it waits for {target}, but no role lets it list and watch {needed.resource}"
+        what = needed.resource or f"this kind of the API group {needed.group}"
+        wrong = f"it waits for {target}, but no role lets it list and watch {what}"
         right = f"create one with {rbac_command(workload, target, graph.stack)}"
         yield Finding(WARNING, "role", workload, wrong, right)
     named = name_of(target, workload)
