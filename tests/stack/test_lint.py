@@ -1015,3 +1015,52 @@ def test_the_role_for_a_custom_kind(target: str, role: Json, rules: list[str]) -
         head | role | {"kind": "ClusterRole"},
     )
     assert [one.rule for one in findings(graph_of(*things))] == rules
+
+
+@pytest.mark.parametrize(
+    ("target", "is_cycle"),
+    [
+        ("kube://pod#selector=app=a", True),
+        ("kube://pod#selector=app=a#all#min=2", True),
+        ("kube://pod#selector=app==b#condition=Ready", True),
+        ("kube://pod#selector=job-name=b", True),
+        ("kube://job#selector=app=b", True),
+        ("kube://other/job#selector=app=b", False),
+        ("kube://deployment#selector=app=b", False),
+        ("kube://pod#selector=app=a,tier=x", False),
+        ("kube://pod#selector=app!=a", False),
+        ("kube://pod#selector=app=a#min=1", False),
+        ("kube://pod#selector=app=a#exists", False),
+        ("kube://pod#selector=app=a#context=other", False),
+        ("kube://pod#selector=app=a#condition=PodScheduled", False),
+        ("kube://pod#selector=app=b#absent", False),
+        ("not(kube://pod#selector=app=b)", False),
+        ("any(kube://pod#selector=app=a, example.com:80)", False),
+    ],
+)
+def test_a_cycle_through_a_selector(target: str, is_cycle: bool) -> None:
+    """The job starts only after the waiter is ready, because of its own gate or because of Helm."""
+    for other in (
+        workload("b", "kube://deployment/a", kind="Job"),
+        workload("b", kind="Job", hook="post-install"),
+    ):
+        assert rules_besides_role(workload("a", target), other) == ["error cycle"] * is_cycle
+
+
+def test_a_selector_that_matches_several_workloads() -> None:
+    """The gate may open before the hook exists. But its own pod always exists."""
+    hook, twin = workload("b", kind="Job", hook="post-install"), workload("b")
+    waiter = workload("a", "kube://pod#selector=app=b")
+    assert rules_besides_role(waiter, hook, twin) == []
+    operated = {"apiVersion": "x.io/v1", "kind": "Mouse", "metadata": {"name": "m"}}
+    assert rules_besides_role(waiter, hook, operated) == []
+    waiter["spec"]["template"]["metadata"]["labels"] = {"app": "b"}
+    assert rules_besides_role(waiter, twin, operated) == ["error cycle"]
+
+
+@pytest.mark.parametrize(("kind", "rules"), [("pod", []), ("job", ["error cycle"])])
+def test_a_selected_pod_is_ready_while_it_waits(kind: str, rules: list[str]) -> None:
+    """Without a probe, the pod is Ready as soon as its container runs. Its job is not complete."""
+    main = shell("kubectl wait --for=condition=Available deployment/a")
+    other = with_pod(workload("b", kind="Job"), containers=[main])
+    assert rules_besides_role(workload("a", f"kube://{kind}#selector=app=b"), other) == rules

@@ -16,6 +16,7 @@ from ..names import place_of
 from ..objects import Service, Workload
 from ..waits import INIT, MAIN, SIDECAR, STARTUP, Wait, containers, waits
 from .orders import orders
+from .selectors import selected
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -100,6 +101,7 @@ class Graph:
             # If the files contain a workload twice, the last one counts.
             self.waits.pop(workload, None)
             self.waits[workload] = tuple(waits(workload, stack))
+        for workload in self.waits:
             self._add(workload)
         for order in orders(list(self.waits)):
             need = Need(stages(order.first, READY)[-1:], reason=order.why, remedy=order.remedy)
@@ -146,6 +148,8 @@ class Graph:
     def _stages(self, target: Target, wait: Wait, workload: Workload) -> list[Stage]:
         """Return the stages of which a target needs one. The list is empty if the files do not show this."""
         if target.scheme.name == "kube":
+            if target.text("selector"):
+                return self._selected(target, workload)
             found = object_of(target, workload, self.stack)
             if isinstance(found, Service) and not found.is_external:
                 return list(self._behind(found, "", is_name=False))
@@ -153,11 +157,8 @@ class Graph:
                 return []
             spec = Spec(target)
             if found.kind == "Pod" or found.name != spec.name:
-                is_about_ready = not spec.paths and _READY.issuperset(
-                    map(str.lower, spec.conditions)
-                )
                 return [Stage(found, READY, spec.name)] * (
-                    is_about_ready and spec.name in found.pods
+                    _is_about_ready(spec) and spec.name in found.pods
                 )
             return stages(found, READY)[-1:]
         place = place_of(target.host, workload.namespace, self.stack)
@@ -166,6 +167,44 @@ class Graph:
         if not place or not service or service.is_external or (is_name and not service.is_headless):
             return []
         return list(self._behind(service, place.pod, is_name=is_name))
+
+    def _selected(self, target: Target, workload: Workload) -> list[Stage]:
+        """Return the stages of which a target with a selector needs one, if this is certain.
+
+        The gate needs all selected objects that exist, but it may open before the others are created. So one object
+        can be enough, unless the gate's own workload is selected, which always exists.
+        """
+        spec = Spec(target)
+        kind = built_in(spec.kind)
+        if kind is None or spec.absent or spec.exists or not _is_about_ready(spec):
+            return []
+        # Objects outside the files, such as the pods of the last release, may be enough for `min`.
+        if (spec.least and not spec.every) or target.text("kubeconfig") or target.text("context"):
+            return []
+        namespace = spec.namespace or workload.namespace
+        near = (one for one in self.waits if spec.all_namespaces or one.namespace == namespace)
+        found = selected(kind.name, spec.selector, near)
+        if workload in found:
+            found = [workload]
+        elif not self.stack.is_complete:
+            return []
+        if any(one.is_off for one in found):
+            return []
+        return [
+            stage
+            for one in found
+            for stage in stages(
+                one, ADDRESS if kind.name != "job" and self._is_ready_early(one) else READY
+            )
+        ]
+
+    def _is_ready_early(self, workload: Workload) -> bool:
+        """Return True if a workload's pods may be Ready while a main container still waits."""
+        waiting = {wait.container for wait in self.waits[workload] if wait.where == MAIN}
+        return any(
+            text(one, "name") in waiting and not {"readinessProbe", "startupProbe"} & set(one)
+            for one, _ in containers(workload)
+        )
 
     def _behind(self, service: Service, pod: str, *, is_name: bool) -> Iterator[Stage]:
         """Yield the stages in which a Service, or one pod behind it, can be used."""
@@ -208,6 +247,11 @@ class Graph:
             if stage in path:
                 steps = list(path.items())
                 yield steps[list(path).index(stage) :]
+
+
+def _is_about_ready(spec: Spec) -> bool:
+    """Return True unless a target is for a field, or for a condition that a waiting pod may have."""
+    return not spec.paths and _READY.issuperset(map(str.lower, spec.conditions))
 
 
 def _held_back(wait: Wait, workload: Workload) -> str:

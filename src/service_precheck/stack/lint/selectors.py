@@ -1,0 +1,45 @@
+"""Find out which workloads a `kube:` target chooses with `#selector=`."""
+
+from __future__ import annotations
+
+import re
+
+from ...kubernetes.objects import part
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ...kubernetes.objects import Json
+    from ..objects import Workload
+
+_EQUALS = re.compile(r" *([\w./-]+) *==? *([\w.-]*) *")
+
+
+def selected(kind: str, selector: str, workloads: Iterable[Workload]) -> list[Workload]:
+    """Return the workloads that are, or that create, objects of a kind with the labels of a selector.
+
+    The list is empty unless the selector has the form `app=db,tier=main`. Others, such as `app!=db`, easily match
+    objects outside the files.
+    """
+    found = [_EQUALS.fullmatch(one) for one in selector.split(",")]
+    return [
+        workload
+        for workload in workloads
+        if all(one and _labels(kind, workload).get(one[1]) == one[2] for one in found)
+    ]
+
+
+def _labels(kind: str, workload: Workload) -> Json:
+    """Return the labels of a workload's objects of one kind, or no labels if it has no such objects."""
+    if kind == "pod":
+        # Kubernetes gives the pods of a job these labels.
+        added = ("job-name", "batch.kubernetes.io/job-name") if workload.kind == "Job" else ()
+        return {**workload.labels, **dict.fromkeys(added, workload.name)}
+    if kind == "job" and workload.kind in ("CronJob", "Job"):
+        job = part(workload.thing, "spec", "jobTemplate") or workload.thing
+        # A job without labels gets those of its pods.
+        return part(job, "metadata", "labels") or workload.labels
+    if kind == workload.kind.lower() and kind in ("daemonset", "deployment", "statefulset"):
+        return part(workload.thing, "metadata", "labels")
+    return {}
