@@ -751,6 +751,21 @@ def test_proxy_for_a_page_in_tls(
     )
 
 
+@pytest.mark.parametrize(
+    "login",
+    ["me:pr0xy-pass", "pr0xy-pass", "me:12%2Fpr0xy-pass", "me:12?pr0xy-pass", "me:a//pr0xy-pass"],
+)
+def test_password_of_a_proxy_is_masked(pages: ScriptedHTTP, ask: Ask, login: str) -> None:
+    """The proxy gets the whole login. If it repeats the password or the token, the gate masks it."""
+    plain = login.replace("%2F", "/")
+    pages.on("*", page(503, f"denied: {plain.removeprefix('me:')}".encode()))
+    verdict = ask(f"http://x.example/#proxy=http://{login}@{pages.address}")
+    assert "denied: ***" in verdict.seen
+    assert "pr0xy-pass" not in verdict.seen
+    sent = base64.b64encode((plain if ":" in plain else f"{plain}:").encode()).decode()
+    assert pages.requests[0].header("Proxy-Authorization") == f"Basic {sent}"
+
+
 def test_refusals_of_a_proxy(enter: Enter, pages: ScriptedHTTP, ask: Ask) -> None:
     """If the proxy returns the status 407, it requires a login or refuses the given one.
 

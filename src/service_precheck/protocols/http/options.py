@@ -6,7 +6,7 @@ from ...errors import blocked
 from ...model import Frozen, keep_secret
 from ...net import http1
 from ...net.http1 import Location
-from ...targets import JSON, PATH, TEXT, Kind, Option, Target, Wrong, choice
+from ...targets import JSON, PATH, SHORT, TEXT, Kind, Option, Target, Wrong, choice
 from ...targets.security import (
     COLON_IN_USER,
     HARMLESS_HEADERS,
@@ -77,7 +77,9 @@ def _read_header_file(text: str) -> str:
 
 
 def _read_proxy(text: str) -> str:
-    keep_secret(text.rpartition("@")[0].rpartition("//")[2].partition(":")[2])
+    user, _, password = text.rpartition("@")[0].split("//", 1)[-1].partition(":")
+    # A user without a password may be a token. A short one would mask ordinary words.
+    keep_secret(password or (user if len(user) > SHORT else ""))
     if _proxy_location(text) is None:
         raise Wrong("it is not the URL of an HTTP proxy; use http://HOST:PORT")
     return text
@@ -188,7 +190,9 @@ def _proxy_location(text: str) -> Location | None:
         return None
     from ...net.location import follow
 
-    return follow(Location("http", "", 80, "/"), text)
+    # Remove the login first. A `/` or `?` in the password would turn the user into the host.
+    address = text.removeprefix("http://").rpartition("@")[2]
+    return follow(Location("http", "", 80, "/"), f"http://{address}")
 
 
 def extra_headers(target: Target) -> list[tuple[str, str]]:
