@@ -466,7 +466,7 @@ def test_which_scheme_a_bare_target_has() -> None:
             "a group has no option",
             "#attempt-timeout after each",
         ),
-        ("any(a:1, b:1)#interval=3s", "a group has no option", "#interval after each member"),
+        ("any(a:1, b:1)#interval=3s", "a group has no option", "#interval after each target"),
         ("any(a:1, b:1)#connect-timeout=3s", "a group has no option", "#attempt-timeout"),
         ("not(a, b)", "not() takes one member, not 2", "write 'not(any(a, b))'"),
         ("atleast(a, b)", "needs a number first", "write 'atleast(NUMBER, a, b)'"),

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.errors import OperatorError
-from service_precheck.targets import schemes
+from service_precheck.targets import COMMON, schemes
 from service_precheck.targets.grammar import parse, parse_all
 
 
@@ -524,6 +524,37 @@ def test_successes_in_not_is_a_mistake(text: str) -> None:
     """The gate would ignore the option, and open after the first proof."""
     (message,) = told(text)
     assert message.endswith("remove #successes")
+
+
+@pytest.mark.parametrize("name", [option.name for option in COMMON])
+@pytest.mark.parametrize(
+    ("shape", "negated"),
+    [
+        ("any(a:1{each}, b:1{each}){group}", False),
+        ("any(all(a:1{each}, b:1{each}), c:1{each}){group}", False),
+        ("all(not(a:1), any(b:1{each}, c:1{each}){group})", False),
+        ("not(a:1{each}){group}", True),
+        ("not(any(a:1{each}, b:1{each}){group})", True),
+        ("any(not(a:1{each}), b:1{each}){group}", True),
+    ],
+)
+def test_advice_for_an_option_after_a_group(shape: str, negated: bool, name: str) -> None:
+    """Each common option is valid after a group, or the advice leads to a valid target."""
+    values = {"optional": "true", "on-lost": "leave", "successes": "2"}
+    option = f"#{name}={values.get(name, '2s')}"
+    text = shape.format(each="", group=option)
+    if name in ("attempt-timeout", "interval", "successes"):
+        (message,) = told(text)
+        if negated and name == "successes":
+            assert message.endswith("remove #successes")
+            text = shape.format(each="", group="")
+        else:
+            assert message.endswith(f"write #{name} after each target in the group")
+            text = shape.format(each=option, group="")
+    elif name in ("optional", "on-lost") and not shape.endswith("{group}"):
+        (message,) = told(text)
+        text = message.rpartition("; write ")[2].strip("'")
+    parse_all([(text, "")])
 
 
 @pytest.mark.parametrize(

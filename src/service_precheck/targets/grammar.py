@@ -141,7 +141,9 @@ def _read(text: str, findings: Findings, *, translated: bool = False) -> Node | 
         text,
         findings,
         lambda member: _target(member, findings, translated=translated),
-        lambda options, group: _options(options, GROUP_OPTIONS, group, findings),
+        lambda options, group, negated: _options(
+            options, GROUP_OPTIONS, group, findings, negated=negated
+        ),
     ).read()
 
 
@@ -552,10 +554,13 @@ def _options(
     whole: str,
     findings: Findings,
     scheme: Scheme | None = None,
+    *,
+    negated: bool = False,
 ) -> tuple[tuple[str, object], ...]:
     """Return the options in `texts` with their values.
 
     `whole` is the text of the target or group that has these options. A group has no `scheme`.
+    `negated` is True if a target in the group must be gone.
     """
     given: list[tuple[str, object]] = []
     rows = {option.name: option for option in table}
@@ -576,7 +581,7 @@ def _options(
         name, equals, encoded = text.partition("=")
         option = rows.get(name)
         if option is None:
-            _option_explainer(whole, findings, scheme).option(text, table)
+            _option_explainer(whole, findings, scheme).option(text, table, negated=negated)
             continue
         if not option.many and any(known == name for known, _ in given):
             right = "keep one of them"

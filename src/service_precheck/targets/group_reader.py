@@ -26,7 +26,8 @@ class _Unreadable(Exception):
 class GroupReader:
     """Reads a text that may be a group with other groups and targets in it.
 
-    `read_target` reads the text of one member, and `read_options` the options of a group.
+    `read_target` reads the text of one member, and `read_options` the options of a group. Its last
+    argument is True if a target in the group must be gone.
     """
 
     __slots__ = (
@@ -34,6 +35,7 @@ class GroupReader:
         "_findings",
         "_is_cut",
         "_negated",
+        "_negated_at",
         "_read_options",
         "_read_target",
         "_text",
@@ -44,12 +46,14 @@ class GroupReader:
         text: str,
         findings: Findings,
         read_target: Callable[[str], Node | None],
-        read_options: Callable[[list[str], str], tuple[tuple[str, object], ...]],
+        read_options: Callable[[list[str], str, bool], tuple[tuple[str, object], ...]],
     ) -> None:
         self._text = text
         self._at = 0
         # True inside an odd number of `not` groups, where targets must be gone.
         self._negated = False
+        # The end of the last target that must be gone.
+        self._negated_at = 0
         # True if a member has an open `(` and ends at a `)`, which probably belongs to it.
         self._is_cut = False
         self._findings = findings
@@ -93,6 +97,8 @@ class GroupReader:
         member = from_member(own) if depth else own
         self._is_cut |= text.startswith(")", self._at) and member.count("(") > member.count(")")
         node = self._read_target(member)
+        if self._negated:
+            self._negated_at = self._at
         if self._negated and isinstance(node, Target) and can_be_gone(node):
             self._reject_several_objects(node, own)
             if (node.number("successes") or 1) > 1:
@@ -291,7 +297,8 @@ class GroupReader:
         if not text.startswith("#"):
             self._at = before
             return ()
-        return self._read_options(text[1:].split("#"), self._text[start : self._at])
+        group = self._text[start : self._at]
+        return self._read_options(text[1:].split("#"), group, self._negated_at > start)
 
     def _wrong(self, given: str, wrong: str, right: str, whole: str = "") -> None:
         self._findings.add(given, wrong, right, whole, of=self._text)

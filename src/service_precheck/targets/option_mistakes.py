@@ -110,8 +110,11 @@ _VALUES = {
 class OptionExplainer(Explainer):
     """Explains the mistakes in the options of one target or group, and adds them to the findings."""
 
-    def option(self, text: str, table: Sequence[Option]) -> None:
-        """Explain an option that the scheme or the group does not have."""
+    def option(self, text: str, table: Sequence[Option], *, negated: bool) -> None:
+        """Explain an option that the scheme or the group does not have.
+
+        `negated` is True if a target in the group must be gone.
+        """
         given, equals, value = text.partition("=")
         if "@" in given and self._cut_login():
             return
@@ -129,7 +132,11 @@ class OptionExplainer(Explainer):
         elif given.lower() in _FOR_REQUEST_BODY and "contains" in names:
             wrong += ": the gate sends no request body, and #contains= searches the response"
         if scheme is None and name not in names and any(one.name == name for one in COMMON):
-            self._findings.add(f"#{text}", wrong, f"write #{name} after each member")
+            right = f"write #{name} after each target in the group"
+            if negated and name == "successes":
+                wrong += ", and it has no effect in not()"
+                right = f"remove #{given}"
+            self._findings.add(f"#{text}", wrong, right)
             return
         if scheme is not None and scheme.option(name) is None:
             if self._over_tls(name, text, wrong):
