@@ -125,6 +125,8 @@ def default(option: Option) -> str:
 def meaning(option: Option) -> str:
     repeated = " (may be repeated)" if option.many else ""
     masked = " (its value is never shown)" if option.secret else ""
+    if option.name == "proxy":
+        masked = " (messages can show its host and port, but never its password)"
     return f"{option.meaning}{repeated}{masked}"
 
 

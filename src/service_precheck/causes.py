@@ -274,6 +274,6 @@ CAUSES = {
         "The problem is in the gate's own container or on its machine.",
         "Check the files in the target: they must exist, and the container's user must be able to read "
         "them. Also check the container's limits on memory, processes and open files. With too few threads, "
-        "the gate probes the targets one after another, which is slower but gives the same result.",
+        "the targets take turns, which is slower. A target that still waits for its turn has this cause.",
     ),
 }
