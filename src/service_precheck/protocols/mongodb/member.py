@@ -94,7 +94,7 @@ class Member(Frozen):
             SECONDARY: f"a secondary{of}",
             ARBITER: f"an arbiter{of}",
             HIDDEN: f"a hidden member{of}",
-            STARTING: f"a member{of} that is starting, recovering or rolling back",
+            STARTING: f"a member{of} that is starting, recovering, rolling back or stepping down",
             UNCONFIGURED: "a member of a replica set that is not configured yet",
         }[self.kind]
 
