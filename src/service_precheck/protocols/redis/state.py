@@ -32,6 +32,13 @@ def check_primary(client: Client) -> str:
     handover = info.text("master_failover_state")
     if handover not in ("", "no-failover"):
         raise blocked("read-only", f"{client.peer} is handing over to a replica ({handover})")
+    # INFO contains this field only while a shutdown waits for replicas. Writes are paused until the exit.
+    if info.text("shutdown_in_milliseconds"):
+        raise blocked("read-only", f"{client.peer} is shutting down, so it takes no writes")
+    # Only Valkey reports other pauses, such as that of CLIENT PAUSE.
+    if info.text("paused_actions") in ("write", "all"):
+        reason = info.text("paused_reason") or "no reason given"
+        raise blocked("read-only", f"{client.peer} has paused writes ({reason})")
     _check_memory(client, info)
     # INFO contains this number only if min-replicas-to-write is set.
     in_sync = info.number("min_slaves_good_slaves")

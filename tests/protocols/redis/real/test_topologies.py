@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import signal
 from collections.abc import Callable, Iterator
 
 import pytest
@@ -169,6 +171,50 @@ def test_primary_lost_and_replica_promoted(
     started.wait_output("MASTERDOWN")
     client.replicaof("NO", "ONE")
     assert opened(started, lambda: writes(client)) == {"replica-lag"}
+
+
+@BOTH
+def test_primary_shuts_down(make: type[Redis], enter: Enter, ask: Ask) -> None:
+    """A primary takes no writes while its shutdown waits for a replica. The cause is `read-only`.
+
+    If the administrator aborts the shutdown, the target is ready again.
+    """
+    primary = enter(make("--repl-diskless-sync-delay", "0", "--shutdown-timeout", "100"))
+    replica = enter(replica_of(primary))
+    client = primary.client()
+    client.set("copied", "1")
+    replica.daemon.wait_until(lambda: follows(replica))
+    primary.daemon.wait_until(lambda: client.info()["slave0"]["state"] == "online")
+    target = f"redis://{primary.place}#role=primary"
+    assert ask(target).ready
+    os.kill(replica.client().info()["process_id"], signal.SIGSTOP)
+    assert writes(client)
+    os.kill(client.info()["process_id"], signal.SIGTERM)
+    primary.daemon.wait_until(lambda: "Waiting for replicas before shutting down" in primary.log)
+    verdict = ask(target)
+    assert verdict.cause == "read-only"
+    assert verdict.seen == f"{primary.place} is shutting down, so it takes no writes"
+    assert ask(f"redis://{primary.place}").ready
+    primary.tell("SHUTDOWN", "ABORT")
+    assert ask(target).ready
+    assert writes(client)
+
+
+def test_paused_writes(enter: Enter, ask: Ask) -> None:
+    """While Valkey pauses writes, a target with `role=primary` has the cause `read-only`."""
+    server = enter(Valkey())
+    target = f"redis://{server.place}#role=primary"
+    server.tell("CLIENT", "PAUSE", 100_000, "WRITE")
+    verdict = ask(target)
+    assert verdict.cause == "read-only"
+    assert verdict.seen == f"{server.place} has paused writes (client_pause)"
+    assert ask(f"redis://{server.place}").ready
+    server.tell("CLIENT", "UNPAUSE")
+    assert ask(target).ready
+    # A pause also ends when its time is up.
+    server.tell("CLIENT", "PAUSE", 50, "WRITE")
+    server.daemon.wait_until(lambda: ask(target).ready)
+    assert writes(server.client())
 
 
 # -- sentinels
