@@ -389,3 +389,28 @@ def test_channel_binding_without_tls(parameter: str) -> None:
     """A URL that requires channel binding without TLS is a mistake, because no driver can connect."""
     with pytest.raises(OperatorError, match="channel binding needs TLS"):
         target(f"postgresql://app@db/shop?channel_binding=require&{parameter}")
+
+
+@pytest.mark.parametrize(
+    ("text", "more", "with_user", "without_user"),
+    [
+        ("authentication failed", {}, "auth-refused", "auth-required"),
+        ("clear text authentication failed", {}, "auth-refused", "auth-required"),
+        ("client authentication failed", {}, "auth-refused", "auth-required"),
+        ("md5 authentication failed", {}, "auth-refused", "auth-required"),
+        ("SCRAM authentication failed", {}, "auth-refused", "auth-required"),
+        ("backend authentication failed", {}, "not-ready", "not-ready"),
+        ("failed to create a backend connection", {}, "not-ready", "not-ready"),
+        ("authentication failed", {"R": "exec_stmt_raise"}, "not-ready", "not-ready"),
+    ],
+)
+def test_errors_of_pgpool(
+    ask: Ask, text: str, more: dict[str, str], with_user: str, without_user: str
+) -> None:
+    """Pgpool-II's refusal of a client is a refused login. It does not prove that a server is running.
+
+    Other errors with the same code are not refused logins.
+    """
+    with Server(say(error("XX000", text, **more))) as server:
+        assert ask(f"postgresql://app:pw@{server.address}/shop#tls=off").cause == with_user
+        assert ask(f"postgresql://{server.address}#tls=off").cause == without_user

@@ -1,8 +1,8 @@
 """Explain the errors of PostgreSQL and its poolers, each with a cause and, if possible, a hint.
 
 The SQLSTATE of an error determines its cause. See the appendix "PostgreSQL Error Codes" in PostgreSQL's
-documentation. The text of an error matters only for two codes: 28000 has several meanings, and pgbouncer
-before 1.20 uses 08P01 for all its errors.
+documentation. The text of an error matters only for three codes: 28000 has several meanings, pgbouncer
+before 1.20 uses 08P01 for all its errors, and Pgpool-II uses XX000 for most of its own.
 """
 
 from __future__ import annotations
@@ -45,6 +45,15 @@ _POOLER_MESSAGES = (
     ("too many", "overloaded"),
     ("no more connections", "overloaded"),
 )
+# The whole messages with which Pgpool-II refuses a client. Similar ones, such as "backend authentication
+# failed", describe its own connection to a server, which may only be starting.
+_PGPOOL_REFUSALS = (
+    "authentication failed",
+    "clear text authentication failed",
+    "client authentication failed",
+    "md5 authentication failed",
+    "SCRAM authentication failed",
+)
 # The messages of these codes and classes describe the server or the statement. Others may quote a row.
 _WITHOUT_VALUES = ("08", "21", "25", "40", "42501", "53", "55", "57")
 # What the verdict shows instead of such a message.
@@ -72,6 +81,8 @@ def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> Not
     cause = _CAUSES.get(code) or _CAUSES.get(code[:2]) or ("not-ready" if code else "overloaded")
     if code == "08P01":
         cause = next((cause for text, cause in _POOLER_MESSAGES if text in message), cause)
+    elif code == "XX000" and error.from_pooler and message in _PGPOOL_REFUSALS:
+        cause = "auth-refused"
     hint = ""
     if code == "28000" and "valid client certificate" in message:
         cause, hint = "tls-client-cert", "add a client certificate with #cert= and #key="
