@@ -285,6 +285,14 @@ def test_invalid_redirections(ask: Ask, to: str) -> None:
     assert verdict.cause == "protocol"
 
 
+def test_proxy_without_its_server(ask: Ask) -> None:
+    """If a proxy answers PING but cannot connect to its server, the cause is `not-ready`."""
+    with Server(scripted(PING=b"+PONG\r\n", EXISTS=b"-ERR Connection refused\r\n")) as server:
+        verdict = ask(f"redis://{server.address}#key=a")
+    assert verdict.cause == "not-ready"
+    assert "the server behind it" in verdict.hint
+
+
 def test_redirection_from_a_unix_socket(ask: Ask, folder: Path) -> None:
     """The server at a Unix socket can redirect the probe to another node's address."""
     with Server(scripted(EXISTS=b":1\r\n")) as node, Server(path=folder / "socket") as server:

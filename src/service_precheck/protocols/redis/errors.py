@@ -61,6 +61,7 @@ _PHRASES = (
         "unsupported",
         "check whether the server renames this command, or is a proxy that does not support it",
     ),
+    ("connection refused", "not-ready", "if this is a proxy, check the server behind it"),
     ("db index", "no-such-database", "use a lower number, or raise `databases` on the server"),
     ("select is not allowed", "no-such-database", "use database 0: a cluster has no other"),
     (
