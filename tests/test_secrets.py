@@ -20,6 +20,7 @@ from pathlib import Path
 
 import pytest
 
+from service_precheck import check, redaction
 from service_precheck.errors import NotReady
 from service_precheck.model import Secrets
 from service_precheck.net.stream import Attempt, Shared, connect
@@ -28,7 +29,7 @@ from service_precheck.targets import VARIABLE, Option, Scheme, schemes
 from service_precheck.targets.security import PASSWORD_OPTIONS
 from tests.bed.asking import probe
 from tests.bed.facts import facts_of
-from tests.bed.pages import Request, ScriptedHTTP
+from tests.bed.pages import Request, ScriptedHTTP, page
 from tests.bed.process import SOURCE, TOOLBOX, Finished, Gate, run
 from tests.bed.recording import Recording, all_recordings, at, replay, shown
 from tests.bed.sockets import Behaviour, Connection, Server, answer, hang, say
@@ -591,3 +592,26 @@ def test_secret_in_a_name_for_tls(authority: Authority) -> None:
         ):
             connection.upgrade(Settings(ca=str(authority.file)), f"{CANARY}.invalid")
     assert caught.value.verdict.seen.endswith("is not for ***.invalid")
+
+
+def test_masking_searches_only_for_the_secrets_of_one_target(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """With the secrets of all targets, the work would grow with the square of their number."""
+    redact = redaction.redact
+    searched: list[int] = []
+
+    def counting(text: str, secrets: Secrets) -> str:
+        searched.append(len(secrets.values))
+        return redact(text, secrets)
+
+    monkeypatch.setattr(redaction, "redact", counting)
+    totals = []
+    with ScriptedHTTP() as pages:
+        pages.on("*", page(200))
+        for count in (1, 20):
+            searched.clear()
+            targets = (f"http://me:pass-{n}-word@{pages.address}/{n}" for n in range(count))
+            assert check(*targets).ready
+            totals.append(sum(searched))
+    assert totals[1] == 20 * totals[0] > 0

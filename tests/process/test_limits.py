@@ -359,22 +359,6 @@ def test_a_thousand_targets_in_48_mib() -> None:
 
 
 @pytest.mark.timeout(180)
-def test_a_thousand_pages_with_a_password_each(tmp_path: Path) -> None:
-    """Masking takes hardly any time, however many secrets there are (fault 68)."""
-    listed = tmp_path / "targets"
-    times = []
-    with ScriptedHTTP() as pages:
-        pages.on("*", page(200))
-        for login in ("", "me:pass-{}-word@"):
-            targets = (f"http://{login.format(n)}{pages.address}/{n}" for n in range(1000))
-            listed.write_text("\n".join(targets))
-            done = run("--from", str(listed), command=DEBIAN, metered=True)
-            assert done.status == 0, done.stderr[-2000:]
-            times.append(done.cpu)
-    assert times[1] < 2 * times[0]
-
-
-@pytest.mark.timeout(180)
 def test_any_of_a_thousand_targets() -> None:
     """With 48 MiB of memory, the gate opens for a group in which only the last of a thousand members
     replies."""
