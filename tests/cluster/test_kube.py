@@ -626,8 +626,9 @@ def custom(cluster: Cluster, namespace: Namespace) -> Iterator[Callable[[str, st
         )
         installed.append(f"{kind}s.{group}")
         cluster.kubectl("apply", "-f", "-", stdin=json.dumps(definition))
-        established = ("--for=condition=Established", "--timeout=20s")
-        cluster.kubectl("wait", f"crd/{kind}s.{group}", *established)
+        # `kubectl wait` fails at once if a new definition has no conditions yet. So wait for the reason of Established.
+        read = ("get", f"crd/{kind}s.{group}", "--output=jsonpath={.status.conditions}")
+        until(lambda: "InitialNamesAccepted" in cluster.kubectl(*read), namespace.problems)
         return new(kind.title(), "one", f"{group}/{version}", spec={"size": 1})
 
     yield install

@@ -12,6 +12,7 @@ import io
 import json
 import os
 import subprocess
+import sys
 import tarfile
 import tempfile
 from pathlib import Path
@@ -48,13 +49,15 @@ class Flux:
         self._running: list[subprocess.Popen[bytes]] = []
 
     def __enter__(self) -> Self:
+        for kind in FLUX_KINDS:
+            self._kubectl("apply", "--server-side", "--filename", str(kind))
+        # `kubectl wait` fails at once if a new definition has no conditions yet.
+        targets = (f"kube://crd/{one.stem}#kubeconfig={kubeconfig('admin')}" for one in FLUX_KINDS)
+        gate = (str(Path(sys.executable).with_name("service-precheck")), "--timeout=60s")
+        subprocess.run([*self._inside, *gate, *targets], check=True)
         self._folder = tempfile.TemporaryDirectory(prefix="flux-")
         self.folder = Path(self._folder.name)
         (self.folder / "served").mkdir()
-        for kind in FLUX_KINDS:
-            self._kubectl("apply", "--server-side", "--filename", str(kind))
-            name = kind.stem
-            self._kubectl("wait", "--for=condition=Established", f"crd/{name}", "--timeout=60s")
         served = str(self.folder / "served")
         self._start("httpd", "busybox", "httpd", "-f", "-p", SERVED, "-h", served)
         # Nothing connects to these ports, so the kernel can choose them.
@@ -140,5 +143,5 @@ class Flux:
             [*self._inside[:-3], *KUBECTL, *words],
             check=True,
             stdin=subprocess.DEVNULL,
-            capture_output=True,
+            stdout=subprocess.DEVNULL,
         )
