@@ -94,6 +94,8 @@ class History:
 
         After a deletion, the new object may also have another owner, because a job's name often contains a version.
         """
+        if all(one.failed is None for one in self._records.values()):
+            return []
         in_slot: dict[tuple[str, str], str] = {}
         of_owner: dict[str, str] = {}
         for one in self._records.values():
