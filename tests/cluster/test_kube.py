@@ -626,7 +626,8 @@ def custom(cluster: Cluster, namespace: Namespace) -> Iterator[Callable[[str, st
         )
         installed.append(f"{kind}s.{group}")
         cluster.kubectl("apply", "-f", "-", stdin=json.dumps(definition))
-        # `kubectl wait` fails at once if a new definition has no conditions yet. So wait for the reason of Established.
+        # `kubectl wait` fails at once if a new definition has no conditions yet.
+        # The condition Established gets this reason when it becomes true.
         read = ("get", f"crd/{kind}s.{group}", "--output=jsonpath={.status.conditions}")
         until(lambda: "InitialNamesAccepted" in cluster.kubectl(*read), namespace.problems)
         return new(kind.title(), "one", f"{group}/{version}", spec={"size": 1})
