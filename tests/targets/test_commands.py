@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 import subprocess
 import time
@@ -529,7 +530,43 @@ kubectl wait --for=condition=a --for=condition=b pod/web
 @pytest.mark.parametrize("script", LOSSES.strip().split("\n"))
 def test_a_translation_loses_nothing(script: str) -> None:
     """If a target would do less than a script, or something else, the message shows none."""
-    assert told("sh", "-c", script).endswith("(docs/arriving.md)")
+    message = told("sh", "-c", script)
+    assert message.endswith("(docs/arriving.md)")
+    assert ", but the gate cannot translate " in message
+
+
+@pytest.mark.parametrize(
+    ("command", "part"),
+    [
+        ("curl -sfd secret99 http://x", "the option -d"),
+        ("curl --oauth-bearer=secret99 http://x", "the option --oauth-bearer"),
+        ("curl -X PUT http://x", "this use of -X"),
+        ("mongosh -psecret99", "the option -p"),
+        ("mysql --passwordhunter", "one of its options"),
+        ("mysql -p --secret99", "one of its options"),
+        ("redis-cli -u redis://cache -n 2 ping", "this use of -n"),
+        ("redis-cli auth hunter", "these arguments of redis-cli"),
+        ("dockerize -template a:b", "the option -template"),
+        ("kubectl wait job/a --token=secret99 -n shop", "the option --token"),
+        ("PGHOST=secret99 pg_isready", "the assignment to PGHOST"),
+        ("until ./check secret99; do sleep 1; done", "the command ./check"),
+        ("until secret99; do sleep 1; done", "one of its commands"),
+        ("until nc -z a 1; do ./tunnel secret99; done", "the command ./tunnel in a loop"),
+        ("./tunnel; until nc -z a 1; do sleep 1; done", "the command ./tunnel before a loop"),
+        ("until nc -z a 1 || nc -z b 2; do sleep 1; done", "the operator ||"),
+        ("curl http://x|jq .a", "the command jq after a pipe"),
+        ("curl http://x | grep -v secret99", "grep with the option -v"),
+    ],
+)
+def test_the_part_without_translation(command: str, part: str) -> None:
+    """The message names the option or the command that prevents a translation, but not its values."""
+    assert f", but the gate cannot translate {part} (argument 1)" in told("sh", "-c", command)
+
+
+@pytest.mark.parametrize("password", ["a;hunter", "a|hunter", "a&&hunter", r"a;hun\ter"])
+def test_a_password_that_looks_like_a_command(password: str) -> None:
+    """Without quotes, the end of a password is in the place of a command. The message does not name it."""
+    assert "hunter" not in told(f"redis-cli -a {password} ping")
 
 
 # Options whose values need not appear in a target. They set the timing or the output, or contain a password.
@@ -594,7 +631,9 @@ def test_a_bearer_in_another_header() -> None:
 @pytest.mark.parametrize("name", ["WAIT_AFTER", "WAIT_TIMEOUT", "DEPENDENCY_CONTAINER"])
 def test_a_variable_without_translation(name: str) -> None:
     """The targets of the other variables would be only a part of what the tool does."""
-    assert told(WAIT_HOSTS="db:5432", **{name: "30"}).endswith("(docs/arriving.md)")
+    message = told(WAIT_HOSTS="db:5432", **{name: "30"})
+    assert message.endswith("(docs/arriving.md)")
+    assert f"cannot translate {name} " in message
 
 
 @pytest.mark.parametrize(
@@ -881,7 +920,7 @@ def test_the_warning_about_exec_is_a_sentence_of_its_own() -> None:
 @pytest.mark.parametrize("text", ["ruok", "srvr"])
 def test_the_tool_after_echo(text: str) -> None:
     """The message names the tool that gets the text, with or without a translation."""
-    assert told(f"echo {text} | nc zk 2181").startswith("this is written for nc ")
+    assert re.match("this is written for nc[ ,]", told(f"echo {text} | nc zk 2181"))
 
 
 @pytest.mark.parametrize(

@@ -78,11 +78,11 @@ def explain_arguments(arguments: Sequence[str], options: Mapping[str, Option]) -
     split = re.match(r"(\w+)(?:=|: )([^ ,]*(?: *, *[^ ,]*)*)", " ".join(arguments[start:]))
     if split and split[1] in _VARIABLES and " " in split[0] and "JSON" not in split[1]:
         return explain_variables({split[1]: split[2].strip("\"'")})
-    tool, translation = recognized(arguments[start:])
+    tool, translation, part = recognized(arguments[start:])
     if not tool:
         return None
     translation.sort(key=lambda word: (word == COMMAND, not word.startswith("--")))
-    return _mistake(tool, translation, f"argument {start + 1}", _remarks(" ".join(arguments)))
+    return _mistake(tool, translation, f"argument {start + 1}", _remarks(" ".join(arguments)), part)
 
 
 def with_missing_dashes(mistake: Mistake, texts: Sequence[tuple[str, str]]) -> Mistake:
@@ -110,7 +110,7 @@ def explain_command(text: str) -> Mistake | None:
         return mistake
     text = _without_brackets(text)
     try:
-        tool, translation = recognized(shlex.split(text), text)
+        tool, translation, part = recognized(shlex.split(text), text)
     except ValueError:
         return None
     if not tool:
@@ -118,7 +118,7 @@ def explain_command(text: str) -> Mistake | None:
     limits = [f"#{word[2:].replace(' ', '=')}" for word in translation if word[:9] == "--timeout"]
     targets = [word + "".join(limits) for word in translation if word[:2] != "--"]
     after = f", and end the gate's arguments with {COMMAND}" * (COMMAND in translation)
-    return _mistake(tool, targets, "", after + _remarks(text))
+    return _mistake(tool, targets, "", after + _remarks(text), part)
 
 
 def _without_brackets(text: str) -> str:
@@ -169,11 +169,12 @@ def explain_variables(environment: Mapping[str, str]) -> Mistake | None:
             namespace, colon, thing = place.rpartition(":")
             where = f"{namespace}/" if colon else ""
             targets.append(form.format(place) if "{}" in form else form.format(where, thing))
+    part = next(filter(environment.get, _UNTRANSLATED), "")
     try:
-        targets = [] if any(map(environment.get, _UNTRANSLATED)) else checked(targets)
+        targets = [] if part else checked(targets)
     except ValueError:
         targets = []
-    return _mistake("another tool", targets, ", ".join(names))
+    return _mistake("another tool", targets, ", ".join(names), part=part)
 
 
 def _with_labels(text: str, form: str) -> list[str]:
@@ -193,7 +194,10 @@ def _with_labels(text: str, form: str) -> list[str]:
     return targets
 
 
-def _mistake(tool: str, translation: Sequence[str], place: str, after: str = "") -> Mistake:
+def _mistake(
+    tool: str, translation: Sequence[str], place: str, after: str = "", part: str = ""
+) -> Mistake:
+    """Return the mistake that shows a translation, or the `part` of the command that prevents one."""
     if MIGRATION in translation:
         wrong = "this command migrates a database, but the gate kills a check at its time limit"
         right = (
@@ -218,4 +222,5 @@ def _mistake(tool: str, translation: Sequence[str], place: str, after: str = "")
     # An option and its value are two arguments.
     words = (word for one in translation for word in (one.split() if one[:2] == "--" else [one]))
     right = suggestion(*words) + after if translation else _PAGE
-    return Mistake("", f"this is written for {tool}", right, place)
+    but = part and f", but the gate cannot translate {part}"
+    return Mistake("", f"this is written for {tool}{but}", right, place)

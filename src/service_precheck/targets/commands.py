@@ -24,7 +24,7 @@ from .tools import (
     Unknown,
     is_harmless_header,
     login,
-    may_be_login,
+    named_option,
     time_limit,
 )
 
@@ -55,6 +55,8 @@ _SAME_TOOLS = {
 }
 # Tools that retry by themselves. Their `timeout` limits the whole wait.
 _WAITERS = ("dockerize", "wait4x", "wait-for-it", "wait-for-port")
+# Tools that write long options with one hyphen.
+_ONE_HYPHEN = ("dockerize", "grpc_health_probe", "nslookup", "zkServer")
 # The first arguments of wait4x and of k8s-wait-for. Their images run these programs, so people write no more. For
 # wait4x, the next argument must start with a certain text, because a host may have the same name.
 _OF_WAIT4X = {"http": "http", "tcp": ""}
@@ -182,24 +184,28 @@ def _translate(arguments: Sequence[str], grep: str = "") -> list[str]:
         assigned, own = login("", f"${name}"), login("", value)
         targets = _translate(words[1:], grep)
         if not any(assigned in one for one in targets):
-            raise Unknown
+            raise Unknown(_named(words[0]))
         return [one.replace(assigned, own) for one in targets]
-    if not words or _ASSIGNMENT.fullmatch(words[0]):
+    if not words:
         raise Unknown
+    if _ASSIGNMENT.fullmatch(words[0]):
+        raise Unknown(_named(words[0]))
     path, *rest = words
     tool = _tool(path)
     if tool == "timeout" and len(rest) > 1:
+        if rest[0][:1] == "-":
+            raise Unknown(named_option(rest[0]))
         targets = _translate(rest[1:], grep)
         if any(one.startswith("--") for one in targets):
             # The gate has one time limit, which does not apply to the application.
-            raise Unknown
+            raise Unknown("timeout with another time limit or an application")
         return [*time_limit(rest[0]), *targets]
     if tool == "sh" and rest and _tool(rest[0]) in (*_WAITERS, "k8s-wait-for"):
         return _translate(rest, grep)
     if tool == "npx" and rest and rest[0] in TOOLS:
         return _translate(rest, grep)
     if grep and (tool not in TOOLS or "--" in rest):
-        raise Unknown
+        raise Unknown(f"{_named(path)} with grep")
     if "--" in rest:
         return _chain(words[: words.index("--")], words[words.index("--") + 1 :])
     if _is_of_wait4x(path, rest):
@@ -211,7 +217,7 @@ def _translate(arguments: Sequence[str], grep: str = "") -> list[str]:
         raise _Migration
     if (is_script or _is_check(tool, rest)) and any(map(_SECRET.search, rest)):
         # The output of the gate would show the arguments of the program.
-        raise Unknown
+        raise Unknown(f"{_named(path)} with an argument that may be a secret")
     if is_script:
         return [program(words)]
     if _is_check(tool, rest):
@@ -221,10 +227,18 @@ def _translate(arguments: Sequence[str], grep: str = "") -> list[str]:
         # It loads the whole application first, which may take longer than most probes.
         return [f"{program(words)}#attempt-timeout=60s"]
     if tool not in TOOLS:
-        raise Unknown
+        raise Unknown(_named(path))
+    try:
+        return _translate_arguments(tool, rest, grep)
+    except Unknown as error:
+        part = str(error) or f"these arguments of {_program(path)}"
+        raise Unknown(part.replace(" --", " -") if tool in _ONE_HYPHEN else part) from None
+
+
+def _translate_arguments(tool: str, rest: list[str], grep: str) -> list[str]:
+    """Translate the arguments of a tool in `TOOLS`."""
     values, flags, function = TOOLS[tool]
-    if tool in ("dockerize", "grpc_health_probe", "nslookup", "zkServer"):
-        # These programs write long options with one hyphen.
+    if tool in _ONE_HYPHEN:
         rest = [f"-{word}" if re.match(r"-\w\w", word) else word for word in rest]
     elif tool in ("mysql", "mysqladmin"):
         rest = [re.sub(r"^(-p|--password$)", "--password=", word) for word in rest]
@@ -235,11 +249,16 @@ def _translate(arguments: Sequence[str], grep: str = "") -> list[str]:
         line.ignore("grep")
     limit = time_limit(line.get("timeout", "0")) if tool in _WAITERS else []
     targets = function(line)
-    if not targets or not line.is_read() or not line.is_kept(targets):
-        raise Unknown
-    if any(map(may_be_login, targets)):
-        raise Unknown
+    line.check(targets)
     return [*limit, *targets]
+
+
+def _named(word: str) -> str:
+    """Return the words for a command in a message, given its first word. An unusual word may be a secret."""
+    if variable := re.match(r"([A-Z_]{1,40})=", word):
+        return f"the assignment to {variable[1]}"
+    is_plain = word in (*TOOLS, *_CHECKS) or re.fullmatch(r"[a-z./_!-]{1,60}", word)
+    return f"the command {word}" if is_plain else "one of its commands"
 
 
 def _program(path: str) -> str:
@@ -262,7 +281,7 @@ def _chain(first: Sequence[str], command: Sequence[str]) -> list[str]:
     limits = [[word for word in part if word.startswith("--timeout")] for part in (targets, more)]
     if limits[0] != limits[1]:
         # The gate has one time limit for all targets.
-        raise Unknown
+        raise Unknown("different time limits")
     return list(dict.fromkeys((*targets, *more)))
 
 
@@ -295,9 +314,13 @@ def _kubectl(words: Sequence[str]) -> list[str]:
     assert scheme is not None
     assert scheme.translate is not None
     targets = scheme.translate(shlex.join(words)).split()
-    if not targets:
-        raise Unknown
-    return targets
+    if targets:
+        return targets
+    # The translation fails at the word after the longest start that has one.
+    starts = (at for at in reversed(range(len(words))) if scheme.translate(shlex.join(words[:at])))
+    word = words[next(starts, 0)] if words else ""
+    tool = "kubectl" if words and _tool(words[0]) == "kubectl" else "k8s-wait-for"
+    raise Unknown(named_option(word) if word[:1] == "-" else f"these arguments of {tool}")
 
 
 def translate_script(text: str) -> list[str]:
@@ -306,11 +329,10 @@ def translate_script(text: str) -> list[str]:
     if not any(words[0] in ("until", "while") for _, words in commands):
         targets = [one for _, words in commands for one in _pipeline(words)]
         # After `;`, the earlier result does not count. A time limit would apply to all targets.
-        if len(commands) > 1 and (
-            any(before != "&&" for before, _ in commands[1:])
-            or any(one.startswith("--") for one in targets)
-        ):
-            raise Unknown
+        if any(before != "&&" for before, _ in commands[1:]):
+            raise Unknown("several commands without && between them")
+        if len(commands) > 1 and any(one.startswith("--") for one in targets):
+            raise Unknown("a time limit or an application in one of several commands")
         return targets
     loops: list[list[str]] = []
     while commands and (commands[0][1][0] in ("until", "while") or _is_idle(commands[0][1])):
@@ -320,19 +342,24 @@ def translate_script(text: str) -> list[str]:
             loops.append(_loop(commands))
     targets = [one for loop in loops for one in loop]
     # The gate does nothing before or between its checks, and it cannot pause after them.
-    if not loops or any(words[0] in ("exit", "sleep", "until", "while") for _, words in commands):
-        raise Unknown
+    if any(words[0] in ("until", "while") for _, words in commands):
+        raise Unknown(f"{_named(commands[0][1][0])} before a loop")
+    for _, words in commands:
+        if words[0] in ("exit", "sleep"):
+            raise Unknown(f"{_named(words[0])} after a loop")
     if len(loops) > 1 and any(one.startswith("not(") or "#absent" in one for one in targets):
         # The script waits for one state after another, but the gate needs all at the same time.
-        raise Unknown
+        raise Unknown("a wait for one state after another")
     return [*targets, *([COMMAND] if commands else [])]
 
 
 def _commands(text: str) -> list[tuple[str, list[str]]]:
     """Return the words of each command in a script, with the `;` or `&&` before it."""
     greps = (_ODD_GREP, _BLIND_GREP, _GREP_IN_LOG)
-    if any(grep.search(text) for grep in greps) or any(_LITERAL_DOLLAR.findall(text)):
-        raise Unknown
+    if any(grep.search(text) for grep in greps):
+        raise Unknown("this use of grep")
+    if any(_LITERAL_DOLLAR.findall(text)):
+        raise Unknown("a $ in single quotes")
     # The patterns would take long to search in many spaces.
     text = re.sub(r"\s+", lambda spaces: "\n" if "\n" in spaces[0] else " ", text)
     text = _EXIT.sub("", _OWN_NAMESPACE.sub(r"\1", text))
@@ -350,7 +377,9 @@ def _commands(text: str) -> list[tuple[str, list[str]]]:
         if word == "&&" or set(word) == {";"}:
             commands.append((word, []))
         elif word != "|" and re.fullmatch(r"[;&|()]+", word):
-            raise Unknown
+            raise Unknown(
+                "parentheses or $(...)" if {*"()"} & {*word} else f"the operator {word[:2]}"
+            )
         else:
             commands[-1][1].append(word)
     return [(before, words) for before, words in commands if words]
@@ -359,7 +388,7 @@ def _commands(text: str) -> list[tuple[str, list[str]]]:
 def _without_redirection(found: re.Match[str]) -> str:
     if found[2]:
         # The gate neither reads nor writes this file.
-        raise Unknown
+        raise Unknown("a redirection from or to a file")
     return found[1] or ""
 
 
@@ -373,20 +402,20 @@ def _loop(commands: list[tuple[str, list[str]]]) -> list[str]:
     """Remove the first loop from `commands`, and translate its condition. Its body may only print and sleep."""
     _, first = commands.pop(0)
     if first[0] == "while" and first[1:2] != ["!"]:
-        raise Unknown
+        raise Unknown("while without !")
     conditions = [first[1 if first[0] == "until" else 2 :]]
     # In `while ! A && B`, the `!` applies only to A.
     while commands and commands[0][0] == "&&" and first[0] == "until":
         conditions.append(commands.pop(0)[1])
     if commands and commands[0][1][0] != "do":
-        raise Unknown
+        raise Unknown("several commands as the condition of this loop")
     while commands and (words := commands.pop(0)[1]) != ["done"]:
         words = words[words[0] == "do" :]
         if words and not _is_idle(["echo", *words[1:]] if words[0] == "sleep" else words):
-            raise Unknown
+            raise Unknown(f"{'a pipe' if '|' in words else _named(words[0])} in a loop")
     targets = [one for words in conditions if not _is_idle(words) for one in _pipeline(words)]
     if not targets or COMMAND in targets:
-        raise Unknown
+        raise Unknown("the condition of this loop")
     # In a loop, a time limit such as that of `timeout 5 COMMAND` belongs to one attempt.
     return [re.sub("#timeout=[^#]*", "", one) for one in targets if not one.startswith("--")]
 
@@ -408,26 +437,35 @@ def _pipeline(words: list[str]) -> list[str]:
     if "|" not in words:
         return _translate(words)
     at = words.index("|")
-    line = Line(words[at + 2 :], "", "quiet/q extended/E fixed/F no-messages/s")
+    # The last command decides whether a pipe succeeds.
+    last = "".join(words[len(words) - words[::-1].index("|") :][:1])
+    if last != "grep":
+        raise Unknown(f"{_named(last)} after a pipe")
+    if words.count("|") > 1:
+        raise Unknown("several pipes")
+    try:
+        line = Line(words[at + 2 :], "", "quiet/q extended/E fixed/F no-messages/s")
+    except Unknown as error:
+        raise Unknown(f"grep with {error}") from None
     pattern = line.word()
-    if words[at + 1 : at + 2] != ["grep"] or not pattern or line.words():
-        raise Unknown
+    if not pattern or line.words():
+        raise Unknown("this use of grep")
     return _translate(words[:at], pattern)
 
 
-def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str]]:
-    """Return the tool that a command is for, and the translation. The latter is empty if there is none.
+def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str], str]:
+    """Return the tool that a command is for, and either its translation or the part that prevents one.
 
     The tool is "" if the words are probably not a command. `text` is the whole command if it was one text.
     """
     if len(words) > _MOST_WORDS or max(len(text), sum(map(len, words))) > _LONGEST:
-        return "", []
+        return "", [], ""
     if len(words) > 1 and words[0] in ("CMD", "CMD-SHELL"):
         # A script in one argument is a mistake of its own, which has the translation.
         if not text and len(words) == 2 and " " in words[1]:
-            return "", []
-        label, translation = recognized(words[1:], text.partition(" ")[2])
-        return label or "a health check of Docker", translation
+            return "", [], ""
+        label, translation, part = recognized(words[1:], text.partition(" ")[2])
+        return label or "a health check of Docker", translation, part
     if words and words[0][:1] == "-" and any(word.partition("=")[0] == "-wait" for word in words):
         # Somebody has replaced only the name of the program, or its image.
         return recognized(["dockerize", *words], text and f"dockerize {text}")
@@ -441,23 +479,23 @@ def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str]]:
     label = _OWNERS.get(name, name)
     if re.match(r"for (\w+ in |\(\()", " ".join(words)):
         # Such a loop gives up after some attempts, and the script may then continue.
-        return "a shell", []
+        return "a shell", [], "a loop with for"
     operators = [word for word in words if re.fullmatch(r"[12]?[|&;<>]+1?|[12&]?>[^\s<]+", word)]
     if operators or name in ("until", "while"):
         # Somebody has copied a line of a script into a list of arguments.
         text = text or " ".join(word if word in operators else shlex.quote(word) for word in words)
     try:
-        return label, checked(translate_script(text) if text else _translate(words))
+        return label, checked(translate_script(text) if text else _translate(words)), ""
     except _Migration:
-        return label, [MIGRATION]
-    except ValueError:
+        return label, [MIGRATION], ""
+    except ValueError as error:
         # A host may be called mysql, but only mysql itself has options such as -u.
         options = any(re.match("-[^-vq]", word) for word in words)
         tool = _SAME_TOOLS.get(name, name)
         limits = name == "timeout" and len(words) > 2 and re.match(r"[-$\d]", words[1])
         known = tool in (*TOOLS, "kubectl") or name in _OWNERS or limits
         if (known and (options or name not in _HOSTS)) or (name, *words[1:2]) in _OF_APPLICATIONS:
-            return label, []
+            return label, [], _blocking_part(error, text or " ".join(words))
     # People also write `db 5432` and `db:5432 -t 30`, without a program. In `--timeout 30`, the number is our own.
     pairs = zip(("", *words), words, strict=False)
     if name != "sleep" and any(
@@ -469,11 +507,19 @@ def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str]]:
         try:
             translation = checked(_translate(["wait-for-it", *words]))
         except ValueError:
-            return "", []
+            return "", [], ""
         # A word that is neither a host with a port nor an option may be a part of a secret.
         if all(":" in word or word[:2] == "--" for word in translation):
-            return "another tool", translation
-    return "", []
+            return "another tool", translation, ""
+    return "", [], ""
+
+
+def _blocking_part(error: ValueError, command: str) -> str:
+    """Return the part of a command that an error names, or "" if a message must not show it."""
+    part = str(error) if isinstance(error, Unknown) else ""
+    # In `-a one;two`, a password without quotes looks like the start of another command.
+    ends = re.findall(r"[;&|](?!(?:grep|jq) )([\w./!-]+)", re.sub(r"""['"\\]""", "", command))
+    return part if set(ends).isdisjoint(part.split()) else ""
 
 
 def checked(translation: Sequence[str]) -> list[str]:
@@ -488,8 +534,10 @@ def checked(translation: Sequence[str]) -> list[str]:
         # Only a shell can expand the rest. The arguments of `exec:` keep even plain variables as they are.
         rest = text if text.startswith("exec:") else VARIABLE.sub("", text)
         target = VARIABLE.sub(r"$(\1\2\3)", text)
-        if re.search("[$`]", rest) or not _may_be_valid(target):
-            raise Unknown
+        if re.search("[$`]", rest):
+            raise Unknown("a value that only a shell can expand")
+        if not _may_be_valid(target):
+            raise Unknown("one of its addresses or values")
         # Without a scheme, it is a name, or starts with a variable that contains a URL.
         names = [target.partition("://")[0]] if "://" in target else ["dns", "https", "postgresql"]
         known = [scheme for scheme in map(schemes.load, names) if scheme is not None]

@@ -58,10 +58,21 @@ _SQL_VALUES = r"(?i)(current_|session_|system_)?user|current_(catalog|date|role|
 VARIABLE = re.compile(r"\$(?:\{([A-Za-z_]\w*)\}|([A-Za-z_]\w*)|\(([A-Z_][A-Z_\d]*)\))")
 # The usual variables for the name of a database. Others may contain a URL or a connection string.
 _DATABASE_NAME = r"PGDATABASE|POSTGRES(QL)?_(DB|DATABASE)|\w*(DB|DATABASE)_?NAME"
+_LOGIN_IN_VARIABLE = "a variable that may contain both a user and a password"
 
 
 class Unknown(ValueError):
-    """Raised if we know no target that does what a command does."""
+    """Raised if we know no target that does what a command does.
+
+    Its text names the part without a translation, such as "the option -d". Values and other arguments may be secrets,
+    so it never contains them. Without a text, the message names the tool.
+    """
+
+
+def named_option(word: str) -> str:
+    """Return the words for an option in a message, without its value. An unusual name may contain a secret."""
+    name = re.match(r"-[^\W_]|--(?!password[^-=])[A-Za-z-]{2,40}(?==|$)", word)
+    return f"the option {name[0]}" if name else "one of its options"
 
 
 class Line:
@@ -86,8 +97,9 @@ class Line:
                 )
         try:
             given, self._words = gnu_getopt(list(arguments), letters, long)
-        except GetoptError:
-            raise Unknown from None
+        except GetoptError as error:
+            raise Unknown(named_option("-" * min(len(error.opt), 2) + error.opt)) from None
+        self._spellings = {"grep": "grep"} | {names[name]: name for name, _ in given}
         self._given = [(names[name], value) for name, value in given]
         self._given += [("grep", grep)] if grep else []
         self._unread = {pair for pair in self._given if pair[0] not in _UNIMPORTANT}
@@ -120,9 +132,9 @@ class Line:
             if name in self._variables:
                 self._variables.remove(name)
 
-    def is_kept(self, targets: Sequence[str]) -> bool:
-        """Return True if the targets contain each variable that may matter."""
-        return set(self._variables) <= set(_variables(*targets))
+    def named(self, name: str) -> str:
+        """Return the words for one of the command's options in a message."""
+        return f"this use of {self._spellings[name]}"
 
     def take(self, *words: str) -> bool:
         """Read these words if they are the next ones, and return True if they are."""
@@ -140,16 +152,24 @@ class Line:
         words, self._words = self._words, []
         return words
 
-    def is_read(self) -> bool:
-        """Return True if no argument remains that may matter."""
-        return not self._words and not self._unread
+    def check(self, targets: Sequence[str]) -> None:
+        """Raise Unknown unless the targets account for each argument and each variable that may matter."""
+        if not targets or self._words:
+            raise Unknown
+        for name, value in self._given:
+            if (name, value) in self._unread:
+                raise Unknown(self.named(name))
+        if not set(self._variables) <= set(_variables(*targets)):
+            raise Unknown("a variable that the target would lose")
+        if any(map(may_be_login, targets)):
+            raise Unknown(_LOGIN_IN_VARIABLE)
 
     def address(self) -> str:
         """Return the host and the port that the options contain."""
         host, port = self.get("host", "localhost"), self.get("port")
         if port and "," in host + port:
             # In a target, a port belongs only to the host before it.
-            raise Unknown
+            raise Unknown("a port for several hosts")
         return host + (port and f":{port}")
 
     def login(self, user: str = "") -> str:
@@ -194,7 +214,7 @@ def time_limit(text: str) -> list[str]:
     try:
         DURATION.read(text)
     except Wrong:
-        raise Unknown from None
+        raise Unknown("this time limit") from None
     return [f"--timeout {text}{'s' * text.isdecimal()}"]
 
 
@@ -227,14 +247,14 @@ def _is_url(word: str) -> bool:
 def _schemeless(place: str) -> str:
     """Return a text that needs a scheme before it. Raises Unknown if it starts with a variable that may have one."""
     if place.startswith("$") and not re.match(r"[^:/]*HOST[^:/]*:", place):
-        raise Unknown
+        raise Unknown("a variable that may contain a scheme")
     return place
 
 
 def _pathless(place: str) -> str:
     """Return a host with its port. Raises Unknown if a path follows, which a target would read as a database."""
     if "/" in place.rstrip("/"):
-        raise Unknown
+        raise Unknown("a path after the host")
     return place
 
 
@@ -252,11 +272,11 @@ def _table(client: str, query: str) -> str:
     pattern = r"(?i)select (?:\*|1|count\(\*\)) from ([\w.]+)(?: limit \d+)?"
     found = re.fullmatch(pattern, _statement(query))
     if not found or (client == "psql" and re.fullmatch(_SQL_VALUES, found[1])):
-        raise Unknown
+        raise Unknown("this query")
     if client == "mysql" and found[1].lower() == "dual":
         # DUAL means "no table", so `SELECT *` fails.
         if " * " in found[0]:
-            raise Unknown
+            raise Unknown("this query")
         return ""
     return f"#table={found[1]}"
 
@@ -273,7 +293,7 @@ def _nc(line: Line) -> list[str]:
     host = line.word()
     if "numeric" in line and not is_address(host):
         # With -n, nc does not look up names.
-        raise Unknown
+        raise Unknown(line.named("numeric"))
     return [f"{host}:{line.word()}" + _attempt_limit("tcp", line.get("attempt"))]
 
 
@@ -367,7 +387,7 @@ def _psql(line: Line) -> list[str]:
         target = _postgresql(line, _path(database))
         return [] if "=" in database else [target + login(user or "USER", "$PGPASSWORD") + table]
     if may_be_login(database):
-        raise Unknown
+        raise Unknown(_LOGIN_IN_VARIABLE)
     if not user and (url := re.fullmatch(r"(\w+://)([\w.${}-]+)@([^@]*)", database)):
         # Before the host, the message would mask a user without a password.
         database, user = url[1] + url[3], url[2]
@@ -390,12 +410,12 @@ def _mysql_server(line: Line, path: str = "") -> str:
 def _mysql(line: Line) -> list[str]:
     """Translate `mysql` if it has a query."""
     if "execute" not in line:
-        raise Unknown
+        raise Unknown("mysql without the option -e")
     query = line.get("execute")
     word = "" if _used(query) else line.word()
     if word and "password" in line and not line.get("password"):
         # In `-p WORD`, mysql reads the word as the database. But it is usually the password.
-        raise Unknown
+        raise Unknown("a space after -p")
     database = _used(query) or word or line.get("database")
     table = "" if _used(query) else _table("mysql", query)
     return [_mysql_server(line, _path(database)) + line.login("USER") + table]
@@ -411,7 +431,7 @@ def _mysqladmin(line: Line) -> list[str]:
 
 def _redis(line: Line) -> list[str]:
     if not line.take("ping") and "grep" in line:
-        raise Unknown
+        raise Unknown(line.named("grep"))
     if "url" in line:
         return [line.get("url") + line.login()]
     ca = f"#ca={line.get('cacert')}" if "cacert" in line else ""
@@ -426,14 +446,14 @@ def _s3(line: Line) -> list[str]:
         path = line.word().removeprefix("s3://")
         if "/" in path and not path.endswith("/"):
             # For `ls`, this is the start of a name. For the gate, it would be a whole name.
-            raise Unknown
+            raise Unknown("the start of an object's name")
     elif line.take("s3api", "head-bucket") or line.take("s3api", "head-object"):
         path = "/".join(filter(None, (line.get("bucket"), _text(line.get("key")))))
     else:
         raise Unknown
     scheme, _, server = line.get("endpoint-url", "https://s3.amazonaws.com").partition("://")
     if scheme not in ("http", "https"):
-        raise Unknown
+        raise Unknown(line.named("endpoint-url"))
     where = f"{server.rstrip('/')}/{path}"
     if path and "endpoint-url" not in line:
         # AWS's DNS servers find the region of a bucket if it is in the host's name.
@@ -447,7 +467,7 @@ def _mongodb(line: Line) -> list[str]:
     """Translate `mongosh` if its script needs only a server that answers."""
     ping = r"db\.(admin|run)Command\(\W*ping\W*(1\W*)?\)(\.ok)?|db\.version\(\)|quit\(\)|"
     if not re.fullmatch(ping, _statement(line.get("eval"))):
-        raise Unknown
+        raise Unknown(line.named("eval"))
     url = line.word() or f"mongodb://{line.address()}"
     # With a replica set or several hosts, mongosh needs the primary. A variable for the URL may contain them.
     is_direct = url.startswith("mongodb://") and not re.search(r"(?i),|replicaSet=", url)
@@ -464,7 +484,7 @@ def _cassandra(line: Line) -> list[str]:
     """Translate `cqlsh`, if it has a query."""
     query = line.get("execute")
     if not query or not (_used(query) or re.fullmatch(_ANY_QUERY["cqlsh"], _statement(query))):
-        raise Unknown
+        raise Unknown("this query" if query else "cqlsh without the option -e")
     where = (":".join(line.words()) or "localhost") + _path(_used(query) or line.get("keyspace"))
     return [f"cassandra://{where}{line.login()}{'#tls' * ('ssl' in line)}"]
 
@@ -480,7 +500,7 @@ def _session(line: Line, servers: str) -> str:
     line.drop(chroot)
     if re.search(r"(?<!:)\$$", VARIABLE.sub("$", hosts)):
         # The variable may end with a chroot.
-        raise Unknown
+        raise Unknown("a variable that may contain a chroot")
     return f"zookeeper://{hosts}"
 
 
@@ -555,7 +575,7 @@ def _wait_on(line: Line) -> list[str]:
     places = [re.sub(r"^(tcp:|:)?(?=\d+$)", "localhost:", place) for place in places]
     if not all(":" in place or _is_url(place) for place in places):
         # For wait-on, a name alone is a file.
-        raise Unknown
+        raise Unknown("a file for wait-on")
     limit = time_limit(f"{line.get('timeout')}ms") if "timeout" in line else []
     return [*limit, *(place.removeprefix("tcp:") for place in places)] if places else []
 
@@ -565,17 +585,17 @@ def _curl(line: Line) -> list[str]:
     statuses = _statuses(fails=fails, follows=follows)
     if "retry" in line and not fails:
         # curl retries after some statuses, which depend on its version. In the end, it accepts even those.
-        raise Unknown
+        raise Unknown("the option --retry without -f")
     if "compressed" in line and "grep" in line:
         # The gate does not decompress a page.
-        raise Unknown
+        raise Unknown("the option --compressed with grep")
     return _pages(line, statuses, line.get("max-time"), follows=follows)
 
 
 def _wget(line: Line) -> list[str]:
     if "output" not in line and "spider" not in line:
         # The gate does not save the page.
-        raise Unknown
+        raise Unknown("a download")
     return _pages(line, "", line.get("timeout"), follows=True)
 
 
@@ -583,11 +603,11 @@ def _pages(line: Line, statuses: str, limit: str, *, follows: bool) -> list[str]
     """Translate `curl` and `wget`. The command waits `limit` seconds for a page, and `follows` redirects, or not."""
     if line.get("output", "-") not in ("-", "/dev/null"):
         # The gate does not save the page.
-        raise Unknown
+        raise Unknown(line.named("output"))
     if line.get("request", "GET") not in ("GET", "OPTIONS"):
         # A loop ends after one success, but the gate may repeat a request that changes data. With `-X HEAD`,
         # curl waits for a body that never comes.
-        raise Unknown
+        raise Unknown(line.named("request"))
     urls = [*line.all("url"), *line.words()]
     if len(urls) != 1:
         raise Unknown
@@ -601,14 +621,14 @@ def _pages(line: Line, statuses: str, limit: str, *, follows: bool) -> list[str]
         user, colon, password = line.get("user").partition(":")
         if "$" in user and not colon:
             # The variable also contains the password, or curl would prompt for it.
-            raise Unknown
+            raise Unknown(_LOGIN_IN_VARIABLE)
         line.drop(password)
         options += login(user, password)
     for header in line.all("header"):
         name, _, value = header.partition(":")
         if not value.strip():
             # This removes a header, or reads headers from a file.
-            raise Unknown
+            raise Unknown(line.named("header"))
         if is_harmless_header(name, value):
             # `quoted` would encode `$(NAME)`.
             value = VARIABLE.sub(r"${\1\2\3}", value.strip())
@@ -643,7 +663,7 @@ def _exact_status(status: str, *, follows: bool) -> str:
     """Return the options for a tool that needs one status. Unlike curl, the gate follows redirects by default."""
     if follows and status.startswith("3"):
         # The tool would follow this redirect, but the gate would accept it.
-        raise Unknown
+        raise Unknown("a redirect as the expected status")
     return f"#status={status}{'' if follows else '#redirects=none'}"
 
 
@@ -657,19 +677,19 @@ def _expectation(line: Line, statuses: str, *, follows: bool) -> str:
     has_headers = bool(sources)
     if "write-out" in line:
         if not re.fullmatch(r"%\{(http|response)_code\}(\\n)?", line.get("write-out")):
-            raise Unknown
+            raise Unknown(line.named("write-out"))
         sources.append("write-out")
     status = re.fullmatch(r"(?:HTTP/\S+ )?(\d{3})(?: \w+)?", pattern)
     if status and (has_headers or (sources and pattern == status[1])):
         return _exact_status(status[1], follows=follows)
     if pattern and (sources or discards):
         # The gate searches the body, but grep gets other text, or none.
-        raise Unknown
+        raise Unknown(line.named("grep"))
     if "missing authentication" in pattern:
         # Elasticsearch's own example waits until the server requires a login.
         if not statuses.endswith("599"):
             # wget and `curl -f` do not print the page of an error.
-            raise Unknown
+            raise Unknown(line.named("grep"))
         statuses = _exact_status("401", follows=follows)
     return statuses + (pattern and f"#contains={_literal(pattern)}")
 
@@ -679,10 +699,10 @@ def _page(url: str) -> str:
     url = url.partition("#")[0]
     if re.search(r"\{|\[\w+-", VARIABLE.sub("", url)):
         # curl expands `{a,b}` and `[1-3]` into several URLs.
-        raise Unknown
+        raise Unknown("a pattern in a URL")
     if not {".", ".."}.isdisjoint(url.partition("?")[0].split("/")):
         # curl resolves these segments, but the gate sends them.
-        raise Unknown
+        raise Unknown("a URL with . or .. in its path")
     return url if _is_url(url) else f"http://{_schemeless(url)}"
 
 
@@ -693,7 +713,7 @@ def _wait4x(line: Line) -> list[str]:
             line.get(f"expect-{name}") for name in ("status-code", "body-regex", "body-json")
         )
         if not re.fullmatch(r"[\w.-]*", path):
-            raise Unknown
+            raise Unknown(line.named("expect-body-json"))
         options = (
             _exact_status(status, follows=True) if status else _statuses(fails=False, follows=True)
         )
@@ -732,7 +752,7 @@ def _wait4x(line: Line) -> list[str]:
 def _literal(pattern: str) -> str:
     """Return the text that a pattern for grep matches. The pattern must not contain special characters."""
     if re.search(r"[][\\.*+?^$|(){}]", pattern):
-        raise Unknown
+        raise Unknown("a regular expression")
     return quoted(pattern)
 
 
@@ -744,7 +764,7 @@ def _test(line: Line) -> list[str]:
     kind = next((kind for kind in endings if kind in line), "exists")
     if re.search(r"[*?[]", line.get(kind)):
         # A shell expands these characters.
-        raise Unknown
+        raise Unknown("a wildcard in a path")
     path = re.sub("[ #%]", lambda found: quoted(found[0]), line.get(kind))
     target = f"file://{path.removesuffix('/') if kind == 'folder' else path}{endings[kind]}"
     # `test ! -s` fails for a folder, but `not(...)` would be ready.

@@ -94,7 +94,7 @@ def test_never_ready_early(command: str, url: str, ask: Ask) -> None:
     for path in PAGES:
         text = command.replace("URL", url + path)
         loop = f"until {text}; do sleep 1; done"
-        _, targets = recognized(shlex.split(loop), loop)
+        _, targets, _ = recognized(shlex.split(loop), loop)
         if not targets and not is_usual:
             return
         (target,) = targets
