@@ -224,6 +224,9 @@ sh -c "until nc -z a 1; do :; done && until nc -z b 2 </dev/null; do sleep 1; do
 sh -c "until kubectl wait --for=condition=complete job/a --timeout=5s; do sleep 1; done" | kube://job/a
 sh -c "until wget -S --spider http://x 2>&1 | grep '200 OK'; do sleep 1; done" | http://x#status=200#redirects=any
 sh -c "nc -z a 1 && nc -z b 2" | a:1 b:2
+sh -c '[ "$(redis-cli ping)" = PONG ]' | redis://localhost
+sh -c 'until [ "$(redis-cli -h r -a $PW ping 2>/dev/null)" = "PONG" ]; do sleep 1; done' | redis://r#password-env=PW
+sh -c 'while [[ $(valkey-cli -h r ping) != PONG ]]; do sleep 1; done' | redis://r
 """
 PAIRS = [line.rsplit(" | ", 1) for line in TRANSLATIONS.strip().split("\n")]
 
@@ -524,6 +527,12 @@ bash -lc 'nc -z $HOST 5432'
 wait4x exec 'nc -z a 1 && nc -z b 2' --invert-check
 wait4x http http://a --expect-status-code 200 --expect-status-code 204
 kubectl wait --for=condition=a --for=condition=b pod/web
+[ "$(redis-cli ping)" != PONG ]
+[ "$(redis-cli get state)" = PONG ]
+[ "$(redis-cli ping)" = 200 ]
+[ "$(redis-cli ping >/dev/null)" = PONG ]
+while [ "$(redis-cli ping)" = PONG ]; do sleep 1; done
+until [ "$(redis-cli ping)" != PONG ]; do sleep 1; done
 """
 
 

@@ -125,9 +125,10 @@ _CONNECTION = re.compile(
 )
 # ZooKeeper answers `imok` if somebody sends it `ruok`.
 _ZOOKEEPER = re.compile(r"echo\s+\W?ruok\W?\s*\|\s*nc(?: -[vN]| -[qw] ?\d+)* ([^\s-]\S*) ([^\s;]+)")
-# A comparison of the status that curl prints: `[ $(curl -o /dev/null -w "%{http_code}" URL) = 200 ]`.
-_STATUS = re.compile(
-    r"(until|while)?\s*\[+\s*[\"']?\$\((curl\s[^()]*)\)[\"']?\s*(-eq|-ne|==?|!=)\s*[\"']?(\d{3})[\"']?\s*\]+"
+# A comparison of a reply: `[ $(curl -o /dev/null -w "%{http_code}" URL) = 200 ]` or `[ $(redis-cli ping) = PONG ]`.
+_COMPARISON = re.compile(
+    r"(until|while)?\s*\[+\s*[\"']?\$\((curl\s[^()]*|(?:redis|valkey)-cli\s[^()<>;&|]*(?:2> ?/dev/null)?)\)[\"']?"
+    r"\s*(-eq|-ne|==?|!=)\s*[\"']?(\d{3}|PONG)[\"']?\s*\]+"
 )
 # What people write after the command of a health check.
 _EXIT = re.compile(r"\s*\|\|\s*(?:exit(?:\s+[1-9]\d*)?|false)\s*;?\s*$")
@@ -365,7 +366,7 @@ def _commands(text: str) -> list[tuple[str, list[str]]]:
     text = _EXIT.sub("", _OWN_NAMESPACE.sub(r"\1", text))
     # The folder shows `_is_idle` that `echo hello >/dev/tcp/db/5432` is not only a message.
     text = _ZOOKEEPER.sub(r"zkCli -server \1:\2", _CONNECTION.sub(r" /dev/tcp/nc \1 \2", text))
-    text = _STATUS.sub(_with_status, text)
+    text = _COMPARISON.sub(_with_grep, text)
     text = re.sub(r"\bwhile\s+(\[\[?|test)\s+!", r"while ! \1", text)
     text = _REDIRECTION.sub(_without_redirection, text).replace("&&\n", "&& ")
     text = _SUBSHELL.sub(r"\1 \2 ", VARIABLE.sub(r"${\1\2\3}", text.replace("\n", ";")))
@@ -420,16 +421,17 @@ def _loop(commands: list[tuple[str, list[str]]]) -> list[str]:
     return [re.sub("#timeout=[^#]*", "", one) for one in targets if not one.startswith("--")]
 
 
-def _with_status(found: re.Match[str]) -> str:
-    """Write a comparison of curl's status as a command: `until curl URL | grep 200`."""
-    loop, command, operator, status = found.groups()
-    if (loop == "while") != (operator in ("-ne", "!=")) or "_code}" not in command:
+def _with_grep(found: re.Match[str]) -> str:
+    """Write a comparison of a reply as a command: `until curl URL | grep 200`."""
+    loop, command, operator, reply = found.groups()
+    if (loop == "while") != (operator in ("-ne", "!=")):
         return found[0]
-    if not re.search(r"(?:o|--output) ?/dev/null", command):
-        # curl prints the page before the status, so the comparison fails.
+    only_status = "_code}" in command and re.search(r"(?:o|--output) ?/dev/null", command)
+    if command.startswith("curl") and not only_status:
+        # curl prints the page, so the comparison fails.
         return found[0]
     start = {"until": "until ", "while": "while ! "}.get(loop, "")
-    return f"{start}{command} | grep {status}"
+    return f"{start}{command} | grep {reply}"
 
 
 def _pipeline(words: list[str]) -> list[str]:
