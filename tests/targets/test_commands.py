@@ -227,6 +227,7 @@ sh -c "nc -z a 1 && nc -z b 2" | a:1 b:2
 sh -c '[ "$(redis-cli ping)" = PONG ]' | redis://localhost
 sh -c 'until [ "$(redis-cli -h r -a $PW ping 2>/dev/null)" = "PONG" ]; do sleep 1; done' | redis://r#password-env=PW
 sh -c 'while [[ $(valkey-cli -h r ping) != PONG ]]; do sleep 1; done' | redis://r
+sh -c "wait-for-it a:1; ./wait-for-it.sh b:2 -t 0" | a:1 b:2
 """
 PAIRS = [line.rsplit(" | ", 1) for line in TRANSLATIONS.strip().split("\n")]
 
@@ -527,6 +528,10 @@ bash -lc 'nc -z $HOST 5432'
 wait4x exec 'nc -z a 1 && nc -z b 2' --invert-check
 wait4x http http://a --expect-status-code 200 --expect-status-code 204
 kubectl wait --for=condition=a --for=condition=b pod/web
+wait-for-it a:1; nc -z b 2
+wait-for-it a:1 -t 5; wait-for-it b:2 -t 60
+wait-for-it a:1 -- ./migrate; wait-for-it b:2
+wait-for-port 80; wait-for-port --state free 80
 [ "$(redis-cli ping)" != PONG ]
 [ "$(redis-cli get state)" = PONG ]
 [ "$(redis-cli ping)" = 200 ]

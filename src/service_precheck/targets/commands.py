@@ -325,13 +325,16 @@ def _kubectl(words: Sequence[str]) -> list[str]:
 
 
 def translate_script(text: str) -> list[str]:
-    """Translate a script that has only loops before its application, or only checks with `&&` between them."""
+    """Translate a script that has only loops before its application, only tools that wait, or only checks with `&&` between them."""
     commands = _commands(text)
     if not any(words[0] in ("until", "while") for _, words in commands):
         targets = [one for _, words in commands for one in _pipeline(words)]
-        # After `;`, the earlier result does not count. A time limit would apply to all targets.
         if any(before != "&&" for before, _ in commands[1:]):
-            raise Unknown("several commands without && between them")
+            # After `;`, the earlier result does not count. But a tool that waits is like a loop.
+            if any(_tool(words[0]) not in _WAITERS for _, words in commands):
+                raise Unknown("several commands without && between them")
+            _check_simultaneous(targets)
+        # A time limit would apply to all targets.
         if len(commands) > 1 and any(one.startswith("--") for one in targets):
             raise Unknown("a time limit or an application in one of several commands")
         return targets
@@ -348,10 +351,15 @@ def translate_script(text: str) -> list[str]:
     for _, words in commands:
         if words[0] in ("exit", "sleep"):
             raise Unknown(f"{_named(words[0])} after a loop")
-    if len(loops) > 1 and any(one.startswith("not(") or "#absent" in one for one in targets):
-        # The script waits for one state after another, but the gate needs all at the same time.
-        raise Unknown("a wait for one state after another")
+    if len(loops) > 1:
+        _check_simultaneous(targets)
     return [*targets, *([COMMAND] if commands else [])]
+
+
+def _check_simultaneous(targets: Sequence[str]) -> None:
+    """Raise Unknown if the targets of several waits may never be ready at the same time, as the gate requires."""
+    if any(one.startswith("not(") or "#absent" in one for one in targets):
+        raise Unknown("a wait for one state after another")
 
 
 def _commands(text: str) -> list[tuple[str, list[str]]]:
