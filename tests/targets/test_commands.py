@@ -228,6 +228,8 @@ sh -c '[ "$(redis-cli ping)" = PONG ]' | redis://localhost
 sh -c 'until [ "$(redis-cli -h r -a $PW ping 2>/dev/null)" = "PONG" ]; do sleep 1; done' | redis://r#password-env=PW
 sh -c 'while [[ $(valkey-cli -h r ping) != PONG ]]; do sleep 1; done' | redis://r
 sh -c "wait-for-it a:1; ./wait-for-it.sh b:2 -t 0" | a:1 b:2
+sh -c "until kubectl get secret tls -n shop >/dev/null 2>&1; do sleep 1; done" | kube://shop/secret/tls#exists
+kubectl get job/a job/b | kube://job/a#exists kube://job/b#exists
 """
 PAIRS = [line.rsplit(" | ", 1) for line in TRANSLATIONS.strip().split("\n")]
 
@@ -528,6 +530,12 @@ bash -lc 'nc -z $HOST 5432'
 wait4x exec 'nc -z a 1 && nc -z b 2' --invert-check
 wait4x http http://a --expect-status-code 200 --expect-status-code 204
 kubectl wait --for=condition=a --for=condition=b pod/web
+until kubectl get secret -l app=web; do sleep 1; done
+until kubectl get secret tls --ignore-not-found; do sleep 1; done
+until kubectl get secret tls -o 'jsonpath={.data.key}' | grep -q a; do sleep 1; done
+until kubectl get pod web | grep Running; do sleep 1; done
+while kubectl get secret tls; do sleep 1; done
+kubectl get secret tls --watch
 wait-for-it a:1; nc -z b 2
 wait-for-it a:1 -t 5; wait-for-it b:2 -t 60
 wait-for-it a:1 -- ./migrate; wait-for-it b:2

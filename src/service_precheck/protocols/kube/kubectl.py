@@ -22,6 +22,8 @@ _VALUES = {
     **{name: name for name in ("--namespace", "--selector")},
 }
 _FLAGS = {"-A": "--all-namespaces", "-w": "--watch"}
+# The options that only select the cluster and the namespace.
+_PLACES = {"--context", "--kubeconfig", "--namespace"}
 _COMMANDS = (["wait"], ["rollout", "status"])
 # The conditions that a target checks even without `#condition=`.
 _DEFAULTS = {
@@ -47,6 +49,9 @@ def translate(line: str) -> str:
     is_command = words[:1] in (["kubectl"], ["oc"])
     if is_command:
         del words[0]
+        if words[:1] == ["get"] and given.keys() <= _PLACES:
+            # With names, it succeeds if the objects exist. With a selector, it succeeds even if none does.
+            words[0], given["--for"] = "wait", "create"
     for command in _COMMANDS:
         if words[: len(command)] == command:
             del words[: len(command)]
