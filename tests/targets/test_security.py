@@ -163,6 +163,15 @@ def test_an_unused_path_is_a_mistake(name: str) -> None:
     )
 
 
+@pytest.mark.parametrize("name", URLS)
+def test_an_unused_login_is_a_mistake(name: str) -> None:
+    """A scheme accepts a password only if it can log in. Otherwise, a wrong password would pass."""
+    for target in accepted(name, ""):
+        assert target.scheme.option("password-file") or not target.password, (
+            "reject the login in the scheme's `check`, or add the options for a login if the probe uses it"
+        )
+
+
 @pytest.mark.parametrize("name", [name for name in URLS if name not in ("http", "https")])
 def test_an_unknown_parameter_is_reported(name: str) -> None:
     """An unknown parameter in the query is a mistake, or the log has a note. Only a web page may have any."""
