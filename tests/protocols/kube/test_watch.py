@@ -237,6 +237,23 @@ def test_deleted_failed_job_needs_a_new_one(api: ApiServer, config: Path) -> Non
     assert next(verdicts).ready
 
 
+@pytest.mark.parametrize(("option", "is_ready"), [("", True), ("#min=2", False)])
+def test_job_that_is_deleted_before_its_end_stops_counting(
+    api: ApiServer, config: Path, ask: Ask, option: str, is_ready: bool
+) -> None:
+    """After the deletion of a running job, a gate that saw the job agrees with one that starts later."""
+    events: queue.Queue[Object | None] = queue.Queue()
+    old, running = _job("a", "Complete"), _job("b")
+    api.lists, api.watches = [listed("10", old, running), listed("20", old)], [events]
+    target = f"kube://job#selector=a{option}#kubeconfig={config}"
+    verdicts = watching(target)
+    assert not next(verdicts).ready
+    events.put(event("DELETED", running))
+    verdict = next(verdicts)
+    assert verdict.ready == is_ready
+    assert verdict == ask(target)
+
+
 def test_new_job_may_have_another_name(api: ApiServer, config: Path) -> None:
     """A job that was created after the failure replaces a deleted job. An older one does not."""
 
