@@ -254,6 +254,17 @@ def test_job_that_is_deleted_before_its_end_stops_counting(
     assert verdict == ask(target)
 
 
+def test_hint_after_the_deletion_of_a_running_job(api: ApiServer, config: Path) -> None:
+    """The hint advises to create the job again, and blames its time to live only if it has ended."""
+    events: queue.Queue[Object | None] = queue.Queue()
+    api.lists, api.watches = [listed("10", _job("x"))], [events]
+    verdicts = watching(f"kube://job/x#kubeconfig={config}")
+    assert not next(verdicts).ready
+    events.put(event("DELETED", _job("x")))
+    start = "if the job was deleted, create it again; if it expired after its end, "
+    assert next(verdicts).hint.startswith(start)
+
+
 def test_new_job_may_have_another_name(api: ApiServer, config: Path) -> None:
     """A job that was created after the failure replaces a deleted job. An older one does not."""
 

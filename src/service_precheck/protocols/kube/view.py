@@ -20,10 +20,10 @@ if TYPE_CHECKING:
     from .history import History
     from .options import Spec
 
-# The hint for a job that is missing, perhaps because Kubernetes has deleted it after its time to live.
-_EXPIRED = (
-    "if the job has already run, something has deleted it; remove ttlSecondsAfterFinished from the job, or "
-    "wait for what it creates, such as a table: mysql://USER@HOST/DATABASE#table=NAME"
+# Somebody may have deleted a missing job while it ran, or Kubernetes may have deleted it after its time to live.
+_MISSING_JOB = (
+    "if the job was deleted, create it again; if it expired after its end, also remove ttlSecondsAfterFinished "
+    "from the job, or wait for what it creates, such as a table: mysql://USER@HOST/DATABASE#table=NAME"
 )
 # A verdict names at most this many objects that are not ready, and only counts the others.
 MOST_NAMED = 5
@@ -166,7 +166,7 @@ class View:
                 "not-ready", f"the last {self.what} are being deleted", inconclusive=True
             )
         if not seen:
-            hint = _EXPIRED if self._kind.name == "job" else ""
+            hint = _MISSING_JOB if self._kind.name == "job" else ""
             return Verdict("missing-object", f"there {self._are} no {self.what} yet", hint)
         if self._spec.name and not self._spec.same_node:
             one = next(iter(seen.values()))
