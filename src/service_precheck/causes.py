@@ -243,8 +243,8 @@ CAUSES = {
         "means that the dependency still exists.",
     ),
     "failed": Advice(
-        "The dependency failed and can never become ready, for example because a job failed.",
-        "Look at its log, fix the problem, and run it again. The gate stops, because waiting does not help. "
+        "The dependency has failed. Examples are a failed job, and a stalled rollout with `#failed=fail`.",
+        "Look at its log, fix the problem, and run it again. The gate stops, because waiting rarely helps. "
         "With `--keep-waiting`, or for a custom resource that may recover, it keeps waiting while you fix the "
         "problem.",
     ),

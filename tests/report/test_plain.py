@@ -323,7 +323,7 @@ def test_each_end_has_its_sentence() -> None:
     failed = leaf("c", "failed", "c failed", failed=True)
     assert sentence(Outcome(TIMED_OUT, 2.0, (bad, failed))) == "gave up after 2 s: c is not ready"
     outcome = Outcome(FAILED, 2.0, (good, bad, failed))
-    assert sentence(outcome) == "failed after 2 s: c can never become ready"
+    assert sentence(outcome) == "failed after 2 s: c is not ready"
     assert advice(outcome) == (
         "service-precheck exits with status 1. What to do: precheck causes refused failed"
     )

@@ -21,8 +21,8 @@ class State(Frozen):
     `name` is the `name` option, or else the target without its options. `target` is the whole target.
     `verdict` is the last verdict, or None before the first one. `waited` is the time from the start of the
     wait to that verdict, in seconds. `retry_in` is the time until the next attempt, in seconds. It is None
-    during an attempt, and if no attempt is planned. `failed` is True if the dependency can no longer become
-    ready. `optional` is True if nothing waits for it.
+    during an attempt, and if no attempt is planned. `failed` is True if the gate has given up on the
+    dependency. `optional` is True if nothing waits for it.
     """
 
     __slots__ = (

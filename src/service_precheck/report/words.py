@@ -30,7 +30,7 @@ def name(state: State) -> str:
 
 
 def word(state: State) -> str:
-    """Return the state in one word: `ready`, `waiting`, or `failed` if it can no longer become ready.
+    """Return the state in one word: `ready`, `waiting`, or `failed` if the gate has given up on it.
 
     Nobody waits for an optional dependency. If it is not ready, the word is `optional`.
     """
@@ -114,9 +114,8 @@ def sentence(outcome: Outcome) -> str:
     # If some dependencies have failed, name only those. The others could still have become ready.
     failed = [state for state in blocked if state.failed]
     names = listed(failed or blocked, MOST_NAMED)
-    if outcome.status == FAILED and failed:
-        return f"failed {took}: {names} can never become ready"
-    return f"gave up {took}: {names} {_are(failed or blocked)} not ready"
+    ending = "failed" if outcome.status == FAILED and failed else "gave up"
+    return f"{ending} {took}: {names} {_are(failed or blocked)} not ready"
 
 
 def _result(states: tuple[State, ...]) -> str:
