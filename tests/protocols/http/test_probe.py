@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.errors import OperatorError
+from service_precheck.net.stream import Attempt
 from service_precheck.targets import grammar
 from tests.bed.asking import Ask
 from tests.bed.fixtures import Enter
@@ -716,6 +717,17 @@ def test_fault_23_proxies_of_the_environment_are_ignored(
     pages.on("*", page())
     assert ask(f"{pages.url}/").ready
     assert not proxy.connections
+
+
+def test_refusal_by_one_of_two_addresses_is_inconclusive(
+    enter: Enter, ask: Ask, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """If one address refuses and the other is silent, the page may still exist. So `not(...)` keeps waiting."""
+    full = enter(Full())
+    monkeypatch.setattr(Attempt, "addresses", lambda *_, **__: ("127.0.0.2", "127.0.0.1"))
+    verdict = ask(f"http://{full.address}/", 0.3)
+    assert "refused the connection" in verdict.seen
+    assert verdict.inconclusive
 
 
 # -- proxies

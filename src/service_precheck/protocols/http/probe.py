@@ -78,8 +78,10 @@ def _connect(spec: Spec, attempt: Attempt, location: Location, trusted: bool) ->
     try:
         return stream.connect(server.host, server.port, attempt, listed=not trusted)
     except NotReady as error:
+        if not spec.proxy:
+            raise
         # A proxy that is down proves nothing about the page.
-        raise NotReady(error.verdict.replace(inconclusive=bool(spec.proxy))) from error
+        raise NotReady(error.verdict.replace(inconclusive=True)) from error
 
 
 def _start_tls(
