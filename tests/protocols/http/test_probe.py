@@ -800,6 +800,18 @@ def test_refusals_of_a_proxy(enter: Enter, pages: ScriptedHTTP, ask: Ask) -> Non
     assert ask(f"{pages.url}/#proxy=http://{dead.address}").cause == "refused"
 
 
+def test_connection_errors_name_the_proxy(enter: Enter, authority: Authority, ask: Ask) -> None:
+    """A message shows whether an address is that of the proxy, or that of the server at the end of the tunnel."""
+    dead, closing, proxy = enter(Server(opened=False)), enter(Server(close)), enter(Proxy())
+    seen = ask(f"http://x.example/#proxy=http://{dead.address}").seen
+    assert seen == f"cannot connect to the proxy: {dead.address} refused the connection"
+    seen = ask(f"http://x.example/#proxy=http://{closing.address}").seen
+    assert seen.startswith(f"the proxy {closing.address} ")
+    pages = enter(ScriptedHTTP(tls=TLS(authority.issue())))
+    seen = ask(f"https://{pages.address}/#proxy={proxy.url}").seen
+    assert f"of {pages.address} (through the proxy {proxy.address}) is not trusted" in seen
+
+
 # -- TLS
 
 

@@ -74,14 +74,16 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 def _connect(spec: Spec, attempt: Attempt, location: Location, trusted: bool) -> Stream:
     if spec.unix_socket:
         return stream.connect_unix(spec.unix_socket, attempt)
-    server = spec.proxy or location
+    if not spec.proxy:
+        return stream.connect(location.host, location.port, attempt, listed=not trusted)
     try:
-        return stream.connect(server.host, server.port, attempt, listed=not trusted)
+        connection = stream.connect(spec.proxy.host, spec.proxy.port, attempt, listed=not trusted)
     except NotReady as error:
-        if not spec.proxy:
-            raise
+        seen = f"cannot connect to the proxy: {error.verdict.seen}"
         # A proxy that is down proves nothing about the page.
-        raise NotReady(error.verdict.replace(inconclusive=True)) from error
+        raise NotReady(error.verdict.replace(seen=seen, inconclusive=True)) from error
+    connection.peer = f"the proxy {connection.peer}"
+    return connection
 
 
 def _start_tls(
@@ -94,10 +96,11 @@ def _start_tls(
         response = http1.read_head(connection, "CONNECT")
         if response.status == 407:
             raise _proxy_refusal(spec, response)
+        tunnel = printable(location.tunnel)
         if not 200 <= response.status < 300:
-            tunnel = printable(location.tunnel)
-            seen = f"the proxy {connection.peer} returned {response} to CONNECT {tunnel}"
+            seen = f"{connection.peer} returned {response} to CONNECT {tunnel}"
             raise blocked("unreachable", seen)
+        connection.peer = f"{tunnel} (through {connection.peer})"
     try:
         connection.upgrade(_tls_settings(target, trusted), location.host)
     except NotReady as error:
