@@ -18,6 +18,7 @@ HARMLESS = frozenset(
 )
 # The gate's options for these parameters.
 _FILES = {"ssl_ca_certs": "ca", "ssl_certfile": "cert", "ssl_keyfile": "cert-key"}
+_ABOUT_TLS = ("ssl_cert_reqs", "ssl_check_hostname", *_FILES)
 
 
 def read(scheme: str, driver: str, url: str) -> Address:
@@ -46,6 +47,9 @@ def read(scheme: str, driver: str, url: str) -> Address:
     address.path = given.pop("db", address.path)
     if scheme == "rediss":
         address.options += _tls(given)
+    elif found := [name for name in _ABOUT_TLS if name in given]:
+        # With such a URL, redis-py raises an error, and Celery's broker client uses TLS.
+        raise Wrong(f"?{found[0]}= needs TLS; start the URL with rediss, or remove the parameter")
     address.unknown = [name for name in given if name not in HARMLESS]
     return address
 
