@@ -37,7 +37,6 @@ FRESH = 1.0
 # An attempt ends at its deadline, unless a file system or a scheme from another package hangs. If it still runs
 # this many seconds later, report that. With little CPU time, attempts also end a little late.
 LATE = 5.0
-DOES_NOT_END = "the attempt does not end, although its time limit has passed"
 # Do not repeat the last MOST_NOTES notes of a target in the log.
 MOST_NOTES = 64
 
@@ -445,10 +444,14 @@ def _count_greeting(leaf: Leaf, attempt: Attempt, verdict: Verdict) -> Verdict:
 def _late(leaf: Leaf) -> Callable[[], News]:
     """Return a job which reports that the attempt on a leaf does not end."""
     scheme = leaf.target.scheme.name
-    hint = "check that the file systems with the target's files respond"
-    if scheme not in schemes.BUILT_IN:
-        hint = f"the probe of {scheme}:// may ignore attempt.deadline; report this to its authors"
-    return lambda: News(Verdict("local", DOES_NOT_END, hint, inconclusive=True))
+    seen = "the attempt does not end, although its time limit has passed"
+    if scheme in schemes.BUILT_IN:
+        # Only a file system can hang here, so this is the same problem as a file that cannot be read.
+        hint = "check that the file systems with the target's files respond"
+        return lambda: News(Verdict("local", seen, hint))
+    # The probe may still wait for its server. Like every defect of a probe, this is inconclusive.
+    hint = f"the probe of {scheme}:// may ignore attempt.deadline; report this to its authors"
+    return lambda: News(Verdict("local", seen, hint, inconclusive=True))
 
 
 def _draw() -> float:

@@ -10,13 +10,12 @@ import sys
 import time
 
 from .. import net
-from ..engine.prober import DOES_NOT_END, FOREVER, Prober
+from ..engine.prober import FOREVER, Prober
 from ..engine.schedule import REFUSED_FIRST
 from ..engine.tree import Leaf, Tree
 from ..engine.workers import Workers
 from ..model import ready
 from ..net import os
-from ..targets.schemes import BUILT_IN
 from . import helpers
 from .health import DOUBTFUL, DOWN, UNKNOWN, UP, Change, Dependency, Health
 
@@ -283,9 +282,6 @@ def _is_own_problem(leaf: Leaf) -> bool:
     if verdict is None or verdict.cause != "local":
         return False
     has_server = bool(target.host) or target.scheme.name == "kube"
-    if verdict.seen == DOES_NOT_END:
-        # A file system hangs. Only a scheme from another package may wait for its server after the deadline.
-        return has_server and target.scheme.name in BUILT_IN
     return verdict.shortage or (has_server and not verdict.inconclusive)
 
 
