@@ -145,6 +145,36 @@ def test_variables(container: Json, targets: str) -> None:
     assert waits_of(container) == targets
 
 
+@pytest.mark.parametrize(
+    ("start", "targets"),
+    [
+        ("P=81;", "db"),
+        ("export P=81\n", "db"),
+        ("P=$(cat /port);", "db"),
+        ("P+=80;", "db"),
+        ('[ -n "$P" ] || P=81;', "db"),
+        ("read -r name P < /port;", "db"),
+        ("unset P;", "db"),
+        ("for P in $PORTS; do", "db"),
+        ('H="${H}-rw";', "db?"),
+        ('H="$H"-rw;', "db?"),
+        # These keep the values.
+        ('H="${H:-other}"; P=80;', "db:80"),
+        ('echo "H=$H, P=${P}"; MY_P=81;', "db:80"),
+    ],
+)
+def test_a_script_changes_its_variables(start: str, targets: str) -> None:
+    """The value in the manifest does not count if the script may replace it."""
+    script = f"{start} until nc -z $H ${{P:-82}}; do :; done"
+    assert waits_of(shell(script, H="db", P="80")) == targets
+
+
+def test_variables_that_the_shell_does_not_insert() -> None:
+    """Kubernetes replaces `$(NAME)` before the script runs, but a client reads PGHOST afterwards."""
+    assert waits_of(shell("H=x; until nc -z $(H) 80; do :; done", H="db")) == "db:80"
+    assert waits_of(shell("PGHOST=$1; until pg_isready; do :; done", PGHOST="db")) == "db?"
+
+
 def test_config_maps() -> None:
     """Scripts and variables can come from ConfigMaps in the stack."""
     data = {"run.sh": "until nc -z $HOST $PORT; do :; done", "HOST": "db", "number": "80"}

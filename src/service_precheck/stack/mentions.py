@@ -6,6 +6,7 @@ This module does not parse shell. It looks for names in the places where a host 
 from __future__ import annotations
 
 import re
+from collections import Counter
 
 from ..errors import OperatorError
 from ..kubernetes.kinds import built_in
@@ -23,6 +24,11 @@ if TYPE_CHECKING:
 # `$NAME`, `$(NAME)`, `${NAME}` and `${NAME:-default}`
 _VARIABLE = re.compile(r"\$(?:(\w+)|\((\w+)\)|\{(\w+)(?::?[-=]([^{}]*))?\})")
 _ASSIGNMENT = re.compile(r"""(?<![\w-])(\w+)=["']?([\w.:/${}-]+)["']?(?=[;\n]| &&)""")
+# Each way to set a variable, except for `NAME=$NAME` and `NAME=${NAME:-default}`.
+_SETS = re.compile(
+    r"""(?<![\w-])(?:(\w+)(?:\+=|=(?!"?\$(?:\1|\{\1(?::?-[^{}]*)?\})"?(?![^\s;,])))"""
+    r"|for (\w+) in\b|(?:read|unset) (?=([\w -]*)))"
+)
 _SECRET = re.compile(r"PASS|PWD|SECRET|TOKEN|KEY$", re.IGNORECASE)
 _HOST_VARIABLE = re.compile(r"(\w*?)(?:HOST|HOSTNAME|SERVER|ADDR|ADDRESS)")
 # What to replace in a text before the search, in this order.
@@ -117,17 +123,27 @@ _NAMESPACE = re.compile(r"(?: -n | --namespace[ =]|/namespaces/)([^\s/;)]+)")
 
 def expanded(words: str, values: Mapping[str, str]) -> str:
     """Return a text with the values of its variables. Unknown variables and secrets keep their names."""
-    assigned = _ASSIGNMENT.findall(words)
-    # A variable that gets several values, such as a counter, is unknown.
-    own = {name: value for name, value in assigned if words.count(f"{name}=") == 1}
-    known = {**own, **values}
+    known: dict[str, str] = {**dict(_ASSIGNMENT.findall(words)), **values}
+    unknown = changed(words, values)
 
     def value(found: re.Match[str]) -> str:
         name = found[1] or found[2] or found[3]
-        return found[0] if _SECRET.search(name) else known.get(name, str(found[4] or found[0]))
+        # Kubernetes replaces `$(NAME)` before the script runs.
+        if _SECRET.search(name) or (name in unknown and not found[2]):
+            return found[0]
+        return known.get(name, str(found[4] or found[0]))
 
     # The value of a variable may contain another one.
     return _VARIABLE.sub(value, _VARIABLE.sub(value, words))
+
+
+def changed(words: str, values: Mapping[str, str]) -> set[str]:
+    """Return the variables that may have several values in a script, or a value that the script computes."""
+    known = {**dict(_ASSIGNMENT.findall(words)), **values}
+    counts = Counter(name for one in _SETS.findall(words) for name in " ".join(one).split())
+    # A plain assignment does no harm if it gives a variable its only value.
+    counts.subtract(name for name, value in _ASSIGNMENT.findall(words) if value == known[name])
+    return {name for name, count in counts.items() if count > 0}
 
 
 def in_command(words: str, stack: Stack, workload: Workload) -> list[Target]:

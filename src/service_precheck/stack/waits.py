@@ -18,7 +18,15 @@ from ..protocols.kube.options import Spec
 from ..targets import COMMON, Target, schemes
 from ..targets.grammar import TARGETS_VARIABLE, leaves, lines, parse_all
 from .containers import command, files, links, may_have, variables
-from .mentions import expanded, in_command, in_variables, of_clients, on_localhost, services_in
+from .mentions import (
+    changed,
+    expanded,
+    in_command,
+    in_variables,
+    of_clients,
+    on_localhost,
+    services_in,
+)
 from .names import place_of
 
 TYPE_CHECKING = False
@@ -372,15 +380,17 @@ def _guessed(container: Json, where: str, stack: Stack, workload: Workload) -> I
     elif "k8s-wait-for" in title:
         words = f"wait-for {words}"
     found, targets = in_command(words, stack, workload), of_clients(words, stack, workload)
+    replaced = changed(script, values)
+    kept = {key: value for key, value in values.items() if key not in replaced}
     does_wait = bool(_WAITS.search(f"{title} {script}") or _CONNECTS.search(script))
-    listed = {key: value for key, value in values.items() if re.match("WAIT|DEPENDENC", key)}
+    listed = {key: value for key, value in kept.items() if re.match("WAIT|DEPENDENC", key)}
     if where == INIT and (more := in_variables(listed, stack, workload)):
         found, targets, does_wait = found + more, targets + more, True
     if not found and where == INIT:
         found = in_variables(values, stack, workload) or services_in(words, stack, workload)
         found = [one for one in found if not _is_own(one, stack, workload)]
         if _USES_PGHOST.search(script):
-            own = {key: value for key, value in values.items() if key in ("PGHOST", "PGPORT")}
+            own = {key: value for key, value in kept.items() if key in ("PGHOST", "PGPORT")}
             targets = in_variables(own, stack, workload)
     if where == INIT:
         local = [
