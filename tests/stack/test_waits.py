@@ -175,6 +175,22 @@ def test_variables_that_the_shell_does_not_insert() -> None:
     assert waits_of(shell("PGHOST=$1; until pg_isready; do :; done", PGHOST="db")) == "db?"
 
 
+@pytest.mark.parametrize(
+    ("script", "targets"),
+    [
+        (". /vault/env; until nc -z $H 80; do :; done", "db:80?"),
+        ("set -a\n  source /vault/env\nuntil nc -z ${OTHER:-db} 80; do :; done", "db:80?"),
+        ('eval "$(settings)"; until pg_isready; do :; done', "db?"),
+        ("export $(cat .env); until nc -z $H 80; do :; done", "db:80?"),
+        (". /lib.sh; until nc -z db 80 && nc -z $(H) 81; do :; done", "db:80 db:81"),
+        ("cp -r . /to; until nc -z $H 80; do echo no source yet; done", "db:80"),
+    ],
+)
+def test_a_script_loads_variables(script: str, targets: str) -> None:
+    """A file may set any variable, so a wait that depends on one is only a guess."""
+    assert waits_of(shell(script, H="db", PGHOST="db")) == targets
+
+
 def test_config_maps() -> None:
     """Scripts and variables can come from ConfigMaps in the stack."""
     data = {"run.sh": "until nc -z $HOST $PORT; do :; done", "HOST": "db", "number": "80"}

@@ -56,6 +56,10 @@ _KUBECTL_IMAGE = re.compile(r"kubectl(?:[:@][^/]*)?$")
 _PROGRAM = re.compile(r"\.?/|(?:(?:ba|da|a)?sh|kubectl) ")
 # The clients of PostgreSQL read PGHOST, unless their arguments may name another host.
 _USES_PGHOST = re.compile(r"\b(?:pg_isready|psql)\b(?![^\n;|&]*(?: -h|host|://|\$))")
+# A command that may set any variable.
+_LOADS_VARIABLES = re.compile(
+    r"(?:^|[\n;&|({]|\s(?:-\w*c|then|else|do)\s)[ \t]*(?:(?:\.|source|eval) |export \"?[$`])"
+)
 LOOKS_UP = re.compile(r"\b(?:nslookup|getent|dig) |(?:until|!) (?:host|ping) ")
 # Signs that a script may skip its wait, or continue after it has failed.
 # A loop over fixed numbers that starts with `until` skips nothing.
@@ -374,13 +378,18 @@ def _guessed(container: Json, where: str, stack: Stack, workload: Workload) -> I
     # The image belongs to the command, because it may contain the program.
     title = f"{name} {text(container, 'image')}" if where == INIT else ""
     script = _script(container, stack, workload)
-    words = expanded(script, links(workload, stack) | values)
+    program = ""
     if not container.get("command") and (waiter := _WAITER_IMAGE.search(title.partition(" ")[2])):
-        words = f"{waiter[0]} {words}"
+        program = f"{waiter[0]} "
     elif "k8s-wait-for" in title:
-        words = f"wait-for {words}"
-    found, targets = in_command(words, stack, workload), of_clients(words, stack, workload)
-    replaced = changed(script, values)
+        program = "wait-for "
+    given = links(workload, stack) | values
+    words = program + expanded(script, given)
+    if _LOADS_VARIABLES.search(script):
+        certain, replaced = program + _as_started(script, given), set(values)
+    else:
+        certain, replaced = words, changed(script, values)
+    found, targets = in_command(words, stack, workload), of_clients(certain, stack, workload)
     kept = {key: value for key, value in values.items() if key not in replaced}
     does_wait = bool(_WAITS.search(f"{title} {script}") or _CONNECTS.search(script))
     listed = {key: value for key, value in kept.items() if re.match("WAIT|DEPENDENC", key)}
@@ -395,7 +404,7 @@ def _guessed(container: Json, where: str, stack: Stack, workload: Workload) -> I
     if where == INIT:
         local = [
             one
-            for one in on_localhost(words, stack, workload)
+            for one in on_localhost(certain, stack, workload)
             if late_listener(workload, name, one.port)
         ]
         found, targets = found + local, targets + local
