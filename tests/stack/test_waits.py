@@ -191,6 +191,18 @@ def test_a_script_loads_variables(script: str, targets: str) -> None:
     assert waits_of(shell(script, H="db", PGHOST="db")) == targets
 
 
+@pytest.mark.parametrize(
+    "source",
+    [
+        {"env": [{"name": "P", "valueFrom": {"secretKeyRef": {"name": "s", "key": "port"}}}]},
+        {"envFrom": [{"secretRef": {"name": "s"}}]},
+    ],
+)
+def test_a_secret_may_replace_a_default(source: Json) -> None:
+    """The default in `${NAME:-default}` counts only if the manifest cannot set the variable."""
+    assert waits_of(shell("until nc -z db ${P:-81}; do :; done") | source) == "db"
+
+
 def test_config_maps() -> None:
     """Scripts and variables can come from ConfigMaps in the stack."""
     data = {"run.sh": "until nc -z $HOST $PORT; do :; done", "HOST": "db", "number": "80"}

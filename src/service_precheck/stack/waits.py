@@ -17,7 +17,7 @@ from ..model import Frozen
 from ..protocols.kube.options import Spec
 from ..targets import COMMON, Target, schemes
 from ..targets.grammar import TARGETS_VARIABLE, leaves, lines, parse_all
-from .containers import command, files, links, may_have, variables
+from .containers import command, files, links, may_have, may_set, variables
 from .mentions import (
     changed,
     expanded,
@@ -383,7 +383,10 @@ def _guessed(container: Json, where: str, stack: Stack, workload: Workload) -> I
         program = f"{waiter[0]} "
     elif "k8s-wait-for" in title:
         program = "wait-for "
-    given = links(workload, stack) | values
+    # A value from a Secret is unknown, but it replaces the default in `${NAME:-default}`.
+    defaults = re.findall(r"\$\{(\w+):?[-=]", script)
+    hidden = {key: f"${{{key}}}" for key in defaults if may_set(key, container, workload, stack)}
+    given = links(workload, stack) | hidden | values
     words = program + expanded(script, given)
     if _LOADS_VARIABLES.search(script):
         certain, replaced = program + _as_started(script, given), set(values)
