@@ -203,6 +203,27 @@ def test_a_secret_may_replace_a_default(source: Json) -> None:
     assert waits_of(shell("until nc -z db ${P:-81}; do :; done") | source) == "db"
 
 
+@pytest.mark.parametrize(
+    ("script", "targets"),
+    [
+        ("until curl -k https://db:8443/ || curl http://db/; do :; done", "db:8443? db:80?"),
+        ("until nc -z db 81 ||\n  nc -z db 80; do :; done", "db:81? db:80?"),
+        ("until (echo > /dev/tcp/db/80) || (echo > /dev/tcp/a/80); do :; done", "db:80? a:80?"),
+        ("while ! nc -z db 81 && ! nc -z db 80; do :; done", "db:81? db:80?"),
+        ("until nc -z db 80 || [ $n = 9 ]; do :; done", "db:80?"),
+        ("kubectl wait job/x || kubectl wait job/seed", "kube://job/x? kube://job/seed?"),
+        ("nc -z db 81 || nc -z db 80; until nc -z db 82; do :; done", "db:81? db:80? db:82"),
+        # These need every target.
+        ("until nc -z db 81 && nc -z db 80; do :; done", "db:81 db:80"),
+        ("nc -z db 80 || exit 1", "db:80"),
+        ("nc -z db 80 || { echo down >&2; exit 1; }", "db:80"),
+    ],
+)
+def test_alternatives(script: str, targets: str) -> None:
+    """If one of several commands is enough, none of their targets is certain."""
+    assert waits_of(shell(script)) == targets
+
+
 def test_config_maps() -> None:
     """Scripts and variables can come from ConfigMaps in the stack."""
     data = {"run.sh": "until nc -z $HOST $PORT; do :; done", "HOST": "db", "number": "80"}

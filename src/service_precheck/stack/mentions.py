@@ -40,6 +40,7 @@ _REWRITES = tuple(
         (r"(?m)(?:^|\s)#.*", ""),
         (r"(?<![\w-])(?:echo|printf|print|info|warn|error|log)[ (](?:(?!\$\()[^\n;|&>`])*", ";"),
         (r"[\"']", ""),
+        (r"(\|\||&&)\s+", r"\1 "),
         (r"[ \t]+", " "),
         # Logins, which may look like a host and a port
         (r"://\S*@", "://"),
@@ -98,6 +99,12 @@ _CLIENTS = (
 _BEFORE_TARGET = re.compile(rf"{_BEFORE_PROGRAM}(?:{'|'.join(_CLIENTS)})|.*/dev/tcp ")
 # `while nc -z db 80` waits until the host is gone. The `;` is what remains of an `echo`.
 _UNTIL_GONE = re.compile(r"\b(?:while|until !) (?!!)[( ]*;?[^\n;|&(`]*\Z")
+# The end of a list of commands. In `;>` and `;|`, the `;` is what remains of an `echo`.
+_LIST_END = re.compile(r"\n|;(?![>|])")
+# `A || B` and `while ! A && ! B` need only one of the two. `A || exit 1` and `while ! A || ! B` need A.
+_ALTERNATIVES = re.compile(
+    r"\|\|[ ({]*+(?!$|!|;>&|(?:continue|exit|false|return|sleep)\b)|\bwhile .*&&"
+)
 # An init container may run a database in the background to fill it.
 _STARTS_SERVER = re.compile(r"(?<![&<>|])&(?![&>])|start|--fork|daemon")
 # The port in a later argument of the same command. For the clients of MySQL and MongoDB, -p is the password.
@@ -155,7 +162,7 @@ def in_command(words: str, stack: Stack, workload: Workload) -> list[Target]:
 
 def of_clients(words: str, stack: Stack, workload: Workload) -> list[Target]:
     """Return the objects and hosts in a command that a known client or waiter takes as its target."""
-    words = _rewritten(words, stack, workload)
+    words = _without_alternatives(_rewritten(words, stack, workload))
     requests = re.findall(r"\b(?:kubectl|oc|curl|wget|wait[-_]for\S*) [^\n;|&]*", words)
     hosts = (host for host, start in _hosts(words, stack, workload) if _is_target(words[:start]))
     return _targets([*_objects("\n".join(requests), stack, workload), *hosts])
@@ -166,6 +173,7 @@ def on_localhost(words: str, stack: Stack, workload: Workload) -> list[Target]:
     words = _rewritten(words, stack, workload)
     if _STARTS_SERVER.search(words):
         return []
+    words = _without_alternatives(words)
     return _targets(
         f"{one['host']}:{port}"
         for one in _HOST.finditer(words)
@@ -175,6 +183,11 @@ def on_localhost(words: str, stack: Stack, workload: Workload) -> list[Target]:
             or _implied_port(one["scheme"], before[-120:], words[one.end() :][:200])
         )
     )
+
+
+def _without_alternatives(words: str) -> str:
+    """Return a script without the lists of commands in which one success is enough."""
+    return "\n".join(one for one in _LIST_END.split(words) if not _ALTERNATIVES.search(one))
 
 
 def _is_target(before: str) -> bool:
