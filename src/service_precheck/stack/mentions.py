@@ -45,6 +45,8 @@ _REWRITES = tuple(
         # Logins, which may look like a host and a port
         (r"://\S*@", "://"),
         (r"(?<!\S)(?:[^\s@]+@|(?:-u|--user|--pass\w*)[ =]\S+ ?)", ""),
+        # `-hdb` is the same as `-h db`.
+        (r"((?:pg_isready|psql|(?<!lib/)mysql|mariadb)[^\n;|&]*? -h)(?=[a-z\d])", r"\1 "),
         # The owner of a file, which may look like this, too
         (r"chown(?: -\S+)*[ =]\S+", "chown"),
         (r"/dev/(?:tcp|udp)/([\w.-]+)/", r" /dev/tcp \1:"),
