@@ -593,6 +593,14 @@ def test_ordinary_aliases(tmp_path: Path) -> None:
     assert found_in(tmp_path) == []
 
 
+def test_an_emoji_in_json(tmp_path: Path) -> None:
+    """JSON escapes such a character as a surrogate pair, which libyaml rejects."""
+    thing = annotated(workload("a"), "note", "\U0001f504 \\ud83d\\udd04")
+    (tmp_path / "a.json").write_text(json.dumps(thing))
+    (found,) = Manifests([str(tmp_path)], "default").stack.objects
+    assert found.thing == thing
+
+
 def test_the_lines_of_a_list(tmp_path: Path) -> None:
     """Each item of a List has its own line."""
     items = "".join(f"- {json.dumps(workload(name, 'gone:80'))}\n" for name in "ab")

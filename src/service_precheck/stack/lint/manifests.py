@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+import re
 import sys
 from pathlib import Path
 
@@ -17,6 +19,8 @@ if TYPE_CHECKING:
     from yaml import Node
 
 SUFFIXES = (".yaml", ".yml", ".json")
+# JSON writes an emoji as two escapes, which libyaml rejects.
+_SURROGATE_PAIR = re.compile(r"\\u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}", re.ASCII)
 
 
 class Manifests:
@@ -71,6 +75,7 @@ class Manifests:
 
         for tag in (None, "tag:yaml.org,2002:timestamp"):
             Loader.add_constructor(tag, lambda _, node: node.value if node.id == "scalar" else None)
+        text = _SURROGATE_PAIR.sub(lambda pair: json.loads(f'"{pair[0]}"'), text)
         try:
             check_size(yaml.parse(text, Loader), source, len(text))
             loader = Loader(text)
