@@ -42,7 +42,7 @@ class Scripted(Stream):
         sock.close()
         self._pieces = [piece for piece in pieces if piece]
 
-    def _recv(self) -> bytes:
+    def _recv(self, wanted: str) -> bytes:
         return self._pieces.pop(0) if self._pieces else b""
 
 

@@ -265,7 +265,7 @@ def test_silence() -> None:
     assert refused(hang, timeout=0.2).cause == "no-reply"
     verdict = refused(Scripted(silence), timeout=0.2)
     assert verdict.cause == "no-reply"
-    assert "did not finish its reply" in verdict.seen
+    assert "replied at first, but did not send" in verdict.seen
 
 
 @pytest.mark.parametrize(

@@ -146,7 +146,20 @@ def test_fault_4_a_byte_now_and_then_does_not_extend_the_deadline(
     seen = verdict(lambda: client.read_exactly(1000))
     assert time.monotonic() - began < 10
     assert seen.cause == "no-reply"
-    assert seen.seen == f"{client.peer} did not finish its reply within 0.5 s"
+    assert seen.seen == f"{client.peer} replied at first, but did not send 1000 bytes within 0.5 s"
+
+
+def test_no_reply_names_the_missing_reply(enter: Enter, connect: Connect) -> None:
+    """If a server falls silent after its first reply, the verdict names the reply that is missing."""
+    client = connect(enter(Server(say(b"+OK\n"))))
+    client.read_until(b"\n")
+    client.deadline = 0.0
+    for read, what in (
+        (partial(client.read_exactly, 1, "its reply to INFO"), "its reply to INFO"),
+        (partial(client.read_until, b"\n", what="a header"), "a header"),
+        (client.read_some, "a complete reply"),
+    ):
+        assert f"replied at first, but did not send {what} within" in verdict(read).seen
 
 
 def test_fault_5_an_endless_greeting_is_bounded(enter: Enter, connect: Connect) -> None:

@@ -43,6 +43,8 @@ PATIENCE, LONGEST_SETTLE = 4, 1.0
 # A stream buffers at most this many bytes before the caller reads them.
 MOST_BUFFERED = 65_536
 _PROXY = "if a proxy, a load balancer or a service mesh is in between, check the server behind it"
+# The name of the awaited data in messages, if the caller does not name it.
+_REPLY = "a complete reply"
 # A watch checks at this interval, in seconds, whether it was cancelled.
 CANCEL_CHECK = 1.0
 # The largest TLS record (RFC 8446 section 5.1).
@@ -384,7 +386,7 @@ class Stream:
         try:
             while not channel.shake_hands():
                 self._send(channel.take())
-                channel.feed(self._recv())
+                channel.feed(self._recv("the rest of the TLS handshake"))
         except NotReady as error:
             # Send the alert, so that the server's log contains the reason too.
             try:
@@ -415,7 +417,7 @@ class Stream:
         return got
 
     def _fill(self, wanted: str) -> None:
-        got = self._receive()
+        got = self._receive(wanted)
         if not got:
             after = f"after {len(self._buffer)} bytes, " if self._buffer else ""
             raise blocked(
@@ -423,22 +425,22 @@ class Stream:
             )
         self._buffer += got
 
-    def _receive(self) -> bytes:
+    def _receive(self, wanted: str = _REPLY) -> bytes:
         """Return the next data for the reader, or b"" at the end of the connection."""
         if self.ended:
             return b""
         got = None if self._tls is None else self._plain()
         while got is None:
-            got = self._step()
+            got = self._step(wanted)
         self.ended = not got
         return got
 
-    def _step(self) -> bytes | None:
+    def _step(self, wanted: str = _REPLY) -> bytes | None:
         """Read from the socket once. Return data for the reader, or None if more bytes are needed.
 
         At the end of the connection, return b"".
         """
-        got = self._recv()
+        got = self._recv(wanted)
         if self._tls is None:
             return got
         self._tls.feed(got)
@@ -451,8 +453,11 @@ class Stream:
         self._send(self._tls.take())
         return got
 
-    def _recv(self) -> bytes:
-        """Return the next bytes from the socket. One deadline covers all reads."""
+    def _recv(self, wanted: str) -> bytes:
+        """Return the next bytes from the socket. One deadline covers all reads.
+
+        `wanted` names the awaited data in the message about a time-out.
+        """
         while net.monotonic() < self.deadline:
             try:
                 got = self._sock.recv(CHUNK)
@@ -469,7 +474,7 @@ class Stream:
         limit = self.attempt.limit()
         raise blocked(
             "no-reply",
-            f"{self.peer} did not finish its reply within {limit}"
+            f"{self.peer} replied at first, but did not send {wanted} within {limit}"
             if self.received
             else f"{self.peer} accepted the connection, then sent nothing for {limit}",
         )

@@ -132,7 +132,7 @@ def test_missing_permission(options: str, right: str, ask: Ask) -> None:
         (STATUS, "no-quorum", "its leader a1 hangs or has lost its majority"),
         (NO_LEADER, "no-leader", "it has no leader"),
         (status(7, "permission denied"), "no-quorum", "does not report its leader"),
-        (silence, "no-reply", "did not finish its reply"),
+        (silence, "no-reply", "did not send the reply"),
     ],
 )
 @pytest.mark.parametrize("read", [silence, status(4), status(2, "context deadline exceeded")])

@@ -601,7 +601,7 @@ def test_contains_does_not_wait_for_the_end(pages: ScriptedHTTP, ask: Ask) -> No
     assert ask(f"{pages.url}/#contains=up", timeout=60).ready
     verdict = ask(f"{pages.url}/#contains=down", timeout=0.3)
     assert verdict.cause == "no-reply"
-    assert verdict.seen.endswith("did not finish its reply within 0.3 s")
+    assert verdict.seen.endswith("did not send a complete reply within 0.3 s")
 
 
 def test_json(pages: ScriptedHTTP, ask: Ask) -> None:

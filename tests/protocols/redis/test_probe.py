@@ -34,7 +34,7 @@ class Replies(Stream):
     def write(self, data: bytes) -> None:
         """Ignore the client's data."""
 
-    def _receive(self) -> bytes:
+    def _receive(self, wanted: str = "") -> bytes:
         replies, self._replies = self._replies, b""
         return replies
 
