@@ -35,6 +35,7 @@ TUNE = messages.method(
 )
 OPEN_OK = messages.method(0, messages.OPEN_OK, messages.short(""))
 CLOSE_OK = messages.method(0, messages.CLOSE_OK)
+CHANNEL_OPEN_OK = messages.method(1, messages.CHANNEL_OPEN_OK, bytes(4))
 END = b"\xce"
 
 
@@ -159,11 +160,38 @@ def test_exclusive_queue(ask: Ask) -> None:
     locked = messages.method(
         1, messages.CHANNEL_CLOSE, messages.number(405, 2), messages.short("LOCKED"), bytes(4)
     )
-    channel = messages.method(1, messages.CHANNEL_OPEN_OK, bytes(4))
-    with Server(replies_with(start(), TUNE, OPEN_OK, channel, locked + CLOSE_OK)) as server:
+    with Server(replies_with(start(), TUNE, OPEN_OK, CHANNEL_OPEN_OK, locked + CLOSE_OK)) as server:
         verdict = ask(f"amqp://app:s3cret-word@{server.address}#queue=q")
     assert verdict.ready, verdict
     assert verdict.seen.endswith("queue q exists but is exclusive to another connection")
+
+
+@pytest.mark.parametrize(
+    ("replies", "option", "words"),
+    [
+        ((), "", "did not send its reply to the login"),
+        ((TUNE,), "", "did not send its reply to Connection.Open"),
+        ((TUNE, OPEN_OK), "#queue=q", "did not send its reply to Channel.Open"),
+        (
+            (TUNE, OPEN_OK, CHANNEL_OPEN_OK),
+            "#queue=q",
+            "opens vhost / for app but did not answer the request for queue q",
+        ),
+        (
+            (TUNE, OPEN_OK, CHANNEL_OPEN_OK),
+            "#exchange=e",
+            "opens vhost / for app but did not answer the request for exchange e",
+        ),
+    ],
+)
+def test_unanswered_request(replies: tuple[bytes, ...], option: str, words: str, ask: Ask) -> None:
+    """The verdict names the request that the broker did not answer. For a queue, the hint points to its node."""
+    # The broker sends its replies in advance, so the probe never waits for one of them.
+    with Server(say(b"".join((start(), *replies)))) as server:
+        verdict = ask(f"amqp://app:s3cret-word@{server.address}{option}", 0.5)
+    assert verdict.cause == "no-reply"
+    assert verdict.seen.endswith(f"{words} within 0.5 s")
+    assert ("the queue's node may be down" in verdict.hint) == ("queue q" in words)
 
 
 def test_notices(ask: Ask) -> None:

@@ -13,6 +13,17 @@ if TYPE_CHECKING:
 
 # The most bytes that a frame may have. The client announces this limit in the handshake.
 MOST_FRAME = 65_536
+# The request that each of the broker's methods answers, as messages name it.
+_REQUESTS = {
+    messages.START: "the AMQP header",
+    messages.TUNE: "the login",
+    messages.OPEN_OK: "Connection.Open",
+    messages.CLOSE_OK: "Connection.Close",
+    messages.CHANNEL_OPEN_OK: "Channel.Open",
+    messages.CHANNEL_CLOSE_OK: "Channel.Close",
+    messages.QUEUE_DECLARE_OK: "Queue.Declare",
+    messages.EXCHANGE_DECLARE_OK: "Exchange.Declare",
+}
 
 
 class ServerError(Exception):
@@ -61,11 +72,11 @@ class Client:
     def expect(self, *methods: tuple[int, int]) -> tuple[tuple[int, int], Fields]:
         """Read the next method, and return it with its fields. Raises NotReady if it is not one of `methods`.
 
-        A broker may send notices about alarms at any time. These are skipped unless `methods` contains
-        them.
+        The first of `methods` is the usual reply. A broker may send notices about alarms at any time. These
+        are skipped unless `methods` contains them.
         """
         while True:
-            method, fields = self._read_method()
+            method, fields = self._read_method(f"its reply to {_REQUESTS[methods[0]]}")
             if method in methods:
                 return method, fields
             if method == messages.CLOSE:
@@ -77,10 +88,10 @@ class Client:
                 seen = f"{self.peer} sent method {sent} instead of {expected}"
                 raise blocked("protocol", seen)
 
-    def _read_method(self) -> tuple[tuple[int, int], Fields]:
+    def _read_method(self, what: str) -> tuple[tuple[int, int], Fields]:
         """Read the next method, and return it with its fields. Heartbeats are skipped."""
         while True:
-            head = self.stream.read_exactly(7, "a frame")
+            head = self.stream.read_exactly(7, what)
             kind, length = head[0], int.from_bytes(head[3:], "big")
             if kind not in (messages.METHOD, messages.HEARTBEAT):
                 raise self._another_protocol(head)

@@ -89,8 +89,8 @@ def _check(client: Client, spec: Spec, login: Login | None) -> Verdict:
     client.expect(messages.OPEN_OK)
     opened = f"{client.peer} ({broker.name}) opens vhost {spec.vhost} for {login}"
     try:
-        found = [_find(client, "queue", name) for name in spec.queues]
-        found += [_find(client, "exchange", name) for name in spec.exchanges]
+        found = [_find(client, "queue", name, opened) for name in spec.queues]
+        found += [_find(client, "exchange", name, opened) for name in spec.exchanges]
     except (NotReady, ServerError):
         _hang_up(client)
         raise
@@ -102,7 +102,7 @@ def _open_channel(client: Client) -> None:
     client.expect(messages.CHANNEL_OPEN_OK)
 
 
-def _find(client: Client, kind: str, name: str) -> str:
+def _find(client: Client, kind: str, name: str, opened: str) -> str:
     """Return a description of a queue or an exchange. Raises NotReady if it does not exist."""
     _open_channel(client)
     declare, declared = messages.QUEUE_DECLARE, messages.QUEUE_DECLARE_OK
@@ -116,7 +116,16 @@ def _find(client: Client, kind: str, name: str) -> str:
             *(CHANNEL, declare, bytes(2), arguments, messages.PASSIVE, messages.table({}))
         )
     )
-    method, fields = client.expect(declared, messages.CHANNEL_CLOSE)
+    try:
+        method, fields = client.expect(declared, messages.CHANNEL_CLOSE)
+    except NotReady as failure:
+        if failure.verdict.cause != "no-reply":
+            raise
+        limit = client.stream.attempt.limit()
+        seen = f"{opened} but did not answer the request for {kind} {name} within {limit}"
+        # The broker asks the queue's own node, but it looks up an exchange itself.
+        hint = "the queue's node may be down or cut off: run `rabbitmqctl cluster_status`"
+        raise blocked("no-reply", seen, hint if kind == "queue" else "") from failure
     if method == messages.CHANNEL_CLOSE:
         client.send(messages.method(CHANNEL, messages.CHANNEL_CLOSE_OK))
         error = ServerError(fields)
