@@ -194,6 +194,14 @@ def test_unanswered_request(replies: tuple[bytes, ...], option: str, words: str,
     assert ("the queue's node may be down" in verdict.hint) == ("queue q" in words)
 
 
+def test_silent_port(ask: Ask) -> None:
+    """RabbitMQ's management port ignores the AMQP header, so the hint for a silent server names the usual port."""
+    with Server(hang) as server:
+        verdict = ask(f"amqp://{server.address}", 0.2)
+    assert verdict.cause == "no-reply"
+    assert verdict.hint.startswith("check the port: amqp:// usually uses 5672")
+
+
 def test_notices(ask: Ask) -> None:
     """Between replies, the broker may send heartbeats, and report that an alarm has started or ended.
 

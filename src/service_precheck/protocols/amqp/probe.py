@@ -57,7 +57,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         _wait_for_alarm(attempt.kept, attempt)
     try:
         with connect(target, attempt) as connection:
-            return _check(Client(connection), spec, login)
+            client = Client(connection)
+            return _check(client, _start(client, target), spec, login)
     except ServerError as error:
         from .errors import explain
 
@@ -80,8 +81,19 @@ def _wait_for_alarm(connection: Stream, attempt: Attempt) -> None:
                 raise connection.keep(connection.obstacle or error) from error
 
 
-def _check(client: Client, spec: Spec, login: Login | None) -> Verdict:
-    broker = client.start()
+def _start(client: Client, target: Target) -> Broker:
+    """Return the broker's description of itself. If an unusual port is silent, the error has a hint."""
+    try:
+        return client.start()
+    except NotReady as error:
+        scheme = target.scheme
+        if error.verdict.cause != "no-reply" or target.port == scheme.port:
+            raise
+        hint = f"check the port: {scheme.name}:// usually uses {scheme.port}; if the port is right, the broker may be stuck"
+        raise NotReady(error.verdict.replace(hint=hint)) from error
+
+
+def _check(client: Client, broker: Broker, spec: Spec, login: Login | None) -> Verdict:
     if login is None:
         return ready(f"{client.peer} ({broker.name}) answers and requires a login ({NO_LOGIN})")
     log_in(client, broker, login)
