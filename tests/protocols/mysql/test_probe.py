@@ -231,6 +231,14 @@ def test_without_a_user_any_method_will_do(ask: Ask) -> None:
     assert "handles logins (MySQL 8.0.44; no login given)" in verdict.seen
 
 
+def test_without_a_user_the_method_may_be_turned_off(ask: Ask) -> None:
+    """MySQL 8.4 refuses a third of all unknown users with error 1524. This proves that it handles logins."""
+    refusal = error(2, 1524, b"Plugin 'mysql_native_password' is not loaded", b"#HY000")
+    with Server(converse(greeting(), refusal)) as server:
+        assert ask(target(server, "")).ready
+        assert not ask(target(server)).ready
+
+
 def test_a_proxy_without_a_server(ask: Ask) -> None:
     """ProxySQL itself accepts logins, and any name of a database. So the probe also sends a query, which
     ProxySQL cannot answer without a server (fault 60b).

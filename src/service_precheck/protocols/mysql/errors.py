@@ -15,6 +15,8 @@ if TYPE_CHECKING:
 
 REFUSED = "auth-refused"
 NEEDS_TLS = 3159
+# MySQL picks a login method at random for an unknown user. In version 8.4, this can be one that is turned off.
+PLUGIN_NOT_LOADED = 1524
 _CAUSES = {
     # The server has run out of connections, threads or memory, or the account has reached a limit.
     1037: "overloaded",
@@ -118,7 +120,7 @@ def refuses_login(error: ServerError) -> bool:
     Such a refusal proves that the server handles logins.
     """
     cause = _CAUSES.get(error.code) or _cause_by_state(error)
-    return cause in (REFUSED, "unsupported") or error.code == NEEDS_TLS
+    return cause in (REFUSED, "unsupported") or error.code in (NEEDS_TLS, PLUGIN_NOT_LOADED)
 
 
 def explain(
