@@ -244,6 +244,21 @@ class Stream:
         self.attempt, self.deadline = attempt, attempt.deadline
         return self
 
+    def close_after_reply(self, attempt: Attempt, longest: float) -> None:
+        """Wait until the peer replies on a kept connection or ends it, then close the connection.
+
+        If the peer stays silent until the deadline, keep the connection and raise its obstacle again. Close it
+        at once if it is `longest` seconds old.
+        """
+        with self.resume(attempt):
+            if net.monotonic() - self.opened >= longest:
+                return
+            try:
+                self.read_some()
+            except NotReady as error:
+                if error.verdict.cause == "no-reply":
+                    raise self.keep(self.obstacle or error) from error
+
     def close(self) -> None:
         """Close the connection. Read all data first, or the kernel resets the connection."""
         if self._tls is not None:

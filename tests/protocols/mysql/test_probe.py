@@ -587,6 +587,26 @@ def test_a_server_may_close_the_kept_connection(gate: Callable[..., Gate]) -> No
         assert len(server.connections) == 2
 
 
+def test_delayed_logins_do_not_pile_up(gate: Callable[..., Gate]) -> None:
+    """A login that connection control delays takes one of the server's connections. So the gate logs in again
+    only after the late reply. The hint names connection control.
+    """
+    may_reply = threading.Event()
+
+    def behave(connection: Connection) -> None:
+        converse(greeting())(connection)
+        may_reply.wait(30)
+        converse(packet(2, OK), result(1, (b"1",), b"\x011"))(connection)
+
+    with Server(behave) as server:
+        waiting = gate("--output", "json", "-v", target(server, options="#attempt-timeout=200ms"))
+        waiting.wait_output("connection control")
+        waiting.wait_output('"attempts":3')
+        assert len(server.connections) == 1
+        may_reply.set()
+        assert waiting.wait().status == 0
+
+
 def test_unfinished_logins_are_retried_with_growing_delays(ask: Ask) -> None:
     """The server counts each unfinished login, so the gate retries with growing delays (fault 58)."""
     with Server(say(greeting())) as server:

@@ -10,8 +10,12 @@ of them, it blocks the client's address. The probe avoids such connections:
 - Without a user, it logs in as `service-precheck` without a password. The server refuses this login, which
   proves that it handles logins.
 - If the server does not send its greeting in time, the next attempt keeps waiting on the same connection.
-- If the server stops replying during a login, the probe has to close the connection. It then waits for a
+- If the server stops replying during a login, the probe cannot finish that login. It then waits for a
   second before the next attempt, and doubles this delay each time.
+
+MySQL's connection control delays the replies to a user after a few refused logins. Each delayed login takes
+one of the server's connections, even if the client has left. So the probe waits for the late reply before
+it logs in again.
 """
 
 from __future__ import annotations
@@ -41,6 +45,12 @@ MAX_DELAY_TLS = 30.0
 # The server should end a statement this many seconds before the deadline, so that its error still arrives
 # in time.
 SPARE = 0.25
+# The longest wait for the late reply to a login, in seconds. A proxy may have lost the reply.
+LONGEST_KEPT = 300.0
+DELAYED = (
+    "MySQL's connection control may be delaying the login, because earlier logins were refused; "
+    "if so, give the target a user and the right password"
+)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -76,16 +86,22 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             if not connection.received:
                 # The server has not sent its greeting yet. The next attempt keeps waiting for it.
                 raise connection.keep(error) from error
-            raise _with_growing_delay(target, error, MAX_DELAY) from error
+            delayed = connection.keep(NotReady(error.verdict.replace(hint=DELAYED)))
+            raise _with_growing_delay(target, delayed, MAX_DELAY) from error
         finally:
             if login_finished:
                 _unfinished_logins.pop((target.host, target.port), None)
 
 
 def _connect(target: Target, attempt: Attempt) -> Stream:
-    """Return a new connection, or the one on which the last attempt waited for the greeting."""
+    """Return a new connection, or the one on which the last attempt waited for the greeting.
+
+    Raises NotReady while the server has not replied to the login of an earlier attempt.
+    """
     kept = attempt.kept
-    if isinstance(kept, stream.Stream):
+    if isinstance(kept, stream.Stream) and kept.received:
+        kept.close_after_reply(attempt, LONGEST_KEPT)
+    elif isinstance(kept, stream.Stream):
         try:
             kept.resume(attempt).settle(0.0)
             return kept

@@ -51,7 +51,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     try_tls_files(target, attempt)
     spec = Spec(target)
     if isinstance(attempt.kept, stream.Stream):
-        _wait_for_backend(attempt.kept, attempt)
+        attempt.kept.close_after_reply(attempt, LONGEST_KEPT)
     try:
         return _try(target, spec, attempt, spec.tls)
     except ServerError as error:
@@ -63,21 +63,6 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         return _try(target, spec, attempt, "off")
     except ServerError as second:
         raise _explain(spec, first if second.no_matching_rule else second) from second
-
-
-def _wait_for_backend(connection: Stream, attempt: Attempt) -> None:
-    """Wait until the server replies on a kept connection or ends it, then close the connection.
-
-    If the server stays silent until the deadline, keep the connection and raise its error again.
-    """
-    with connection.resume(attempt):
-        if net.monotonic() - connection.opened >= LONGEST_KEPT:
-            return
-        try:
-            connection.read_some()
-        except NotReady as error:
-            if error.verdict.cause == "no-reply":
-                raise connection.keep(connection.obstacle or error) from error
 
 
 def _try(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdict:
