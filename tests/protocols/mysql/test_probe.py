@@ -607,6 +607,28 @@ def test_delayed_logins_do_not_pile_up(gate: Callable[..., Gate]) -> None:
         assert waiting.wait().status == 0
 
 
+def test_a_delayed_name_is_replaced(ask: Ask) -> None:
+    """Connection control delays the logins of a name for ever, so a probe without a user changes its name.
+
+    The server remembers each name, so the probe changes it more and more rarely.
+    """
+    refused: list[bytes] = []
+
+    def behave(connection: Connection) -> None:
+        connection.write(greeting())
+        name = connection.read()[36:].partition(b"\0")[0]
+        if name not in refused:
+            refused.append(name)
+            connection.write(error(2, 1045, b"Access denied", b"#28000"))
+        connection.read()
+
+    with Server(behave) as server:
+        causes = [ask(target(server, ""), timeout=0.5).cause for _ in range(8)]
+    assert causes == [None, "no-reply", None, "no-reply", None, "no-reply", "no-reply", None]
+    assert refused[0] == b"service-precheck"
+    assert all(name.startswith(refused[0]) and len(name) <= 32 for name in refused)
+
+
 def test_unfinished_logins_are_retried_with_growing_delays(ask: Ask) -> None:
     """The server counts each unfinished login, so the gate retries with growing delays (fault 58)."""
     with Server(say(greeting())) as server:

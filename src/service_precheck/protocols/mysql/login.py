@@ -72,13 +72,13 @@ def capabilities(offered: int) -> int:
     return LONG_PASSWORD | PROTOCOL_41 | SECURE_CONNECTION | offered & (PLUGIN_AUTH | CONNECT_ATTRS)
 
 
-def log_in_as_unknown_user(server: Client) -> ServerError | None:
+def log_in_as_unknown_user(server: Client, user: str = UNKNOWN_USER) -> ServerError | None:
     """Send a login that the server should refuse, and return the refusal.
 
     Return None if the server accepts the login, or requires a login method that is not supported.
     """
     try:
-        Login(server, UNKNOWN_USER, "").run()
+        Login(server, user, "").run()
     except ServerError as refusal:
         return refusal
     except NotReady as error:

@@ -27,7 +27,7 @@ from ...net import stream
 from ...targets import NOBODY, Scheme, Target
 from ...targets.security import BEHIND_PROXY, NO_LOGIN, connect, try_tls_files
 from .client import Client, ServerError
-from .login import LOGINS, Login, log_in_as_unknown_user
+from .login import LOGINS, UNKNOWN_USER, Login, log_in_as_unknown_user
 from .options import OPTIONS, Spec, check
 
 TYPE_CHECKING = False
@@ -36,6 +36,8 @@ if TYPE_CHECKING:
 
 # For each server, the number of successive logins that ended without a result.
 _unfinished_logins: dict[tuple[str, int | None], int] = {}
+# Makes the user names of this process differ from those of earlier processes at the same address.
+_OWN = net.os.urandom(3).hex()
 # The longest delay after a login without a result, in seconds. With this delay, a hundred such logins take
 # an hour and a half.
 MAX_DELAY = 60.0
@@ -127,7 +129,7 @@ def _check_without_login(target: Target, spec: Spec, server: Client) -> Verdict:
     # There is no password to protect, so "prefer" does not use TLS here.
     if spec.tls == "require":
         _start_tls(target, spec, server)
-    refusal = log_in_as_unknown_user(server)
+    refusal = log_in_as_unknown_user(server, _unknown_user(target))
     if refusal is not None:
         from . import errors
 
@@ -137,6 +139,16 @@ def _check_without_login(target: Target, spec: Spec, server: Client) -> Verdict:
             seen = f"{server.peer} is a proxy, and may refuse logins without a server: {refusal}"
             raise blocked("auth-required", seen, BEHIND_PROXY)
     return ready(f"{server.peer} handles logins ({server.greeting.product}; {NO_LOGIN})")
+
+
+def _unknown_user(target: Target) -> str:
+    """Return the user name for a login that the server should refuse.
+
+    Connection control never forgets the refusals of a name, so only a new name gets a quick reply again. But
+    each name costs the server memory. So the name changes only after 1, 2, 4, 8, ... unfinished logins.
+    """
+    count = _unfinished_logins.get((target.host, target.port), 0)
+    return f"{UNKNOWN_USER}-{_OWN}-{count.bit_length()}" if count else UNKNOWN_USER
 
 
 def _log_in(target: Target, spec: Spec, server: Client, password: str) -> None:
