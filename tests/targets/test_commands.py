@@ -506,6 +506,10 @@ pg_isready -d $DATABASE_URL
 pg_isready -d $DB_CONNECTION_STRING
 pg_isready -h db -U $DB_CONN -d $DB_CONN
 curl -f -u "$CREDS" http://api/
+curl -f -u secret99 http://api/
+curl -f -u secret99: http://api/
+curl -f -u $API_KEY: http://api/
+curl -f -u secret99abcdefghijkl:x-oauth-basic http://api/
 curl -f http://$CREDS@api/
 wget -qO- http://${USER_AND_PASSWORD}@api/
 psql postgresql://$CREDS@db/shop

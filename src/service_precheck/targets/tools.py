@@ -58,6 +58,8 @@ _SQL_VALUES = r"(?i)(current_|session_|system_)?user|current_(catalog|date|role|
 VARIABLE = re.compile(r"\$(?:\{([A-Za-z_]\w*)\}|([A-Za-z_]\w*)|\(([A-Z_][A-Z_\d]*)\))")
 # The usual variables for the name of a database. Others may contain a URL or a connection string.
 _DATABASE_NAME = r"PGDATABASE|POSTGRES(QL)?_(DB|DATABASE)|\w*(DB|DATABASE)_?NAME"
+# A longer user name may be an API key.
+_LONGEST_USER = 15
 _LOGIN_IN_VARIABLE = "a variable that may contain both a user and a password"
 
 
@@ -622,6 +624,9 @@ def _pages(line: Line, statuses: str, limit: str, *, follows: bool) -> list[str]
         if "$" in user and not colon:
             # The variable also contains the password, or curl would prompt for it.
             raise Unknown(_LOGIN_IN_VARIABLE)
+        if not password or (len(user) > _LONGEST_USER and "$" not in user):
+            # Many web services take an API key as the user, and a target would show it in the log.
+            raise Unknown("a user that may be an API key")
         line.drop(password)
         options += login(user, password)
     for header in line.all("header"):
