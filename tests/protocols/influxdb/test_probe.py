@@ -13,7 +13,7 @@ from service_precheck.errors import OperatorError
 from service_precheck.targets import grammar
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
-from tests.bed.pages import ScriptedHTTP, page
+from tests.bed.pages import ScriptedHTTP, page, redirect
 
 HEALTHY = page(
     200, b'{"name":"influxdb", "message":"ready for queries and writes", "status":"pass"}'
@@ -48,6 +48,14 @@ def test_versions(
     assert verdict.cause == cause, verdict
     if cause == "auth-required":
         assert "#token-file=" in verdict.hint
+
+
+def test_a_redirect(pages: ScriptedHTTP, ask: Ask) -> None:
+    """The hint fits this scheme. It suggests neither `#redirects=` nor the page as a target."""
+    pages.on("/ping", redirect("https://127.0.0.2:1/ping"))
+    verdict = ask(pages.url.replace("http://", "influxdb://"))
+    assert verdict.cause == "redirect"
+    assert verdict.hint.startswith("use the address of InfluxDB itself;")
 
 
 def test_a_token(pages: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:

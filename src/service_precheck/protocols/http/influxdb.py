@@ -31,6 +31,7 @@ _HTTP, _HTTPS = http.SCHEMES
 _DATABASES = "q=SHOW+DATABASES"
 # Hints of `http:` targets, and what to write in an `influxdb:` target instead.
 _HINTS = {"use https://": "add #tls", "use http://": "remove #tls and the other TLS options"}
+_REDIRECT = "use the address of InfluxDB itself; if the redirect leads to https://, also add #tls"
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -74,7 +75,7 @@ def _get(
     try:
         return http.probe(_page(target, page, *expected, query=query), attempt)
     except NotReady as error:
-        hint = error.verdict.hint
+        hint = _REDIRECT if error.verdict.cause == "redirect" else error.verdict.hint
         raise NotReady(error.verdict.replace(hint=_HINTS.get(hint, hint))) from error
 
 
