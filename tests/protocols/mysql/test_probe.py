@@ -457,6 +457,14 @@ def test_takes_writes(ask: Ask, changed: dict[bytes, bytes | None], cause: str |
         assert verdict.seen.endswith("does not report whether it is read-only")
 
 
+def test_mariadb_without_innodb(ask: Ask) -> None:
+    """A MariaDB without InnoDB lacks the variables of InnoDB, but still takes writes."""
+    first = greeting(version=b"5.5.5-10.11.19-MariaDB")
+    reply = shown({b"read_only": b"OFF", b"tx_read_only": b"OFF"})
+    with Server(converse(first, packet(2, OK), reply)) as server:
+        assert ask(target(server, options="#role=primary")).ready
+
+
 def test_missing_variables(ask: Ask) -> None:
     """With `role=primary`, a server is not ready if it does not report whether its read-only modes are on."""
     for reply in (packet(1, OK), shown({}), result(1, (b"other",), b"\x010")):

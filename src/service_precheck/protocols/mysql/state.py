@@ -47,7 +47,10 @@ def check_writable(server: Client, variables: dict[str, str]) -> str:
     """
     old = server.greeting.mariadb or server.greeting.version.startswith("5.")
     names = ["read_only", "innodb_read_only", "tx_read_only" if old else "transaction_read_only"]
-    if not server.greeting.mariadb:
+    if server.greeting.mariadb:
+        # MariaDB can run without InnoDB, and then lacks its variables.
+        variables = {"innodb_read_only": "0", _RECOVERY: "0", **variables}
+    else:
         names.insert(0, "super_read_only")
     if any(name not in variables for name in (*names, _RECOVERY)):
         raise blocked("protocol", f"{server.peer} does not report whether it is read-only")
