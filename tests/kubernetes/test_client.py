@@ -8,9 +8,12 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from service_precheck import net
 from service_precheck.errors import NotReady
 from service_precheck.kubernetes import client, list_reader
+from service_precheck.kubernetes.access import Access
 from service_precheck.model import Verdict
+from service_precheck.net.stream import Attempt, Shared
 from tests.bed.asking import Ask
 from tests.bed.sockets import Server, answer, close, hang
 from tests.kubernetes.scripted import (
@@ -132,3 +135,26 @@ def test_any_reply_gives_a_verdict(
     with Server(answer(b"\r\n\r\n", raw, then=close)) as server:
         config = kubeconfig(tmp_path, f"http://{server.address}")
         assert isinstance(ask(f"kube://pod/a#kubeconfig={config}", 2.0), Verdict)
+
+
+@pytest.mark.parametrize(
+    "head",
+    [
+        b"HTTP/1.0 200 OK\r\nContent-Length: %d",
+        b"HTTP/1.1 200 OK\r\nX-Length: %d",
+        b"HTTP/1.1 200 OK\r\nConnection: x\r\nConnection: close\r\nContent-Length: %d",
+    ],
+)
+def test_client_does_not_reuse_a_closed_connection(head: bytes, tmp_path: Path) -> None:
+    """If a reply or an error ends its connection, the next request uses a new one."""
+    reply = head % 2 + b"\r\n\r\n{}"
+    for code, result in ((b"200", "{}"), (b"404", "missing-object")):
+        with Server(answer(b"\r\n\r\n", reply.replace(b"200", code), then=close)) as server:
+            access = Access("127.0.0.1", server.port, "", None, lambda _: "")
+            with client.Client(access, Attempt(net.monotonic() + 30, Shared())) as api:
+                for _ in range(2):
+                    try:
+                        seen = str(api.get("/apis"))
+                    except NotReady as error:
+                        seen = str(error.verdict.cause)
+                    assert seen == result

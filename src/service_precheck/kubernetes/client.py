@@ -165,7 +165,7 @@ class Client:
 
     def _end_response(self, head: Response) -> None:
         """Close the connection if the server does not keep it open for the next request."""
-        if "close" in head.header("connection").lower():
+        if not head.reusable:
             self._disconnect()
 
     def _request(self, path: str, accept: str) -> Response:
@@ -186,7 +186,9 @@ class Client:
                     continue
             if head.status == 410:
                 raise Gone
-            raise self._refused(head, path)
+            error = self._refused(head, path)
+            self._end_response(head)
+            raise error
 
     def _send(self, path: str, accept: str) -> Response:
         access = self.access

@@ -95,19 +95,26 @@ class Response(Frozen):
     """The head of a response. `headers` are in the order received, with their names in lower case.
 
     `length` is the length of the body. It is None if the body is chunked, and -1 if the body lasts until the
-    connection ends.
+    connection ends. `reusable` is True if the connection can carry another request after the body.
     """
 
-    __slots__ = ("headers", "length", "reason", "status")
+    __slots__ = ("headers", "length", "reason", "reusable", "status")
     status: int
     reason: str
     headers: tuple[tuple[str, str], ...]
     length: int | None
+    reusable: bool
 
     def __init__(
-        self, status: int, reason: str, headers: tuple[tuple[str, str], ...], length: int | None
+        self,
+        status: int,
+        reason: str,
+        headers: tuple[tuple[str, str], ...],
+        length: int | None,
+        *,
+        reusable: bool = False,
     ) -> None:
-        self._set(status=status, reason=reason, headers=headers, length=length)
+        self._set(status=status, reason=reason, headers=headers, length=length, reusable=reusable)
 
     def header(self, name: str) -> str:
         """Return the first value of a header, or "" if there is none. `name` is in lower case."""
@@ -174,10 +181,14 @@ def read_head(stream: Stream, method: str) -> Response:
     """Return the head of the final response to a request, without interim ones (1xx). Raises NotReady."""
     left = MOST_HEAD
     while True:
-        status, reason, left = _status_line(stream, left)
+        version, status, reason, left = _status_line(stream, left)
         headers, left = _headers(stream, left)
         if status >= 200 or status == 101:
-            return Response(status, reason, headers, _length(stream.peer, method, status, headers))
+            length = _length(stream.peer, method, status, headers)
+            # RFC 9112 section 9.3
+            closes = any(key == "connection" and "close" in value.lower() for key, value in headers)
+            reusable = version != "1.0" and length != -1 and not closes
+            return Response(status, reason, headers, length, reusable=reusable)
 
 
 def cause_of(status: int, *, logged_in: bool) -> str:
@@ -248,7 +259,7 @@ def _chunks(stream: Stream) -> Iterator[bytes]:
             raise blocked("protocol", f"{stream.peer} sent a chunk that is longer than its length")
 
 
-def _status_line(stream: Stream, left: int) -> tuple[int, str, int]:
+def _status_line(stream: Stream, left: int) -> tuple[str, int, str, int]:
     start = stream.read_some(5)
     while 0 < len(start) < 5 and b"HTTP/".startswith(start):
         more = stream.read_some(5 - len(start))
@@ -266,7 +277,7 @@ def _status_line(stream: Stream, left: int) -> tuple[int, str, int]:
         raise _not_http(stream, start + line.encode("latin-1"))
     if code < "100":
         raise _not_http(stream, start + line.encode("latin-1"))
-    return int(code), reason.strip(), left - len(line) - 7
+    return version, int(code), reason.strip(), left - len(line) - 7
 
 
 def _not_http(stream: Stream, start: bytes) -> NotReady:
