@@ -959,3 +959,33 @@ def test_an_unknown_command_without_quotes(command: str) -> None:
     assert "put the whole command in quotes" in message
     assert "'-c'" not in message
     assert "docs/arriving.md" in told(command)
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        "# Wait for secret99\nuntil nc -z a 1; do sleep 1; done; until nc -z b 2; do :; done",
+        "#!/bin/sh\nnc -z a 1 && # it's secret99\nnc -z b 2",
+        "until nc -z a 1; do :; done\n# $(secret99) > x\nuntil nc -z b 2; do :; done",
+        "until nc -z a 1 && nc -z b 2; do\n  # secret99\n  sleep 1; done # secret99",
+        "until nc -z a 1 && nc -z b 2; do sleep 1; done;#secret99\n# from /bin/nc",
+        """until nc -z a 1; do echo a#b ' #' "\\" #" \\ #; done; until nc -z b 2; do :; done""",
+    ],
+)
+def test_comments_do_not_change_a_translation(script: str) -> None:
+    """The gate ignores comments. A `#` within a word or in quotes does not start one."""
+    for message in (told(script), told("sh", "-c", script)):
+        assert message.endswith(" (argument 1); write a:1 b:2")
+
+
+@pytest.mark.parametrize(
+    "script", ["#!/bin/sh\n./check", "./check\n# secret99", "./check a # secret99\n./check b"]
+)
+def test_an_unknown_script_with_comments(script: str) -> None:
+    """The message refers to the page about scripts, and does not show the comments."""
+    assert told(script).startswith("the target has several lines (argument 1); ")
+
+
+def test_an_option_after_a_space_is_not_a_comment() -> None:
+    """A host may have the name of a tool."""
+    assert told("mongo #timeout=5s").endswith("; write mongo#timeout=5s")

@@ -11,7 +11,7 @@ import shlex
 
 from ..errors import Masked, Mistake, suggestion
 from . import FLAG
-from .commands import MIGRATION, checked, recognized, without_application
+from .commands import MIGRATION, checked, recognized, without_application, without_comments
 from .tools import COMMAND
 
 TYPE_CHECKING = False
@@ -108,7 +108,7 @@ def explain_command(text: str) -> Mistake | None:
     """Return a mistake if the text of a target is the command of another tool."""
     if mistake := explain_variables(dict([text.split("=", 1)]) if "=" in text else {}):
         return mistake
-    text = _without_brackets(text)
+    text = without_comments(_without_brackets(text))
     try:
         tool, translation, part = recognized(shlex.split(text), text)
     except ValueError:

@@ -113,6 +113,11 @@ _HARMLESS_PARAMETERS = frozenset(
         *("?perfstandbyok", "?sealedcode", "?standbycode", "?standbyok", "?uninitcode"),
     )
 )
+# A comment, or a word with its quotes. A `#` within a word does not start a comment. Nor does the one in
+# `mongo #timeout=5s`, which is a target with a space before its option.
+_COMMENT = re.compile(
+    r"""#[^\n]*|((?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s;&|]| #[a-z-]+=)+)""", re.DOTALL
+)
 _ASSIGNMENT = re.compile(r"(\w+)=(.*)", re.DOTALL)
 # Passwords before a command, which its translation can use. Other variables may change what it checks.
 _PASSWORDS = ("AWS_SECRET_ACCESS_KEY=", "PGPASSWORD=")
@@ -263,8 +268,8 @@ def _named(word: str) -> str:
 
 
 def _program(path: str) -> str:
-    """Return the name of a program or a script, or "" for a URL."""
-    return "" if "://" in path else path.rpartition("/")[2].removesuffix(".sh")
+    """Return the name of a program or a script, or "" for a URL or a text with a comment or an option."""
+    return "" if "://" in path or "#" in path else path.rpartition("/")[2].removesuffix(".sh")
 
 
 def _tool(path: str) -> str:
@@ -362,8 +367,14 @@ def _check_simultaneous(targets: Sequence[str]) -> None:
         raise Unknown("a wait for one state after another")
 
 
+def without_comments(script: str) -> str:
+    """Return a script without its comments, and without white space around it."""
+    return _COMMENT.sub(r"\1", script).strip()
+
+
 def _commands(text: str) -> list[tuple[str, list[str]]]:
     """Return the words of each command in a script, with the `;` or `&&` before it."""
+    text = without_comments(text)
     greps = (_ODD_GREP, _BLIND_GREP, _GREP_IN_LOG)
     if any(grep.search(text) for grep in greps):
         raise Unknown("this use of grep")

@@ -49,14 +49,23 @@ def explain_text(text: str, longest: int, findings: Findings) -> None:
         wrong = f"the target has {len(text)} characters, but at most {longest} are allowed"
         right = "write several targets as several arguments or lines"
         findings.add(f"{text[:word]}...", wrong, right)
-    elif "\n" in text and " " in text and "#" not in text:
+    elif "\n" in text and _is_script(text):
         right = "write one target in each argument; for a script, see docs/arriving.md"
-        findings.add(text, "the target has several lines", right)
+        findings.add("" if "#" in text else text, "the target has several lines", right)
     else:
         strange = next(c for c in text if not c.isprintable())
         meant = strange != "\0" and not "\ud800" <= strange <= "\udfff"
         right = f"remove it, or write {quoted(strange)}" if meant else "remove it"
         findings.add(text, f"{strange!r} is not a printable character", right)
+
+
+def _is_script(text: str) -> bool:
+    """Return True if several lines look like a script, and not like a target with options."""
+    from .commands import without_comments
+
+    script = without_comments(text)
+    has_comment = any(line.lstrip().startswith(("# ", "#!")) for line in text.splitlines())
+    return has_comment or (" " in script and "#" not in script)
 
 
 def join_groups(texts: Sequence[tuple[str, str]], mistakes: list[Mistake]) -> tuple[Mistake, ...]:
