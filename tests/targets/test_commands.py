@@ -989,3 +989,17 @@ def test_an_unknown_script_with_comments(script: str) -> None:
 def test_an_option_after_a_space_is_not_a_comment() -> None:
     """A host may have the name of a tool."""
     assert told("mongo #timeout=5s").endswith("; write mongo#timeout=5s")
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        "set -eu; until nc -z db 5432; do sleep 1; done",
+        "echo 'waiting'\nuntil curl -f http://x | grep ok; do sleep 1; done",
+        "set -e; while ! ./check; do sleep 1; done",
+        "echo > /dev/tcp/db/5432",
+    ],
+)
+def test_a_script_is_written_for_a_shell(script: str) -> None:
+    """The message names the shell, not the command that happens to be the first in the script."""
+    assert told(script).startswith("this is written for a shell")

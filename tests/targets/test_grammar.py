@@ -487,7 +487,7 @@ def test_which_scheme_a_bare_target_has() -> None:
         ("any(a, $(B))", "variable B is not set", "container's env"),
         ("a\0b", "'\\x00' is not a printable character", "remove it"),
         ("a\x1b[31m", "'\\x1b'", "write %1B"),
-        ("cd /app\nuntil ./ready; do\n sleep 1\ndone", "has several lines", "docs/arriving.md"),
+        ("cd /app\n./ready --wait\n./start", "has several lines", "docs/arriving.md"),
         ("a\u202eb", "'\\u202e'", "write %E2%80%AE"),
         ("a\udc80", "'\\udc80'", "remove it"),
         ("file://tmp/x", "the path is not absolute", "write file:///tmp/x"),

@@ -142,6 +142,8 @@ _EXIT = re.compile(r"\s*\|\|\s*(?:exit(?:\s+[1-9]\d*)?|false)\s*;?\s*$")
 _OWN_NAMESPACE = re.compile(
     r"\b((?:nc|nslookup) [\w .-]+)\.\$\(cat \S+/serviceaccount/namespace\)(?:\.svc(?:\.cluster\.local)?)?"
 )
+# A script with a loop after its first command. The loop is neither in quotes nor in an option of a target.
+_LATER_LOOP = re.compile(r"""(?:'[^']*'|"[^"]*"|[^'"#])*[;&\n][ \t]*(?:until|while)\s""")
 # A condition in parentheses: `until (nc -z db 5432)`.
 _SUBSHELL = re.compile(r"\b(until|while !) ?\(([^()]*)\)")
 # A text in quotes, a redirection that only hides or moves messages, or the sign of another redirection.
@@ -497,7 +499,6 @@ def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str], st
     if name in ("echo", "printf") and "|" in words[:-1]:
         # These programs only write the input of the tool.
         name = _program(words[words.index("|") + 1])
-    label = _OWNERS.get(name, name)
     if re.match(r"for (\w+ in |\(\()", " ".join(words)):
         # Such a loop gives up after some attempts, and the script may then continue.
         return "a shell", [], "a loop with for"
@@ -505,6 +506,9 @@ def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str], st
     if operators or name in ("until", "while"):
         # Somebody has copied a line of a script into a list of arguments.
         text = text or " ".join(word if word in operators else shlex.quote(word) for word in words)
+    if _LATER_LOOP.match(text):
+        name = "until"
+    label = "a shell" if _CONNECTION.match(text) else _OWNERS.get(name, name)
     try:
         return label, checked(translate_script(text) if text else _translate(words)), ""
     except _Migration:
