@@ -56,7 +56,7 @@ _SAME_TOOLS = {
 # Tools that retry by themselves. Their `timeout` limits the whole wait.
 _WAITERS = ("dockerize", "wait4x", "wait-for-it", "wait-for-port")
 # Tools that write long options with one hyphen.
-_ONE_HYPHEN = ("dockerize", "grpc_health_probe", "nslookup", "zkServer")
+_ONE_HYPHEN = ("dockerize", "grpc_health_probe", "influx", "nslookup", "zkServer")
 # The first arguments of wait4x and of k8s-wait-for. Their images run these programs, so people write no more. For
 # wait4x, the next argument must start with a certain text, because a host may have the same name.
 _OF_WAIT4X = {"http": "http", "tcp": ""}
@@ -240,7 +240,18 @@ def _translate(arguments: Sequence[str], grep: str = "") -> list[str]:
         return _translate_arguments(tool, rest, grep)
     except Unknown as error:
         part = str(error) or f"these arguments of {_program(path)}"
-        raise Unknown(part.replace(" --", " -") if tool in _ONE_HYPHEN else part) from None
+        part = re.sub(r"(?<= )-[\w-]+", lambda option: _as_written(option[0], tool, rest), part)
+        raise Unknown(part) from None
+
+
+def _as_written(option: str, tool: str, arguments: Sequence[str]) -> str:
+    """Return an option as the arguments spell it: with one hyphen or two, and perhaps abbreviated."""
+    written = {word.partition("=")[0] for word in arguments}
+    name = option.lstrip("-")
+    # For other tools, `-pass` is the option `-p` with a password.
+    starts = ("--", "-") if tool in _ONE_HYPHEN else ("--",)
+    others = (start + name[:end] for end in range(len(name), 0, -1) for start in starts)
+    return next((one for one in (option, *others) if one in written), option)
 
 
 def _translate_arguments(tool: str, rest: list[str], grep: str) -> list[str]:
