@@ -2,6 +2,10 @@
 
 See "Recovery Control Functions" and `pg_stat_wal_receiver` in PostgreSQL's documentation. These functions
 take no locks, and any user may call them. But only members of `pg_read_all_stats` see the receiver's status.
+
+Every function, relation and operator is qualified with `pg_catalog`. Otherwise, another user could replace it
+with an object in the search path. `IN` and `LIKE` use unqualified operators, so avoid them. The search path
+itself must stay as it is, because it applies to the target's table and query.
 """
 
 from __future__ import annotations
@@ -19,48 +23,56 @@ if TYPE_CHECKING:
 _CENTURY = 3.2e9
 # These settings end with the query that follows them. They need no BEGIN, which some poolers refuse.
 _READ_SETTINGS = "SET TRANSACTION READ ONLY; SET LOCAL lock_timeout = '100ms'"
+_EQUALS = "OPERATOR(pg_catalog.=)"
+_IN_RECOVERY = "pg_catalog.pg_is_in_recovery()"
 # This is NULL if a receiver runs, but the user may not see its status. A running receiver proves nothing: it
 # also stays connected to a primary whose timeline it cannot follow.
-_RECEIVES = "'streaming' IN (SELECT status FROM pg_stat_wal_receiver)"
+_RECEIVES = f"'streaming' {_EQUALS} ANY (SELECT status FROM pg_catalog.pg_stat_wal_receiver)"  # noqa: S608
 # The lag is 0 if the standby streams from its primary and has replayed everything that it received.
 # Otherwise, the lag is the age of the last replayed transaction. The age alone would be wrong, because it
 # grows while nobody writes. The state must last for 0.2 s, because a receiver reports `streaming` before
 # the primary has sent any data or refused the request. Until new data arrives, it may also seem to have
 # received less than it has replayed (see `WalReceiverMain`).
-_CAUGHT_UP = f"{_RECEIVES} AND pg_last_wal_receive_lsn() <= pg_last_wal_replay_lsn()"
+_CAUGHT_UP = (
+    f"{_RECEIVES} AND pg_catalog.pg_last_wal_receive_lsn() "
+    "OPERATOR(pg_catalog.<=) pg_catalog.pg_last_wal_replay_lsn()"
+)
 _LAG = (
-    f"CASE WHEN ({_CAUGHT_UP}) IS TRUE AND pg_sleep(0.2) IS NOT NULL AND {_CAUGHT_UP} THEN 0 "
-    "ELSE extract(epoch FROM clock_timestamp() - pg_last_xact_replay_timestamp()) END"
+    f"CASE WHEN ({_CAUGHT_UP}) IS TRUE AND pg_catalog.pg_sleep(0.2) IS NOT NULL "
+    f"AND {_CAUGHT_UP} THEN 0 ELSE extract(epoch FROM pg_catalog.clock_timestamp() "
+    "OPERATOR(pg_catalog.-) pg_catalog.pg_last_xact_replay_timestamp()) END"
 )
 
 
 # The schemas in the search path, as they are written there. `current_schemas` leaves out those that the user
 # may not use.
 _SEARCH_PATH = (
-    """regexp_matches(current_setting('search_path'), '(?:"[^"]*")+|[^,[:space:]]+', 'g') AS m"""
+    "pg_catalog.regexp_matches(pg_catalog.current_setting('search_path'), "
+    """'(?:"[^"]*")+|[^,[:space:]]+', 'g') AS m"""
 )
 _IN_SEARCH_PATH = (
-    f"EXISTS (SELECT FROM {_SEARCH_PATH} WHERE lower(m[1]) = nspname "
-    """OR m[1] = '"' || replace(nspname, '"', '""') || '"' """
-    """OR btrim(m[1], '"') = '$user' AND nspname = current_user)"""
+    f"EXISTS (SELECT FROM {_SEARCH_PATH} WHERE pg_catalog.lower(m[1]) {_EQUALS} nspname "
+    f"""OR m[1] {_EQUALS} pg_catalog.concat('"', pg_catalog.replace(nspname, '"', '""'), '"') """
+    f"""OR pg_catalog.btrim(m[1], '"') {_EQUALS} '$user' AND nspname {_EQUALS} current_user)"""
 )
 
 
 def query(spec: Spec) -> str:
     """Return the SQL query that reads all values that the target's options check."""
-    columns = ["pg_is_in_recovery()", "current_setting('transaction_read_only')"]
+    columns = [_IN_RECOVERY, "pg_catalog.current_setting('transaction_read_only')"]
     if spec.max_lag is not None:
         columns += [_LAG, _RECEIVES]
     if spec.table:
         # Unlike a SELECT from the table, this waits for no lock, and logs no error while the table is
         # missing.
-        table = f"to_regclass({_literal(spec.table)})"
+        table = f"pg_catalog.to_regclass({_literal(spec.table)})"
+        entry = f"FROM pg_catalog.pg_class WHERE oid {_EQUALS} {table}"
         # No privilege makes an index or a type readable. Let them pass, so that `read_table` reports them.
-        other = f"(SELECT relkind IN ('i', 'I', 'c') FROM pg_class WHERE oid = {table})"  # noqa: S608
-        readable = f"has_any_column_privilege({table}, 'SELECT') OR {other}"
+        other = f"(SELECT relkind {_EQUALS} ANY ('{{i,I,c}}') {entry})"
+        readable = f"pg_catalog.has_any_column_privilege({table}, 'SELECT') OR {other}"
         columns += [readable, _hiding_schema(spec.table)]
-        for value in ("relispopulated", "relpersistence = 'u' AND pg_is_in_recovery()"):
-            columns.append(f"(SELECT {value} FROM pg_class WHERE oid = {table})")  # noqa: S608
+        for value in ("relispopulated", f"relpersistence {_EQUALS} 'u' AND {_IN_RECOVERY}"):
+            columns.append(f"(SELECT {value} {entry})")
         # The last column is the table's name, which the server quotes for `read_table`.
         columns.append(table)
     return f"SELECT {', '.join(columns)}"
@@ -77,9 +89,9 @@ def _hiding_schema(table: str) -> str:
     else:
         name = "".join(c.lower() if c.isascii() else c for c in name)
     return (
-        "(SELECT nspname FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace "  # noqa: S608
-        f"WHERE relname = {_literal(name)} AND NOT has_schema_privilege(n.oid, 'USAGE') "
-        f"AND {_IN_SEARCH_PATH} LIMIT 1)"
+        "(SELECT nspname FROM pg_catalog.pg_class JOIN pg_catalog.pg_namespace n "  # noqa: S608
+        f"ON n.oid {_EQUALS} relnamespace WHERE relname {_EQUALS} {_literal(name)} "
+        f"AND NOT pg_catalog.has_schema_privilege(n.oid, 'USAGE') AND {_IN_SEARCH_PATH} LIMIT 1)"
     )
 
 

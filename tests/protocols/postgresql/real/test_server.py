@@ -400,3 +400,45 @@ def test_nothing_in_the_log(server: PostgreSQL, ask: Ask) -> None:
     session.close()
     left = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'service-precheck'"
     server.wait_until(lambda: server.sql(left) == [(0,)])
+
+
+def test_objects_in_the_search_path_do_not_replace_the_catalog(
+    server: PostgreSQL, ask: Ask
+) -> None:
+    """The gate's own query uses only `pg_catalog`, even if another schema precedes it in the search path.
+
+    `table` and `query` still use the search path.
+    """
+    server.sql("CREATE DATABASE shadowed")
+    # Copy the catalog's relations without their columns, and its functions and operators so that they fail.
+    server.sql(
+        """
+        CREATE TABLE mine (); GRANT SELECT ON mine TO app;
+        DO $$ DECLARE o record; fail text := 'LANGUAGE plpgsql IMMUTABLE AS ''BEGIN RAISE division_by_zero; END''';
+        BEGIN
+          FOR o IN SELECT relname FROM pg_class WHERE relname ~ '^pg_' AND relkind IN ('r', 'v') LOOP
+            EXECUTE format('CREATE TABLE public.%I ()', o.relname);
+          END LOOP;
+          FOR o IN SELECT proname, oidvectortypes(proargtypes) AS types FROM pg_proc WHERE NOT EXISTS (
+            SELECT FROM pg_type WHERE oid = ANY (proargtypes) AND typtype = 'p'
+          ) LOOP
+            EXECUTE format('CREATE FUNCTION public.%I(%s) RETURNS point %s', o.proname, o.types, fail);
+          END LOOP;
+          FOR o IN SELECT oprname, oprleft::regtype AS l, oprright::regtype AS r FROM pg_operator
+          WHERE oprleft > 0 AND oprleft::regtype::text || oprright::regtype !~ 'any|record' LOOP
+            EXECUTE format('CREATE OR REPLACE FUNCTION f(%s, %s) RETURNS point %s', o.l, o.r, fail);
+            EXECUTE format('CREATE OPERATOR public.%s (FUNCTION = f, LEFTARG = %s, RIGHTARG = %s)', o.oprname, o.l, o.r);
+          END LOOP;
+        END $$
+        """,
+        "shadowed",
+    )
+    place = f"postgresql://app:{WORD}@{server.address}/shadowed#options=-c search_path=public,pg_catalog"
+    for options in (
+        "#role=primary",
+        "#max-lag=1s",
+        "#table=mine#query=SELECT true FROM mine UNION SELECT true",
+    ):
+        verdict = ask(place + options)
+        assert verdict.ready, verdict.seen
+    assert "22012" in ask(f"{place}#query=SELECT pg_is_in_recovery()").seen
