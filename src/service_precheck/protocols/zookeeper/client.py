@@ -130,7 +130,7 @@ class Client:
         self._call(_AUTH_XID, _AUTH, login)
 
     def check_exists(self, path: str) -> None:
-        """Check that a znode exists. This needs no permission."""
+        """Check that a znode exists. Newer servers require the permission to read it."""
         self._call(_ZNODE_XID, _EXISTS, _buffer(path.encode()) + b"\0")
 
     def check_readable(self, path: str) -> None:

@@ -118,7 +118,7 @@ def _check_znode(spec: Spec, client: Client, password: str) -> str:
 
     Raises NotReady. ZooKeeper accepts any login with the scheme `digest`. It checks the login only when the
     user reads a znode, against the ACL of this znode. So if the target has a user, the probe reads the
-    znode. Otherwise, it only checks that the znode exists, which needs no permission.
+    znode. Otherwise, it only checks that the znode exists.
     """
     path, user = spec.path, spec.user
     try:

@@ -461,7 +461,7 @@ def test_login(
             assert (
                 wrong.seen == f"{alone.place} does not allow hdfs to read /hadoop-ha: NoAuth (-102)"
             )
-            # A user without permissions may still check whether a znode exists.
+            # In ZooKeeper 3.8.0, a user without permissions may still check whether a znode exists.
             assert ask(f"zookeeper://{where}").ready
             final = gate(f"zookeeper://hdfs:wrong-secret@{where}#on-auth-refused=fail").wait()
             assert final.status == 1
