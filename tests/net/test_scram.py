@@ -91,12 +91,12 @@ def test_invalid_challenges(challenge: bytes) -> None:
     [
         (4096, 4095, "protocol"),
         (4096, 4096, None),
-        (4096, 100_000, None),
-        (4096, 100_001, "unsupported"),
+        (4096, 1_000_000, None),
+        (4096, 1_000_001, "unsupported"),
         (4096, 10**4000, "unsupported"),
         (1, 0, "protocol"),
         (1, 1, None),
-        (1, 100_001, "unsupported"),
+        (1, 1_000_001, "unsupported"),
     ],
 )
 def test_iteration_counts(
@@ -114,9 +114,9 @@ def test_iteration_counts(
     with pytest.raises(NotReady) as caught:
         made.final(challenge)
     assert caught.value.verdict.cause == cause
-    expected = f"below {least}" if cause == "protocol" else "allows at most 100000"
+    expected = f"below {least}" if cause == "protocol" else "allows at most 1000000"
     assert expected in caught.value.verdict.seen
-    assert ("with fewer iterations" in caught.value.verdict.hint) == (cause == "unsupported")
+    assert ("lower the server's" in caught.value.verdict.hint) == (cause == "unsupported")
 
 
 @pytest.mark.parametrize(

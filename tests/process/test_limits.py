@@ -103,13 +103,13 @@ def requires_a_long_computation(connection: Connection) -> None:
         connection.read()
     connection.write(b"R\0\0\0\x17\0\0\0\x0aSCRAM-SHA-256\0\0")
     nonce = connection.read().partition(b"r=")[2]
-    challenge = b"\0\0\0\x0br=" + nonce + b"x,s=c2FsdA==,i=100000"
+    challenge = b"\0\0\0\x0br=" + nonce + b"x,s=c2FsdA==,i=1000000"
     connection.write(b"R" + (len(challenge) + 4).to_bytes(4, "big") + challenge)
     hang(connection)
 
 
 def test_a_signal_during_a_login() -> None:
-    """With a hundredth of a CPU, computing this login takes 3 s. SIGTERM ends the gate much sooner, because the
+    """With a hundredth of a CPU, computing this login takes 30 s. SIGTERM ends the gate much sooner, because the
     main thread does not compute (faults 38, 41)."""
     delays = []
     with Server(requires_a_long_computation) as server, ExitStack() as stack:

@@ -24,9 +24,9 @@ _DIGESTS = {
 }
 MECHANISMS = tuple(_DIGESTS)
 # The most rounds to accept. RFC 7677 section 4 requires at least 4,096, and today's servers use 4,096 to
-# 15,000. Neither a deadline nor a signal can interrupt the computation. With SHA-512, OpenSSL takes up to
-# 0.4 s for 100,000 rounds.
-MOST_ROUNDS = 100_000
+# 15,000 by default. OWASP recommends 600,000 for SHA-256. Neither a deadline nor a signal can interrupt the
+# computation. With SHA-512, OpenSSL takes one to four seconds for 1,000,000 rounds.
+MOST_ROUNDS = 1_000_000
 _NONCE_BYTES = 18
 # A cache of salted passwords, which RFC 5802 section 3 allows. Computing one is most of the work of a login,
 # and the next attempt usually gets the same salt.
@@ -77,9 +77,7 @@ class Scram:
         if rounds > MOST_ROUNDS:
             more = "more than " if len(rounds_text) > 20 else ""
             seen = f"{self.peer} requires {more}{rounds} iterations in the SCRAM login"
-            hint = (
-                "set the password of the gate's account again, with fewer iterations, such as 4096"
-            )
+            hint = "lower the server's iteration count, then set the password of the gate's account again"
             raise blocked("unsupported", f"{seen}, but the gate allows at most {MOST_ROUNDS}", hint)
         salted = _salt(self._name, self._password, salt, rounds)
         client_key = digests.hmac(self._name, salted, b"Client Key")

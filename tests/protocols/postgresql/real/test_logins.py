@@ -118,18 +118,18 @@ def test_too_many_rounds(server: PostgreSQL, ask: Ask) -> None:
 
     psycopg can log in nevertheless.
     """
-    salted = hashlib.pbkdf2_hmac("sha256", WORD.encode(), b"salt-salt-salt-s", 200_000)
+    salted = hashlib.pbkdf2_hmac("sha256", WORD.encode(), b"salt-salt-salt-s", 1_000_001)
     stored = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest()
     signing = hmac.digest(salted, b"Server Key", "sha256")
     salt, key, proof = (b64encode(one).decode() for one in (b"salt-salt-salt-s", stored, signing))
-    verifier = f"SCRAM-SHA-256$200000:{salt}${key}:{proof}"
+    verifier = f"SCRAM-SHA-256$1000001:{salt}${key}:{proof}"
     server.sql(f"CREATE ROLE slow LOGIN PASSWORD '{verifier}'")
     target = f"postgresql://slow:{WORD}@{server.address}/shop"
     assert works(target)
     verdict = ask(target)
     assert verdict.cause == "unsupported"
-    assert "requires 200000 iterations in the SCRAM login" in verdict.seen
-    assert "with fewer iterations" in verdict.hint
+    assert "requires 1000001 iterations in the SCRAM login" in verdict.seen
+    assert "lower the server's" in verdict.hint
 
 
 @pytest.mark.parametrize("name", ["app", "odd", "old", "clear"])
