@@ -92,13 +92,23 @@ def test_many_rows() -> None:
 def test_long_rows() -> None:
     """The client accepts a long row, but skips its content.
 
-    If a row exceeds 16 MiB, or another message exceeds 64 KiB, the cause is `protocol`.
+    If a row or a notice exceeds 16 MiB, or another message exceeds 64 KiB, the cause is `protocol`.
     """
     assert read_rows(message(b"D", bytes(70_000)) + READY) == [()]
-    for kind, length in ((b"D", MAX_ROW + 1), (b"T", 70_000), (b"R", 0x7FFFFFFF)):
+    for kind, length in (
+        (b"D", MAX_ROW + 1),
+        (b"N", MAX_ROW + 1),
+        (b"T", 70_000),
+        (b"R", 0x7FFFFFFF),
+    ):
         with pytest.raises(NotReady) as caught:
             read_rows(kind + (length + 4).to_bytes(4, "big"))
         assert caught.value.verdict.cause == "protocol"
+
+
+def test_long_notices() -> None:
+    """The client skips a long notice, such as a plan from `debug_print_plan`."""
+    assert read_rows(message(b"N", bytes(72_645)) + READY) == []
 
 
 def test_endless_notices() -> None:

@@ -15,8 +15,8 @@ if TYPE_CHECKING:
     from ...net.tls import Settings
 
 PROTOCOL, SSL_REQUEST = 196_608, 80_877_103
-# The longest message that the client keeps, and the longest row that it skips, in bytes. A session may have
-# at most MAX_MESSAGES messages.
+# The longest message that the client keeps, and the longest row or notice that it skips, in bytes. A session
+# may have at most MAX_MESSAGES messages.
 MAX_MESSAGE, MAX_ROW, MAX_MESSAGES = 65_536, 1 << 24, 1000
 # An error that seems longer than this is in the format of protocol 2, which is plain text. Servers use this
 # old format when they cannot start a process.
@@ -141,12 +141,13 @@ class Client:
             if kind not in _KINDS or length < 0:
                 raise self._other_protocol(head)
             if length > MAX_MESSAGE:
-                if kind != b"D" or length > MAX_ROW:
+                if kind not in b"DN" or length > MAX_ROW:
                     raise self.invalid(f"a message of {length} bytes")
-                self._stream.skip(length, "the whole row")
-                # Return a row without columns in place of the long row.
-                return kind, bytes(2)
-            body = self._stream.read_exactly(length, "a complete reply")
+                self._stream.skip(length, "a complete reply")
+                # A long row becomes a row without columns.
+                body = bytes(2)
+            else:
+                body = self._stream.read_exactly(length, "a complete reply")
             if kind == b"S":
                 name, _, value = body.removesuffix(b"\0").partition(b"\0")
                 if name == b"server_version":
