@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import os
 import subprocess
+import warnings
 from pathlib import Path
 
 import pytest
@@ -41,6 +43,15 @@ def java(urls: list[str]) -> dict[str, bool]:
 
 def sqlalchemy_works(url: str) -> bool:
     """Return True if SQLAlchemy can run a query with the driver that a URL names."""
+    # After a refused login, asyncpg may still be closing its socket when the event loop ends. Collect this
+    # socket now, or its warning would fail a later test.
+    with warnings.catch_warnings(action="ignore", category=ResourceWarning):
+        works = _query_works(url)
+        gc.collect()
+    return works
+
+
+def _query_works(url: str) -> bool:
     try:
         if "+asyncpg" in url:
             asyncio.run(_ask(url))
