@@ -983,6 +983,13 @@ def test_comments_do_not_change_a_translation(script: str) -> None:
         assert message.endswith(" (argument 1); write a:1 b:2")
 
 
+@pytest.mark.parametrize(("command", "right"), PAIRS)
+def test_continued_lines_do_not_change_a_translation(command: str, right: str) -> None:
+    """A backslash at the end of a line joins it with the next one, before any word of a command."""
+    continued = re.sub(r"""('[^']*'|"[^"]*")| """, lambda part: part[1] or " \\\n  ", command)
+    assert told(continued) == told(command)
+
+
 @pytest.mark.parametrize(
     "script", ["#!/bin/sh\n./check", "./check\n# secret99", "./check a # secret99\n./check b"]
 )

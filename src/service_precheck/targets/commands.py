@@ -118,6 +118,8 @@ _HARMLESS_PARAMETERS = frozenset(
 _COMMENT = re.compile(
     r"""#[^\n]*|((?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s;&|]| #[a-z-]+=)+)""", re.DOTALL
 )
+# A backslash at the end of a line, or a part of a word that the shell keeps as it is.
+_CONTINUATION = re.compile(r"\\\r?\n|('[^']*'|\\.)")
 _ASSIGNMENT = re.compile(r"(\w+)=(.*)", re.DOTALL)
 # Passwords before a command, which its translation can use. Other variables may change what it checks.
 _PASSWORDS = ("AWS_SECRET_ACCESS_KEY=", "PGPASSWORD=")
@@ -381,20 +383,19 @@ def _check_simultaneous(targets: Sequence[str]) -> None:
 
 
 def without_comments(script: str) -> str:
-    """Return a script without its comments, and without white space around it."""
-    return _COMMENT.sub(r"\1", script).strip()
+    """Return a script without its comments, and without white space around it. Join its continued lines."""
+    return _COMMENT.sub(lambda word: _CONTINUATION.sub(r"\1", word[1] or ""), script).strip()
 
 
 def _commands(text: str) -> list[tuple[str, list[str]]]:
     """Return the words of each command in a script, with the `;` or `&&` before it."""
-    text = without_comments(text)
+    # The patterns would take long to search in many spaces.
+    text = re.sub(r"\s+", lambda spaces: "\n" if "\n" in spaces[0] else " ", without_comments(text))
     greps = (_ODD_GREP, _BLIND_GREP, _GREP_IN_LOG)
     if any(grep.search(text) for grep in greps):
         raise Unknown("this use of grep")
     if any(_LITERAL_DOLLAR.findall(text)):
         raise Unknown("a $ in single quotes")
-    # The patterns would take long to search in many spaces.
-    text = re.sub(r"\s+", lambda spaces: "\n" if "\n" in spaces[0] else " ", text)
     text = _EXIT.sub("", _OWN_NAMESPACE.sub(r"\1", text))
     # The folder shows `_is_idle` that `echo hello >/dev/tcp/db/5432` is not only a message.
     text = _ZOOKEEPER.sub(r"zkCli -server \1:\2", _CONNECTION.sub(r" /dev/tcp/nc \1 \2", text))
