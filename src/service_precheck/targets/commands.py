@@ -156,7 +156,7 @@ _REDIRECTION = re.compile(
 )
 # Parts of a script that lose their meaning when we split it into words: a `$` in single quotes, unless another shell
 # gets it, several spaces in the pattern of grep, and error messages that grep searches for more than a status.
-_LITERAL_DOLLAR = re.compile(r"""-\w*c '[^']*'|"[^"]*"|('[^']*\$[\w{][^']*')|'[^']*'""")
+_LITERAL_DOLLAR = re.compile(r"""-\w*c +'[^']*'|"[^"]*"|('[^']*\$[\w{][^']*')|'[^']*'""")
 _ODD_GREP = re.compile(r"""grep[^;|&\n'"]*['"][^'"]*(?:  |\t)|2>&1 ?\| ?grep(?![^;|&]*\b\d{3}\b)""")
 # Pipes in which grep gets nothing to search: the output is discarded, or wget's headers go to standard error.
 _BLIND_GREP = re.compile(
@@ -389,13 +389,14 @@ def without_comments(script: str) -> str:
 
 def _commands(text: str) -> list[tuple[str, list[str]]]:
     """Return the words of each command in a script, with the `;` or `&&` before it."""
-    # The patterns would take long to search in many spaces.
-    text = re.sub(r"\s+", lambda spaces: "\n" if "\n" in spaces[0] else " ", without_comments(text))
+    text = without_comments(text)
     greps = (_ODD_GREP, _BLIND_GREP, _GREP_IN_LOG)
     if any(grep.search(text) for grep in greps):
         raise Unknown("this use of grep")
     if any(_LITERAL_DOLLAR.findall(text)):
         raise Unknown("a $ in single quotes")
+    # The patterns would take long to search in many spaces.
+    text = re.sub(r"\s+", lambda spaces: "\n" if "\n" in spaces[0] else " ", text)
     text = _EXIT.sub("", _OWN_NAMESPACE.sub(r"\1", text))
     # The folder shows `_is_idle` that `echo hello >/dev/tcp/db/5432` is not only a message.
     text = _ZOOKEEPER.sub(r"zkCli -server \1:\2", _CONNECTION.sub(r" /dev/tcp/nc \1 \2", text))
