@@ -532,6 +532,24 @@ def test_a_read_only_root(is_set: bool, error: str) -> None:
 
 
 @pytest.mark.parametrize(
+    ("line", "advice"),
+    [
+        ("exec /start.sh: no such file or directory", "CRLF"),
+        ("exec /app: exec format error", "architecture"),
+        ("open /app.conf: no such file or directory", ""),
+        ("fork/exec /helper: no such file or directory", ""),
+        ("starting\nexec /helper: no such file or directory", ""),
+    ],
+)
+def test_a_file_that_the_kernel_cannot_run(line: str, advice: str) -> None:
+    """The runtime's message gets advice. Similar messages of an application do not."""
+    snapshot = Snapshot.of("09")
+    snapshot.logs |= {key: f"{line}\n" for key in snapshot.logs if "/search" in key}
+    answer = snapshot.text("web")
+    assert "".join(word for word in ("CRLF", "architecture") if word in answer) == advice
+
+
+@pytest.mark.parametrize(
     ("spec", "advice"),
     [
         (ALIAS, "correct hostAliases"),

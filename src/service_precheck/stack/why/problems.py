@@ -22,6 +22,16 @@ if TYPE_CHECKING:
 WITHOUT_WORDS = ("OOMKilled", "StartError", "ContainerCannotRun")
 _WRONG_PROBE = re.compile(r"statuscode: 4|executable file not found|: not found")
 _SIGNALS = {137: "SIGKILL", 139: "SIGSEGV", 143: "SIGTERM"}
+# The runtime logs `exec PATH: ERROR` if it has found the command's file, but the kernel cannot run it.
+_EXEC_ERRORS = {
+    "no such file or directory": (
+        "the file exists, but its #! interpreter or its loader does not; "
+        "check a script for CRLF line endings, and a binary for a C library that the image lacks"
+    ),
+    "exec format error": (
+        "check that the image is built for the node's architecture, and that a script starts with #!"
+    ),
+}
 
 
 class Problems(Explainer):
@@ -86,7 +96,11 @@ class Problems(Explainer):
         # Different programs, and programs that report no error, may end with the same words by chance.
         errors = errors_in(quotes)
         evidence = (self._pod.namespace, image, how, *errors) if errors else ()
-        advice = self._service_link(container, quotes) or self._read_only(container, quotes)
+        advice = (
+            _exec_error(self.last_log(container))
+            or self._service_link(container, quotes)
+            or self._read_only(container, quotes)
+        )
         cause = self._cause("crash", sentence, advice, logs, evidence)
         return self._step(words, cause, *quotes, *self._addresses(quotes))
 
@@ -341,6 +355,12 @@ class Problems(Explainer):
             "node", f"the node {node} does not report its pods", (named("Node", "", node),), command
         )
         return self._step("is not ready", cause, self._event("NodeNotReady"))
+
+
+def _exec_error(log: str) -> str:
+    """Return advice if a log contains only the runtime's message that the command cannot run, or ""."""
+    found = re.fullmatch(r"exec \S+: (.+)", log.strip())
+    return _EXEC_ERRORS.get(found[1], "") if found else ""
 
 
 def _probe_command(container: Container, probe: str) -> str:
