@@ -95,6 +95,13 @@ def test_commands(script: str, targets: str) -> None:
         ("while ! nc -z db 80 || ! timeout 5 nc -z my-db 80; do :; done", "db:80 my-db:80"),
         ("while [ $(curl -s http://db) != ok ]; do :; done", "db:80"),
         ("while ! echo > /dev/tcp/db/80; do :; done", "db:80"),
+        # With these options, curl connects to another address than the one in its URL.
+        ("until curl --connect-to db:80:db:5433 http://db/; do :; done", "db:5433? db:80?"),
+        ("until curl 'http://db/?a=1&b=2' --resolve db:80:10.0.0.1; do :; done", "db:80?"),
+        ("until curl --unix-socket /run/s http://db/; do :; done", "db:80?"),
+        ("until curl -sfx 10.0.0.1:3128 http://db/; do :; done", "db:80?"),
+        ("until curl http://db/ --proxy $P && curl http://a; do :; done", "db:80? a:80"),
+        ("until curl -X GET --noproxy '*' http://db/ | grep -x ok; do :; done", "db:80"),
         # These loops end when the host is gone.
         ("while nc -z a 80; do :; done", "a:80?"),
         ("until ! curl http://a; do :; done", "a:80?"),

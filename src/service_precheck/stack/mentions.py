@@ -89,8 +89,8 @@ _DATABASE_CLIENTS = (
 _HOST_OPTION = r"(?:-h|--?(?:host|hostname|addr|address|endpoints|server|bootstrap-server))[ =]"
 # The commands of known clients and waiters, up to their target.
 _CLIENTS = (
-    # The first URL, unless it is a part of the request or a proxy
-    r"(?:curl|wget)(?!.*(?:://|(?::| -[deFHx]| --(?:\S*data\S*|form|header|proxy|referer)) $)).*(?: |--url=)",
+    # The first URL, unless it is a part of the request
+    r"(?:curl|wget)(?!.*(?:://|(?::| -[deFH]| --(?:\S*data\S*|form|header|referer)) $)).*(?: |--url=)",
     r"(?:nc|ncat|netcat|telnet|nslookup|dig|host|ping|getent \w+)(?: [-+\d]\S*)* ",
     rf"(?:{_DATABASE_CLIENTS})(?:(?: .*)? {_HOST_OPTION}|(?: -(?![ce] )\S+(?: [^-\s]\S*)?)* )",
     r"dockerize(?: -\S+(?: [^-\s]\S*)?)* --?wait[ =]",
@@ -106,6 +106,11 @@ _LIST_END = re.compile(r"\n|;(?![>|])")
 # `A || B` and `while ! A && ! B` need only one of the two. `A || exit 1` and `while ! A || ! B` need A.
 _ALTERNATIVES = re.compile(
     r"\|\|[ ({]*+(?!$|!|;>&|(?:continue|exit|false|return|sleep)\b)|\bwhile .*&&"
+)
+# With these options, curl connects to another address than the one in its URL. A `&` may be a part of this URL.
+_DETOUR = re.compile(
+    r"\bcurl(?=(?:[^\n;|&]|&\w)* (?:-[a-zA-Z]*x|--(?:connect-to|resolve|\S*unix-socket|(?:pre)?proxy|socks)))"
+    r"[^\n;|&]*"
 )
 # An init container may run a database in the background to fill it.
 _STARTS_SERVER = re.compile(r"(?<![&<>|])&(?![&>])|start|--fork|daemon")
@@ -164,7 +169,7 @@ def in_command(words: str, stack: Stack, workload: Workload) -> list[Target]:
 
 def of_clients(words: str, stack: Stack, workload: Workload) -> list[Target]:
     """Return the objects and hosts in a command that a known client or waiter takes as its target."""
-    words = _without_alternatives(_rewritten(words, stack, workload))
+    words = _only_certain(_rewritten(words, stack, workload))
     requests = re.findall(r"\b(?:kubectl|oc|curl|wget|wait[-_]for\S*) [^\n;|&]*", words)
     hosts = (host for host, start in _hosts(words, stack, workload) if _is_target(words[:start]))
     return _targets([*_objects("\n".join(requests), stack, workload), *hosts])
@@ -175,7 +180,7 @@ def on_localhost(words: str, stack: Stack, workload: Workload) -> list[Target]:
     words = _rewritten(words, stack, workload)
     if _STARTS_SERVER.search(words):
         return []
-    words = _without_alternatives(words)
+    words = _only_certain(words)
     return _targets(
         f"{one['host']}:{port}"
         for one in _HOST.finditer(words)
@@ -187,9 +192,10 @@ def on_localhost(words: str, stack: Stack, workload: Workload) -> list[Target]:
     )
 
 
-def _without_alternatives(words: str) -> str:
-    """Return a script without the lists of commands in which one success is enough."""
-    return "\n".join(one for one in _LIST_END.split(words) if not _ALTERNATIVES.search(one))
+def _only_certain(words: str) -> str:
+    """Return a script without the commands that may succeed although the hosts in them are down."""
+    lists = _LIST_END.split(_DETOUR.sub("curl", words))
+    return "\n".join(one for one in lists if not _ALTERNATIVES.search(one))
 
 
 def _is_target(before: str) -> bool:
