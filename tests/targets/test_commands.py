@@ -80,6 +80,7 @@ job migrate | kube://job/migrate
 service db | kube://service/db
 pod -lapp=x | kube://pod#selector=app=x
 kubectl wait --for=condition=complete job/migrate --timeout=60s | kube://job/migrate#timeout=60s
+kubectl wait --for=condition=ready pod/a --timeout=-1s | kube://pod/a
 kubectl wait --for=condition=ready pod -l a=b,c=d | kube://pod#selector=a=b,c=d
 kubectl rollout status deploy/web | kube://deploy/web
 kubectl rollout status deployment web | kube://deployment/web

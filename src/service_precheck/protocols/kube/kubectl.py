@@ -132,7 +132,9 @@ def _target(word: str, given: dict[str, str]) -> str:
     elif "--all" in given:
         options += "#all"
     options += _expectation("" if known is None else known.name, given.get("--for", ""))
-    for option in ("timeout", "kubeconfig", "context"):
+    # A negative time limit makes kubectl wait for a week, or for ever.
+    limit = () if given.get("--timeout", "").startswith("-") else ("timeout",)
+    for option in (*limit, "kubeconfig", "context"):
         if value := given.get(f"--{option}"):
             options += f"#{option}={quoted(value)}"
     namespace = given.get("--namespace", namespace)
