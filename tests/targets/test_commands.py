@@ -581,6 +581,7 @@ def test_a_translation_loses_nothing(script: str) -> None:
         ("curl --x http://x", "the option --x"),
         ("kubectl wait job/a --token=secret99 -n shop", "the option --token"),
         ("PGHOST=secret99 pg_isready", "the assignment to PGHOST"),
+        ("pg_isready -d 'postgres://a:secret99@pg/b?sslmode=disable'", "the parameters in its URL"),
         ("until ./check secret99; do sleep 1; done", "the command ./check"),
         ("until secret99; do sleep 1; done", "one of its commands"),
         ("until nc -z a 1; do ./tunnel secret99; done", "the command ./tunnel in a loop"),

@@ -372,6 +372,8 @@ def _pg_isready(line: Line) -> list[str]:
     if url := re.fullmatch(r"\w+://(.*@|)([^/?]+)([^?]*)", database):
         line.drop(url[1], url[3])
         return [f"postgresql://{url[2]}{limit}"]
+    if "://" in database and "?" in database:
+        raise Unknown("the parameters in its URL")
     if all(re.fullmatch(_DATABASE_NAME, name) for name in _variables(database)):
         line.drop(database)
     # With a whole URL, the gate would log in.
