@@ -524,6 +524,24 @@ def test_redirects_any_goes_from_http_to_https(
     assert ask(where).ready
 
 
+def test_tls_hints_after_a_redirect(
+    enter: Enter, pages: ScriptedHTTP, authority: Authority, ask: Ask
+) -> None:
+    """If TLS fails after a redirect, the hint suggests only changes that help."""
+    secure = enter(ScriptedHTTP(tls=TLS(authority.issue())))
+    secure.on("*", page())
+    destination = f"https://localhost:{secure.port}/ok"
+    pages.on("/a", redirect(destination))
+    hint = ask(f"{pages.url}/a#redirects=any").hint
+    assert hint.startswith(f"use {destination} as the target; then, ")
+    assert hint.endswith("#ca=PATH")
+    assert ask(f"{destination}#ca={authority.file}").ready
+    plain = enter(Server(say(b"HTTP/1.1 400 Bad Request\r\n\r\n")))
+    pages.on("/b", redirect(f"https://{plain.address}/"))
+    verdict = ask(f"{pages.url}/b#redirects=any")
+    assert (verdict.cause, verdict.hint) == ("tls-plaintext", "")
+
+
 def test_redirects_none(pages: ScriptedHTTP, ask: Ask) -> None:
     """`redirects=none` follows no redirects."""
     pages.on("/a", redirect("/b", 307))

@@ -104,9 +104,14 @@ def _start_tls(
     try:
         connection.upgrade(_tls_settings(target, trusted), location.host)
     except NotReady as error:
-        if error.verdict.cause != "tls-plaintext":
-            raise
-        raise NotReady(error.verdict.replace(hint="use http://")) from error
+        hint = error.verdict.hint
+        if error.verdict.cause == "tls-plaintext":
+            # After a redirect, the server has chosen the scheme.
+            hint = "use http://" if trusted else ""
+        elif "#" in hint and not trusted:
+            # An http:// target has no TLS options, and most of them do not apply to another origin.
+            hint = f"use {for_shell(str(location))} as the target; then, {hint}"
+        raise NotReady(error.verdict.replace(hint=hint)) from error
 
 
 def _tls_settings(target: Target, trusted: bool) -> Settings:
