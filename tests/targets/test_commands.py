@@ -210,7 +210,7 @@ nslookup db.shop 10.0.0.10 | db.shop#server=10.0.0.10
 curl -fL -u me:$PW http://x | http://x#user=me#password-env=PW#redirects=any
 curl -f --retry 9 -m 30 http://x | http://x#status=200-399#attempt-timeout=30s
 wget -T 20 -O /dev/null http://x | http://x#redirects=any#attempt-timeout=20s
-curl -kL http://x | http://x#status=2xx#status=400-599#redirects=any
+curl -k http://x | http://x#status=200-599
 curl -f $API_URL/health | $(API_URL)/health#status=200-399
 curl --max-time 5 http://db:3306 | mysql://db:3306
 sh -c "curl -f http://x | grep 200" | http://x#status=200-399#contains=200
@@ -1017,3 +1017,18 @@ def test_an_option_after_a_space_is_not_a_comment() -> None:
 def test_a_script_is_written_for_a_shell(script: str) -> None:
     """The message names the shell, not the command that happens to be the first in the script."""
     assert told(script).startswith("this is written for a shell")
+
+
+@pytest.mark.parametrize(
+    ("command", "option"),
+    [
+        ("curl -sfLk http://web/tls", "-k"),
+        ("curl -fL --cacert /ca.pem web/tls", "--cacert"),
+        ("wget --spider --no-check-certificate http://web/tls", "--no-check-certificate"),
+    ],
+)
+def test_tls_options_for_a_redirect(command: str, option: str) -> None:
+    """An http:// target would lose these options, and never be ready after a redirect to an untrusted server."""
+    message = told(command)
+    assert f"this use of {option} with redirects from http://" in message
+    assert "#redirects=any" not in message

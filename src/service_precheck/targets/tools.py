@@ -656,7 +656,13 @@ def _pages(line: Line, statuses: str, limit: str, *, follows: bool) -> list[str]
         # People use curl to test the port of a database.
         expects = any(name in line for name in ("grep", "header", "unix-socket", "user"))
         return [] if expects else [f"{scheme}://{server[1]}{_attempt_limit(scheme, limit)}"]
-    return [url + tls * (not url.startswith("http://")) + options]
+    if tls and url.startswith("http://"):
+        if follows:
+            # The option matters after a redirect to https://, but an http:// target cannot have it.
+            name = "insecure" if "insecure" in line else "cacert"
+            raise Unknown(f"{line.named(name)} with redirects from http://")
+        tls = ""
+    return [url + tls + options]
 
 
 def _statuses(*, fails: bool, follows: bool) -> str:
