@@ -108,7 +108,11 @@ A, B = service("a"), service("b")
         ([three(), headless("zk"), workload("a", "zk-2.zk:99")], []),
         ([three(), headless("zk"), workload("a", "zk-3.zk:80")], ["pod"]),
         ([three(), headless("zk"), service("all", "zk"), workload("a", "zk-0.all:80")], ["pod"]),
+        ([three(), workload("a", "zk-0.zk:80")], ["missing"]),
+        ([three(), workload("a", "zk-main.other:80", "db-0.other:80")], []),
         # Names of Services
+        ([workload("a", "b.default.cluster.local:80"), workload("b"), B], ["missing"]),
+        ([workload("a", "10-0-0-1.default.pod.cluster.local:80")], []),
         ([workload("a", "b.other:80", "db.example.com:5432", "10.0.0.1:80", "localhost:80")], []),
         ([workload("a", "b.default.svc.cluster.local:80"), workload("b"), B], []),
         ([workload("a", "b:81"), workload("b"), B], ["port"]),

@@ -26,6 +26,11 @@ class Place(Frozen):
     def __init__(self, service: str, namespace: str, pod: str = "") -> None:
         self._set(service=service, namespace=namespace, pod=pod)
 
+    @property
+    def host(self) -> str:
+        """The name that means this place in every namespace."""
+        return f"{self.pod}.{self.service}.{self.namespace}.svc".removeprefix(".")
+
 
 def place_of(host: str, namespace: str, stack: Stack) -> Place | None:
     """Return what a host name means in a pod of `namespace`, or None for a host outside the cluster."""
@@ -44,6 +49,21 @@ def place_of(host: str, namespace: str, stack: Stack) -> Place | None:
     if (last, first[-1]) in stack.services or last in stack.namespaces:
         # `db.shop` or `db-0.db.shop`
         return Place(first[-1], last, ".".join(first[:-1]))
-    if len(labels) == 2 and (namespace, last) in stack.services:
+    if len(labels) == 2 and (
+        (namespace, last) in stack.services
+        or stack.named("statefulset", namespace, set_of(labels[0]))
+    ):
         return Place(last, namespace, labels[0])
     return None
+
+
+def set_of(label: str) -> str:
+    """Return the name of the StatefulSet that would have a pod with this name, or ""."""
+    name, _, ordinal = label.rpartition("-")
+    return name if ordinal.isdecimal() else ""
+
+
+def lacking_svc(host: str) -> str:
+    """Return `db.shop` for `db.shop.cluster.local`, which lacks `.svc`. For other names, return ""."""
+    short, _, rest = host.lower().removesuffix(".").partition(".cluster.")
+    return short if rest == "local" and "svc" not in short.split(".") else ""

@@ -1675,3 +1675,22 @@ def test_the_secrets_of_a_refused_login() -> None:
         "in deployment/web or secret/login with the settings in deployment/api or secret/users; "
         "variables keep their old values until the pods restart: kubectl rollout restart deployment/web"
     )
+
+
+@pytest.mark.parametrize(
+    ("host", "words"),
+    [
+        ("mysql-0.mysql", " does not resolve, and there is no service mysql."),
+        ("db.data", " does not resolve, and there is no service db in "),
+        ("db-0.db.data", " does not resolve, and there is no service db in "),
+        ("api.shop.cluster.local", " does not resolve, and the name lacks .svc."),
+        ("db-1.com", ", outside the cluster, does not resolve."),
+        ("api.example.dev", ", outside the cluster, does not resolve."),
+    ],
+)
+@pytest.mark.parametrize("cause", ["name-not-found", "resolver-timeout"])
+def test_a_name_that_may_be_meant_for_the_cluster(host: str, words: str, cause: str) -> None:
+    """If a name that does not resolve may mean a Service, `why` does not claim that it is outside the cluster."""
+    snapshot = waiting_for_api(f"{host}:80: no address [{cause}]")
+    assert first_line(snapshot, "web").startswith(f"web is not up: {host}:80{words}")
+    assert ("write api.shop.svc in" in snapshot.text("web")) == ("lacks" in words)

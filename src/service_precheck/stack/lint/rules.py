@@ -13,7 +13,7 @@ from ...protocols.kube.options import NODE_NAME_HINT, Spec
 from ...targets import OPTIONAL, Target
 from ...targets.groups import leaves
 from ..containers import command, linked_service, may_have
-from ..names import LOCAL, place_of
+from ..names import LOCAL, lacking_svc, place_of
 from ..objects import Service, Workload, as_selector
 from ..roles import rbac_command
 from ..waits import (
@@ -91,7 +91,8 @@ def skipped(graph: Graph) -> Iterator[tuple[str, str]]:
             if target.scheme.name == "kube":
                 namespace = Spec(target).namespace or workload.namespace
             elif target.host and target.host not in LOCAL:
-                place = place_of(target.host, workload.namespace, graph.stack)
+                host = lacking_svc(target.host) or target.host
+                place = place_of(host, workload.namespace, graph.stack)
                 namespace = place.namespace if place else ""
             else:
                 continue
@@ -203,11 +204,18 @@ def _local(workload: Workload, target: Target, wait: Wait) -> Iterator[Finding]:
 def _host(workload: Workload, target: Target, graph: Graph, *, is_gate: bool) -> Iterator[Finding]:
     """Yield what is wrong with the Service or the pod that a target names."""
     stack = graph.stack
-    place = place_of(target.host, workload.namespace, stack)
+    short = "" if target.host in workload.aliases else lacking_svc(target.host)
+    place = place_of(short or target.host, workload.namespace, stack)
     if place is None or place.namespace not in stack.namespaces:
         return
     text = target.where()
     service = stack.services.get((place.namespace, place.service))
+    if short:
+        # Without such a Service, somebody may have added the name to the cluster's DNS server.
+        wrong = f"it waits for {text}, but the name lacks .svc"
+        level = ERROR if service else WARNING
+        yield Finding(level, "missing", workload, wrong, f"write {place.host}", target.host)
+        return
     if service is None:
         if not _resolves_anyway(target.host, place, workload):
             near, is_sure = _meant(place, target.port, workload, stack)

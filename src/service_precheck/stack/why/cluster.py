@@ -73,9 +73,6 @@ class Cluster:
             service = self.service(place)
             alias = service.external_name if service else ""
             return place_of(alias, namespace, self.stack) if ".svc" in alias else place
-        first, *rest = host.split(".")
-        if len(rest) == 1 and self.stack.named("statefulset", namespace, first.rpartition("-")[0]):
-            return Place(rest[0], namespace, first)
         if guess := namespace_in(host):
             # If there is such a namespace, the host has a place in the next round.
             self.requests.can_read(guess)

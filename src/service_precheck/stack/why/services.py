@@ -35,7 +35,7 @@ def blockers(cluster: Cluster, place: Place, port: int, waiter: Workload) -> lis
     """Return what keeps a Service, or one pod of it, from being used. Removing one of these is enough."""
     service = cluster.service(place)
     if service is None:
-        return [_no_service(cluster, place, waiter)]
+        return [no_service(cluster, place, waiter)]
     if port > 0 and service.has_cluster_ip and port not in service.ports:
         return [_no_port(cluster, service, port, waiter)]
     if service.is_external or (port == NAME and not service.is_headless):
@@ -93,7 +93,8 @@ def _similar(cluster: Cluster, kind: str, namespace: str, name: str) -> str:
     return _similar_name(name, tuple(one.name for one in others if one.kind.lower() == kind))
 
 
-def _no_service(cluster: Cluster, place: Place, waiter: Workload) -> Cause:
+def no_service(cluster: Cluster, place: Place, waiter: Workload) -> Cause:
+    """Return the cause that the Service of a place does not exist."""
     name, namespace = place.service, place.namespace
     cause = no_object(cluster, "service", namespace, name, waiter)
     for one in cluster.stack.workloads:

@@ -14,7 +14,7 @@ from ...kubernetes.objects import number, part, parts, text
 from ...protocols.kube.options import Spec
 from ...targets.groups import leaves
 from .. import containers
-from ..names import LOCAL
+from ..names import LOCAL, Place, lacking_svc, set_of
 from ..roles import rbac_command
 from . import kube_targets, services
 from .answer import STARTING, Cause, listed, named
@@ -28,7 +28,6 @@ from .quotes import errors_in, fails_to_connect, last_words
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from ...targets import Target
-    from ..names import Place
     from ..objects import Service
     from .answer import Subject
     from .cluster import Cluster
@@ -347,12 +346,30 @@ class Symptoms:
             sentence = f"{name} {meaning}, and {who} read its namespace"
             command = cluster.command(place.namespace, f"precheck why service/{place.service}")
             return Cause("outside", sentence, (), command, "ask somebody with access to run this")
+        if not place and cause in ("", *NO_NAME) and (meant := self._meant(target.host)):
+            return replace(meant, sentence=f"{name} {meaning}, and {meant.sentence}")
         guess = "" if place else namespace_in(target.host)
         where = (
             "this namespace" if guess and not cluster.requests.can_read(guess) else "the cluster"
         )
         command = f"precheck causes {cause}" if cause else f"precheck check {for_shell(name)}"
         return Cause("outside", f"{name}, outside {where}, {meaning}", (self._waiter,), command)
+
+    def _meant(self, host: str) -> Cause | None:
+        """Return what is wrong if a host without a place is meant to be in the cluster. It may still be outside."""
+        cluster, waiter = self._cluster, self._waiter
+        if (short := lacking_svc(host)) and (place := cluster.place(short, waiter.namespace)):
+            command = cluster.command(place.namespace, "get services")
+            advice = f"then write {place.host} in {waiter}"
+            return Cause("missing", "the name lacks .svc", (waiter,), command, advice)
+        if not (last := namespace_in(host)):
+            return None
+        *pod, name, _ = host.split(".")
+        if not pod and set_of(name):
+            return services.no_service(cluster, Place(last, waiter.namespace, name), waiter)
+        if all(map(set_of, pod)) and cluster.requests.can_read(last):
+            return services.no_service(cluster, Place(name, last, *pod), waiter)
+        return None
 
     def _no_dns(self) -> Cause:
         command = self._cluster.command("kube-system", "get pods -l k8s-app=kube-dns")
