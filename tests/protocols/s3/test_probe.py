@@ -66,6 +66,15 @@ def test_two_slashes_in_a_row(key: str, pages: ScriptedHTTP, ask: Ask) -> None:
     assert ("two slashes" in verdict.seen) == verdict.inconclusive == (key != "orders/")
 
 
+@pytest.mark.parametrize("key", ["", "orders/", "orders/today.csv"])
+def test_the_permissions_in_the_hint(key: str, pages: ScriptedHTTP, ask: Ask) -> None:
+    """Only an object needs s3:GetObject. For a bucket or a prefix, the hint names only s3:ListBucket."""
+    pages.on("*", error(403, "AccessDenied"))
+    verdict = ask(f"s3://{KEYS}{pages.address}/uploads/{key}")
+    assert (verdict.cause, "s3:ListBucket" in verdict.hint) == ("forbidden", True)
+    assert ("s3:GetObject" in verdict.hint) == (key == "orders/today.csv")
+
+
 def test_two_requests(pages: ScriptedHTTP, ask: Ask) -> None:
     """If the bucket exists, the probe sends one request. MinIO's health page gets another, without keys."""
     pages.on("*", page(200, b"", S3), page(200, b"", S3, ("Server", "MinIO")), page(200))

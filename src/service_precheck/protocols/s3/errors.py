@@ -62,7 +62,7 @@ def explain(error: ServerError, client: Client, spec: Spec) -> NotReady:
         return blocked("auth-required", seen, hint)
     if status == 403:
         hint = "allow the user s3:ListBucket"
-        if spec.key:
+        if spec.key and not spec.key.endswith("/"):
             hint = "allow the user s3:GetObject, and s3:ListBucket to find out whether the object exists"
         elif not spec.bucket:
             hint = "name a bucket that the user may access, or allow s3:ListAllMyBuckets"
