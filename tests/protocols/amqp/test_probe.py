@@ -152,6 +152,17 @@ def test_broker_without_alarms(ask: Ask) -> None:
     assert with_alarms.cause == "unsupported"
 
 
+def test_one_channel(ask: Ask) -> None:
+    """All checks use the same channel. RabbitMQ counts a closed channel against the user's limit for a moment."""
+    queue = messages.method(1, messages.QUEUE_DECLARE_OK, messages.short("q"), bytes(8))
+    exchange = messages.method(1, messages.EXCHANGE_DECLARE_OK)
+    greeting = start("PLAIN", messages.REPORTS_ALARMS)
+    replies = (greeting, TUNE, OPEN_OK, CHANNEL_OPEN_OK, queue, queue, exchange, CLOSE_OK)
+    with Server(say(b"".join(replies))) as server:
+        verdict = ask(f"amqp://app:s3cret-word@{server.address}#queue=a#queue=b#exchange=e#alarms")
+    assert verdict.seen.endswith("exchange e exists, no alarm")
+
+
 def test_exclusive_queue(ask: Ask) -> None:
     """If the broker replies with code 405, the queue exists but is exclusive to another connection.
 

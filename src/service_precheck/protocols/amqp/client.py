@@ -13,6 +13,8 @@ if TYPE_CHECKING:
 
 # The most bytes that a frame may have. The client announces this limit in the handshake.
 MOST_FRAME = 65_536
+# The number of the client's only channel.
+CHANNEL = 1
 # The request that each of the broker's methods answers, as messages name it.
 _REQUESTS = {
     messages.START: "the AMQP header",
@@ -20,7 +22,6 @@ _REQUESTS = {
     messages.OPEN_OK: "Connection.Open",
     messages.CLOSE_OK: "Connection.Close",
     messages.CHANNEL_OPEN_OK: "Channel.Open",
-    messages.CHANNEL_CLOSE_OK: "Channel.Close",
     messages.QUEUE_DECLARE_OK: "Queue.Declare",
     messages.EXCHANGE_DECLARE_OK: "Exchange.Declare",
 }
@@ -49,10 +50,11 @@ class Client:
     All methods raise ServerError when the broker closes the AMQP connection.
     """
 
-    __slots__ = ("stream",)
+    __slots__ = ("_has_channel", "stream")
 
     def __init__(self, stream: Stream) -> None:
         self.stream = stream
+        self._has_channel = False
 
     @property
     def peer(self) -> str:
@@ -64,6 +66,21 @@ class Client:
         self.stream.write(messages.HEADER)
         _, fields = self.expect(messages.START)
         return Broker(fields)
+
+    def open_channel(self) -> None:
+        """Open the channel, unless it is already open.
+
+        All requests share it, because RabbitMQ counts a closed channel against the user's limit for a moment.
+        """
+        if not self._has_channel:
+            self.send(messages.method(CHANNEL, messages.CHANNEL_OPEN, bytes(1)))
+            self.expect(messages.CHANNEL_OPEN_OK)
+            self._has_channel = True
+
+    def confirm_channel_close(self) -> None:
+        """Reply to the broker's Channel.Close."""
+        self.send(messages.method(CHANNEL, messages.CHANNEL_CLOSE_OK))
+        self._has_channel = False
 
     def send(self, *frames: bytes) -> None:
         """Send one or more frames together."""

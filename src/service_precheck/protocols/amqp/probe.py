@@ -26,7 +26,7 @@ from ...net.stream import Stream
 from ...targets import NOBODY, Scheme, Target
 from ...targets.security import NO_LOGIN, connect, try_tls_files
 from . import messages
-from .client import Client, ServerError
+from .client import CHANNEL, Client, ServerError
 from .login import log_in, read_login
 from .options import OPTIONS, QUERY, TLS_ONLY, Spec, check
 
@@ -36,7 +36,6 @@ if TYPE_CHECKING:
     from .login import Login
     from .messages import Broker
 
-CHANNEL = 1
 GOODBYE = messages.method(
     0, messages.CLOSE, messages.number(200, 2), messages.short("done"), bytes(4)
 )
@@ -109,14 +108,9 @@ def _check(client: Client, broker: Broker, spec: Spec, login: Login | None) -> V
     return ready(", ".join((opened, *found, *_check_alarm(client, broker, spec, opened))))
 
 
-def _open_channel(client: Client) -> None:
-    client.send(messages.method(CHANNEL, messages.CHANNEL_OPEN, bytes(1)))
-    client.expect(messages.CHANNEL_OPEN_OK)
-
-
 def _find(client: Client, kind: str, name: str, opened: str) -> str:
     """Return a description of a queue or an exchange. Raises NotReady if it does not exist."""
-    _open_channel(client)
+    client.open_channel()
     declare, declared = messages.QUEUE_DECLARE, messages.QUEUE_DECLARE_OK
     arguments = messages.short(name)
     if kind == "exchange":
@@ -139,17 +133,13 @@ def _find(client: Client, kind: str, name: str, opened: str) -> str:
         hint = "the queue's node may be down or cut off: run `rabbitmqctl cluster_status`"
         raise blocked("no-reply", seen, hint if kind == "queue" else "") from failure
     if method == messages.CHANNEL_CLOSE:
-        client.send(messages.method(CHANNEL, messages.CHANNEL_CLOSE_OK))
+        client.confirm_channel_close()
         error = ServerError(fields)
         if error.code == messages.RESOURCE_LOCKED:
             return f"{kind} {name} exists but is exclusive to another connection"
         from .errors import explain_channel
 
         raise explain_channel(error)
-    client.send(
-        messages.method(CHANNEL, messages.CHANNEL_CLOSE, bytes(2), messages.short(""), bytes(4))
-    )
-    client.expect(messages.CHANNEL_CLOSE_OK)
     if kind == "exchange":
         return f"exchange {name} exists"
     fields.short()
@@ -186,7 +176,7 @@ def _leave(client: Client, broker: Broker) -> str | None:
         client.send(GOODBYE)
         client.expect(messages.CLOSE_OK)
         return None
-    _open_channel(client)
+    client.open_channel()
     arguments = bytes(2), messages.short(""), messages.short(""), bytes(1)
     publish = messages.method(CHANNEL, messages.PUBLISH, *arguments)
     client.send(publish, messages.content_header(CHANNEL, 1), GOODBYE)
@@ -219,8 +209,7 @@ _AMQP = Scheme(
     "exchanges that you name",
     not_proves="that the user may publish or consume",
     example="amqp://shop@rabbitmq/orders#password-file=/run/secrets/rabbitmq#queue=new",
-    cost="one connection, one channel for each `queue`, `exchange` and alarm check, and three lines in the "
-    "broker's log",
+    cost="one connection, one channel, and three lines in the broker's log",
     logins=("PLAIN",),
     causes=(
         "alarm",
