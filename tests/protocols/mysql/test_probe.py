@@ -465,6 +465,16 @@ def test_mariadb_without_innodb(ask: Ask) -> None:
         assert ask(target(server, options="#role=primary")).ready
 
 
+def test_an_error_of_the_storage_engine(ask: Ask) -> None:
+    """The verdict shows this message, because it contains no value from a row."""
+    message = b'Got error 194 "Tablespace is missing for a table" from storage engine InnoDB'
+    replies = packet(2, OK), packet(1, OK), error(1, 1030, message, b"#HY000")
+    with Server(converse(greeting(), *replies)) as server:
+        verdict = ask(target(server, options="#table=shop.users"))
+    assert verdict.cause == "not-ready"
+    assert "Tablespace is missing" in verdict.seen
+
+
 def test_missing_variables(ask: Ask) -> None:
     """With `role=primary`, a server is not ready if it does not report whether its read-only modes are on."""
     for reply in (packet(1, OK), shown({}), result(1, (b"other",), b"\x010")):

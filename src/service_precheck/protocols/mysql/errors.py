@@ -57,6 +57,7 @@ _CAUSES = {
     4091: "missing-object",
     # The file or the storage engine of a table is missing, or a view uses a table that does not exist.
     1017: "not-ready",
+    1030: "not-ready",
     1194: "not-ready",
     1286: "not-ready",
     1356: "not-ready",
