@@ -244,7 +244,7 @@ def caveat(command: str, right: str) -> str:
             if "#unix-socket=/" in right:
                 advice = ". From another container, mount the socket's folder"
             return caveat(command, right.replace(host, "")) + advice
-    if right.startswith("mongodb:") and "#role=" not in right:
+    if right.startswith("mongodb://") and "#role=" not in right:
         return ". This target waits until a replica set is initiated; before rs.initiate(), write only HOST:PORT"
     if "--timeout " in right or "#timeout=" in right:
         rest = right.replace("--timeout ", "").replace("#timeout=", "")
@@ -266,7 +266,7 @@ def caveat(command: str, right: str) -> str:
     if "***" in right:
         return ", with your own value in place of ***"
     text = ". Use exec:// only for a program that just checks, because the gate kills each attempt at its time limit"
-    return text * right.startswith("exec:")
+    return text * right.startswith("exec://")
 
 
 def through_a_shell(text: str) -> list[str]:
@@ -1032,3 +1032,9 @@ def test_tls_options_for_a_redirect(command: str, option: str) -> None:
     message = told(command)
     assert f"this use of {option} with redirects from http://" in message
     assert "#redirects=any" not in message
+
+
+@pytest.mark.parametrize("host", ["exec", "mongodb"])
+def test_a_host_named_like_a_scheme(host: str) -> None:
+    """A host with the name of a scheme does not get the remarks about this scheme."""
+    assert told("nc", "-z", host, "27017").endswith(f"write {host}:27017")

@@ -208,9 +208,9 @@ def _mistake(
         after = f", with your own value in place of ***{after}"
     if any(word.startswith("--timeout") or "#timeout=" in word for word in translation):
         after += _TIME_LIMIT
-    if any(word.startswith("exec:") for word in translation):
+    if any(word.startswith("exec://") for word in translation):
         after += _ONLY_CHECKS
-    if any(word.startswith("mongodb:") and "#role=" not in word for word in translation):
+    if any(word.startswith("mongodb://") and "#role=" not in word for word in translation):
         after += _INITIATED
     if local := next(filter(None, map(_LOOPBACK.match, translation)), None):
         if re.search("#unix-socket=(?!PATH)", local.string):

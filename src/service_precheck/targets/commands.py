@@ -570,7 +570,7 @@ def checked(translation: Sequence[str]) -> list[str]:
             shown.append(text)
             continue
         # Only a shell can expand the rest. The arguments of `exec:` keep even plain variables as they are.
-        rest = text if text.startswith("exec:") else VARIABLE.sub("", text)
+        rest = text if text.startswith("exec://") else VARIABLE.sub("", text)
         target = VARIABLE.sub(r"$(\1\2\3)", text)
         if re.search("[$`]", rest):
             raise Unknown("a value that only a shell can expand")
