@@ -65,7 +65,7 @@ COMMANDS = frozenset(
         *("rabbitmq-diagnostics", "rabbitmqctl", "redis-cli", "sh", "tcp", "temporal"),
         *("wait-for", "wait-for-it", "wait-for-it.sh", "wait-on", "wait-port", "wait4x", "wget"),
         *("django-admin", "n8n", "occ", "service", "service-we", "service-wr", "zkServer.sh"),
-        *("etcdctl", "exec", "flask", "tctl", "timeout", "CMD", "CMD-SHELL"),
+        *("etcdctl", "exec", "flask", "rollout", "tctl", "timeout", "CMD", "CMD-SHELL"),
     )
 )
 # The verbs of `precheck`. For the gate, they are names of hosts.

@@ -1038,3 +1038,41 @@ def test_tls_options_for_a_redirect(command: str, option: str) -> None:
 def test_a_host_named_like_a_scheme(host: str) -> None:
     """A host with the name of a scheme does not get the remarks about this scheme."""
     assert told("nc", "-z", host, "27017").endswith(f"write {host}:27017")
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "wait pod minio-0 --for=condition=containersready --timeout=300s",
+        "wait --for=condition=complete job/migrate",
+        "wait job/migrate --timeout=5m",
+        "wait -n shop --for condition=ready pod -l app=web",
+        "rollout status deployment/web --timeout=5m",
+        "rollout status deployment web",
+        "wait --for=condition=complete job/migrate --token=secret99",
+        "rollout status deployment/web --token secret99",
+    ],
+)
+def test_the_arguments_of_kubectl(command: str) -> None:
+    """The arguments of kubectl get the same message as the whole command, as one text and as several."""
+    assert told(command) == told(f"kubectl {command}")
+    assert told(*command.split()) == told("kubectl", *command.split())
+
+
+@pytest.mark.parametrize(
+    "text", ["job/migrate --for=condition=complete", "deploy/web --timeout=5m", "pods -l app=web"]
+)
+def test_an_object_with_options_of_kubectl(text: str) -> None:
+    """The message about an object does not mask the options that its translation needs."""
+    assert told(text) == told(f"kubectl wait {text}")
+    assert "secret99" not in told(f"{text} --token=secret99")
+
+
+def test_options_before_the_verb_of_kubectl() -> None:
+    """The arguments of kubectl may start with its options."""
+    assert told("-n", "shop", "rollout", "status", "deploy/web").endswith("kube://shop/deploy/web")
+
+
+def test_a_host_named_wait() -> None:
+    """The word `wait` before other targets is not a command of kubectl."""
+    assert "kubectl" not in told("wait", "http://api/healthz", "--format=json")

@@ -63,6 +63,10 @@ _OF_WAIT4X = {"http": "http", "tcp": ""}
 _OF_K8S_WAIT_FOR = tuple(
     kind + ending for kind in ("job", "pod", "service") for ending in ("", "-we", "-wr")
 )
+# The arguments of kubectl, whose image also runs the program. `wait` alone may be the name of a host.
+_OF_KUBECTL = re.compile(
+    r"(?:-\S+ (?:[^\s-]\S* )?)*(?:rollout status |wait (?:\w+/\w|(?:.* )?'?--for[= ]))"
+)
 _OWNERS = {
     **dict.fromkeys(_OF_WAIT4X, "wait4x"),
     **dict.fromkeys(_OF_K8S_WAIT_FOR, "k8s-wait-for"),
@@ -505,6 +509,8 @@ def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str], st
     if words and words[0][:1] == "-" and any(word.partition("=")[0] == "-wait" for word in words):
         # Somebody has replaced only the name of the program, or its image.
         return recognized(["dockerize", *words], text and f"dockerize {text}")
+    if _OF_KUBECTL.match(shlex.join(words)):
+        return recognized(["kubectl", *words], text and f"kubectl {text}")
     # `exec` runs the command after it, unless it only opens a file: `exec 3<>/dev/tcp/db/5432`.
     if len(words) > 1 and words[0] == "exec" and not re.match(r"\d*[<>]", words[1]):
         words = words[1:]
@@ -534,6 +540,10 @@ def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str], st
         known = tool in (*TOOLS, "kubectl") or name in _OWNERS or limits
         if (known and (options or name not in _HOSTS)) or (name, *words[1:2]) in _OF_APPLICATIONS:
             return label, [], _blocking_part(error, text or " ".join(words))
+    if " -" in text and "#" not in text:
+        # The text may be only the end of kubectl's command, such as `deploy/web --timeout=5m`.
+        with suppress(ValueError):
+            return "kubectl", checked(_kubectl(words)), ""
     # People also write `db 5432` and `db:5432 -t 30`, without a program. In `--timeout 30`, the number is our own.
     pairs = zip(("", *words), words, strict=False)
     if name != "sleep" and any(
