@@ -333,6 +333,8 @@ def read_words(
                 right = f"{program} --help lists all options"
                 # In `-pSECRET`, the value follows the letter.
                 shown = shown if word.startswith("--") else word[:2] + "***" * (len(word) > 2)
+            shown, space, _ = shown.partition(" ")
+            shown += " ***" * bool(space)
             mistakes.append(Mistake(mask(shown), "unknown option", right, where))
             # The next word may be the value of the option, such as a password. Messages must not show it.
             if not equals and place < len(words) and not words[place].startswith("-"):

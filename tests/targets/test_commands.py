@@ -1076,3 +1076,8 @@ def test_options_before_the_verb_of_kubectl() -> None:
 def test_a_host_named_wait() -> None:
     """The word `wait` before other targets is not a command of kubectl."""
     assert "kubectl" not in told("wait", "http://api/healthz", "--format=json")
+
+
+def test_an_unknown_option_with_its_value_in_one_text() -> None:
+    """The message about an unknown option does not show a value that follows it after a space."""
+    assert "'--token ***'" in told("--token secret99 rollout status deploy/web")
