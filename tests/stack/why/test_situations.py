@@ -1694,3 +1694,27 @@ def test_a_name_that_may_be_meant_for_the_cluster(host: str, words: str, cause: 
     snapshot = waiting_for_api(f"{host}:80: no address [{cause}]")
     assert first_line(snapshot, "web").startswith(f"web is not up: {host}:80{words}")
     assert ("write api.shop.svc in" in snapshot.text("web")) == ("lacks" in words)
+
+
+@pytest.mark.parametrize(
+    ("log", "port", "is_server"),
+    [
+        ("The proxy has started successfully and is ready for new connections!", 0, True),
+        ("Listening on 127.0.0.1:5432", 0, True),
+        ("", 5432, True),
+        ("", 0, False),
+        ("The database is ready", 0, False),
+        ("Listening on :9090\napplying migration 17", 0, False),
+        ("applying migration 17", 80, False),
+    ],
+)
+def test_an_init_container_that_is_a_server(log: str, port: int, is_server: bool) -> None:
+    """A sidecar without `restartPolicy: Always` never ends. A long migration is not broken."""
+    snapshot = with_log(waiting_for_api("api:80"), "web", log)
+    spec = snapshot.one("Pod", "web")["spec"]
+    spec["containers"][0]["ports"] = [{"containerPort": 80}]
+    ports = [{"containerPort": port}] if port else []
+    spec["initContainers"] = [{"name": "precheck", "image": "other", "ports": ports}]
+    text = snapshot.text("web")
+    assert text.startswith("Nothing is broken") != is_server
+    assert ("give it restartPolicy: Always in deployment/web" in text) == is_server

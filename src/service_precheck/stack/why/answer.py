@@ -21,7 +21,7 @@ KINDS = {
     "scheduling": "No node fits the pod",
     "rejected": "Kubernetes refuses to create the pod, for example because of a quota",
     "image": "The image cannot be pulled",
-    "container": "The kubelet cannot create the container, or its command or hook cannot run",
+    "container": "The kubelet cannot create the container, its command or hook cannot run, or an init container seems to be a server",
     "crash": "The container keeps exiting, or has run out of memory",
     "probe": "A readiness, liveness or startup probe fails",
     "outdated": "A StatefulSet or DaemonSet has a new template or serviceName, but does not replace its broken pod",

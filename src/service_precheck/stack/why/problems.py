@@ -21,6 +21,11 @@ if TYPE_CHECKING:
 # If a container has ended for one of these reasons, its log does not explain why.
 WITHOUT_WORDS = ("OOMKilled", "StartError", "ContainerCannotRun")
 _WRONG_PROBE = re.compile(r"statuscode: 4|executable file not found|: not found")
+# "The database is ready" is not enough, because a migration may log it before it starts.
+_SERVES = re.compile(
+    r"(?i)\b(?:listening|listens|serving \w+) (?:on|at)\b|\bready (?:for|to \w+) (?:\w+ )?(?:connections|requests)"
+    r"|\b(?:proxy|agent|sidecar) is ready\W*$"
+)
 _SIGNALS = {137: "SIGKILL", 139: "SIGSEGV", 143: "SIGTERM"}
 # The runtime logs `exec PATH: ERROR` if it has found the command's file, but the kernel cannot run it.
 _EXEC_ERRORS = {
@@ -235,7 +240,7 @@ class Problems(Explainer):
         return self._step(words, cause, message, _probe_command(container, probe), *quotes)
 
     def busy(self, container: Container) -> Step:
-        """Explain that an init container or a job is still at work."""
+        """Explain that an init container or a job is still at work, or that it will probably never end."""
         quotes = container.quoted(
             last_words(self._cluster.requests.log(container, spare=True))[-1:]
         )
@@ -247,13 +252,26 @@ class Problems(Explainer):
             command=self._logs(container, "--follow"),
         )
         words = f"is still at work{self._which(container)}"
-        if done := [one for one in self._pod.main if one.has_succeeded and not one.is_gate]:
+        if container.must_end and (server := self._server(container, quotes)):
+            words, cause = f"has run for {runs}{self._which(container)}", server
+        elif done := [one for one in self._pod.main if one.has_succeeded and not one.is_gate]:
             last = max(done, key=lambda one: time_of(one.end, "finishedAt"))
             words = (
                 f"still runs{self._which(container)}, but its container {last.name} has finished"
             )
             cause = self._kept_open(last) or cause
         return self._step(f"{words}{'; its log ends with' if quotes else ''}", cause, *quotes)
+
+    def _server(self, container: Container, quotes: tuple[str, ...]) -> Cause | None:
+        """Return the cause if an init container has a port of its own, or its last line is that of a server."""
+        # A migration may have a copy of the application's ports, but a sidecar cannot share them.
+        taken = {x.get("containerPort") for one in self._pod.main for x in parts(one.spec, "ports")}
+        ports = {one.get("containerPort") for one in parts(container.spec, "ports")}
+        if ports <= taken and not any(map(_SERVES.search, quotes)):
+            return None
+        sentence = f"the init container {container.name} of {self._name} seems to be a server, so it may never end"
+        advice = f"if it is a sidecar, give it restartPolicy: Always in {self._workload}"
+        return self._cause("container", sentence, advice, self._logs(container))
 
     def _kept_open(self, last: Container) -> Cause | None:
         """Return the cause if other containers of a job still run long after `last` has finished."""
