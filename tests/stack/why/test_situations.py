@@ -1718,3 +1718,32 @@ def test_an_init_container_that_is_a_server(log: str, port: int, is_server: bool
     text = snapshot.text("web")
     assert text.startswith("Nothing is broken") != is_server
     assert ("give it restartPolicy: Always in deployment/web" in text) == is_server
+
+
+@pytest.mark.parametrize(
+    ("strategy", "is_old", "setting"),
+    [
+        ({"rollingUpdate": {"partition": 1}}, True, "partition: 1"),
+        ({"type": "OnDelete"}, True, "the update strategy OnDelete"),
+        ({"rollingUpdate": {"partition": 1}}, False, ""),
+        ({"type": "OnDelete"}, False, ""),
+        ({"rollingUpdate": {"partition": 0}}, True, ""),
+    ],
+)
+def test_a_wrong_answer_from_a_pod_that_stays_old(
+    strategy: Json, is_old: bool, setting: str
+) -> None:
+    """The template may have the page, although the update strategy keeps it from the pod."""
+    snapshot = waiting_for_api("http://api/v2: GET /v2 returned 404 Not Found [missing-object]")
+    owner, pod = snapshot.one("Deployment", "api"), snapshot.one("Pod", "api")["metadata"]
+    owner["kind"], owner["spec"]["updateStrategy"] = "StatefulSet", strategy
+    owner["status"]["updateRevision"] = "api-2"
+    pod.update(
+        name="api-0", ownerReferences=[{"kind": "StatefulSet", "name": "api", "controller": True}]
+    )
+    del pod["labels"]["pod-template-hash"]
+    pod["labels"]["controller-revision-hash"] = "api-1" if is_old else "api-2"
+    text = snapshot.text("web")
+    answer = f"web is not up: api-0 runs an old revision, because the StatefulSet api has {setting}"
+    assert text.startswith(answer) == bool(setting)
+    assert "404 Not Found" in text

@@ -24,7 +24,7 @@ KINDS = {
     "container": "The kubelet cannot create the container, its command or hook cannot run, or an init container seems to be a server",
     "crash": "The container keeps exiting, or has run out of memory",
     "probe": "A readiness, liveness or startup probe fails",
-    "outdated": "A StatefulSet or DaemonSet has a new template or serviceName, but does not replace its broken pod",
+    "outdated": "A StatefulSet or DaemonSet has a new template or serviceName, but does not replace a pod that is broken or gives the wrong answer",
     "node": "The node is lost, or the pod is stuck in Terminating",
     "job": "A Job has failed, or keeps running after one of its containers has finished",
     "off": "The workload is scaled to zero, suspended or paused",

@@ -256,6 +256,30 @@ def _old_subdomain(cluster: Cluster, service: Service, name: str) -> Cause | Non
     return None
 
 
+def kept_old(cluster: Cluster, pods: list[Pod]) -> Cause | None:
+    """Return the cause if a StatefulSet's update strategy keeps all of these pods on an old template."""
+    owner = cluster.subject(pods[0]).workload
+    newest = text(owner.thing, "status", "updateRevision")
+    strategy = part(owner.thing, "spec", "updateStrategy")
+    if text(strategy, "type") == "OnDelete":
+        kept, setting = owner.pods, "the update strategy OnDelete"
+        names = " ".join(sorted(pod.name for pod in pods))
+        remedy = f"run {cluster.command(owner.namespace, f'delete pod {names}')}"
+    else:
+        partition = number(strategy, "rollingUpdate", "partition")
+        kept, setting = owner.pods[:partition], f"partition: {partition}"
+        remedy = f"lower the partition in {owner}"
+    if not newest or any(pod.name not in kept or pod.revision == newest for pod in pods):
+        return None
+    who = f"{pods[0].name} runs" if len(pods) == 1 else f"{len(pods)} pods run"
+    sentence = (
+        f"{who} an old revision, because the StatefulSet {cluster.called(owner)} has {setting}"
+    )
+    command = cluster.command(owner.namespace, "get pods -L controller-revision-hash")
+    advice = f"if the client needs the revision {newest}, {remedy}; otherwise check its request"
+    return Cause("outdated", sentence, (owner,), command, advice)
+
+
 def outdated(cluster: Cluster, pod: Pod, sentence: str, what: str) -> Cause:
     """Return the cause that only a replacement of a pod gets the new `what` of its StatefulSet."""
     command = cluster.command(pod.namespace, f"describe pod {pod.name}")

@@ -217,7 +217,7 @@ class Symptoms:
         if cause == "connect-timeout":
             return self._policy(target.where(), pod)
         if cause in WRONG_ANSWERS and target.scheme.name.startswith("http"):
-            return self._unfinished_rollout(service)
+            return services.kept_old(cluster, pods) or self._unfinished_rollout(service)
         if not target.port or cause not in ("", "refused"):
             return None
         server, port = cluster.subject(pod), services.target_port(service, target.port)
@@ -237,8 +237,9 @@ class Symptoms:
         is_refused = cause or (len(unprobed) == len(pod.main) and self._container.only_connects)
         if not is_refused and self._container.uses_http:
             # Many loops print no status. Unless the connection fails, the answer must be wrong.
-            log = cluster.requests.log(self._container)
-            return None if fails_to_connect(log) else self._unfinished_rollout(service)
+            if fails_to_connect(cluster.requests.log(self._container)):
+                return None
+            return services.kept_old(cluster, pods) or self._unfinished_rollout(service)
         if not is_refused or not deaf:
             return None
         return self._unfinished_rollout(service) or not_listening(cluster, deaf[0], port, service)
