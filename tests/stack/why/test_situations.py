@@ -1747,3 +1747,19 @@ def test_a_wrong_answer_from_a_pod_that_stays_old(
     answer = f"web is not up: api-0 runs an old revision, because the StatefulSet api has {setting}"
     assert text.startswith(answer) == bool(setting)
     assert "404 Not Found" in text
+
+
+@pytest.mark.parametrize(
+    ("host", "cause", "blamed"),
+    [
+        ("10.96.50.80", "name-not-found", True),
+        ("erp.example.org", "name-not-found", False),
+        ("10.96.50.80", "refused", False),
+    ],
+)
+def test_an_alias_for_an_address(host: str, cause: str, blamed: bool) -> None:
+    """An IP address in `externalName` is the cause, unless the name has resolved all the same."""
+    snapshot = waiting_for_api(f"api:80: no connection [{cause}]")
+    snapshot.one("Service", "api")["spec"] = {"type": "ExternalName", "externalName": host}
+    reason = f"the externalName of the service api must be a DNS name, but is the IP address {host}"
+    assert (first_line(snapshot, "web") == f"web is not up: {reason}.") == blamed

@@ -11,6 +11,7 @@ from dataclasses import replace
 
 from ...errors import for_shell
 from ...kubernetes.objects import number, part, parts, text
+from ...net import is_address
 from ...protocols.kube.options import Spec
 from ...targets.groups import leaves
 from .. import containers
@@ -337,6 +338,10 @@ class Symptoms:
             other = service.external_name
             what = f"another name for {other}" if other else "a service without a selector"
             command = cluster.command(service.namespace, f"describe service {service.name}")
+            if cause in ("", *NO_NAME) and is_address(other.removesuffix(".")):
+                sentence = f"the externalName of the service {cluster.called(service)} must be a DNS name, but is the IP address {other}"
+                advice = "then write a DNS name, or use a Service without a selector and put the address in an EndpointSlice"
+                return Cause("lookup", sentence, (service,), command, advice)
             return Cause("outside", f"{name}, {what}, {meaning}", (service,), command)
         if place and not cluster.requests.can_read(place.namespace):
             who = (
