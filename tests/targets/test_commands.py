@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import itertools
+import json
 import re
 import shlex
 import subprocess
@@ -542,6 +544,9 @@ until kubectl get pod web | grep Running; do sleep 1; done
 while kubectl get secret tls; do sleep 1; done
 kubectl get secret tls --watch
 wait-for-it a:1; nc -z b 2
+until test -e /\\$APP; do sleep 1; done
+until test -e /$'lock'; do sleep 1; done
+until test -e /"$"APP; do sleep 1; done
 wait-for-it a:1 -t 5; wait-for-it b:2 -t 60
 wait-for-it a:1 -- ./migrate; wait-for-it b:2
 wait-for-port 80; wait-for-port --state free 80
@@ -1081,3 +1086,62 @@ def test_a_host_named_wait() -> None:
 def test_an_unknown_option_with_its_value_in_one_text() -> None:
     """The message about an unknown option does not show a value that follows it after a space."""
     assert "'--token ***'" in told("--token secret99 rollout status deploy/web")
+
+
+LOOP = "until nc -z {} 1; do sleep 1; done"
+WAITS = (
+    *(LOOP, "wait-for-it {}:1", "kubectl wait --for=condition=complete job/{}"),
+    *(f'timeout 60 sh -c "{LOOP}"', "for i in 1 2; do ./check {}; done"),
+)
+# The gate translates two loops with one of these texts between them.
+JOINTS = (
+    *(
+        "; ",
+        " && ",
+        "\n",
+        "\r\n",
+        " &&\n",
+        " && \\\n",
+        " && \\\r\n  ",
+        " # first\n",
+        "\n# next\r\n",
+    ),
+    *("; echo ${X// #/}; ", '; echo "a\n#b" ";" c; ', '; echo "$(date +" #")"; '),
+)
+ODD_JOINTS = (" -- ", " ", " & ", " |\n", "; ./x; ", "; echo ${X:-${Y} #}; ", "; echo `x #`; ")
+
+
+def wrapped(script: str) -> list[list[str]]:
+    """Return several lists of arguments that run a script."""
+    quoted = shlex.quote(script), '"' + re.sub(r'["\\]', r"\\\g<0>", script) + '"'
+    texts = (script, json.dumps(["sh", "-c", script]), *(f"sh -c {one}" for one in quoted))
+    return [["sh", "-c", script], *([text] for text in texts)]
+
+
+@pytest.mark.parametrize("joint", JOINTS + ODD_JOINTS)
+def test_a_translation_has_every_wait(joint: str) -> None:
+    """However a script joins and wraps its waits, the message names all hosts or shows no target."""
+    starts = (LOOP, "wait-for-it {}:1", "dockerize -wait tcp://{}:1")
+    for waits in (*itertools.product(starts, WAITS), *((LOOP, LOOP, one) for one in WAITS)):
+        hosts = [f"host{at}" for at in range(len(waits))]
+        script = joint.join(map(str.format, waits, hosts))
+        for arguments in wrapped(script + "\nexec ./start" * (waits[0] == LOOP)):
+            message = told(*arguments)
+            right = message.partition("; write ")[2] * message.startswith("this is written for")
+            if right or (joint in JOINTS and set(waits) == {LOOP}):
+                assert all(host in right for host in hosts), arguments
+
+
+def test_a_loop_after_two_hyphens() -> None:
+    """A loop is not the application of another tool. But the gate's own command may contain one."""
+    command = ["--", "sh", "-c", LOOP.format("b")]
+    assert "a later command that may also wait" in told("wait-for-it", "a:1", *command)
+    understand(["mysql", *command], {})
+
+
+@pytest.mark.parametrize("space", ["\n", "\r\n  ", " \\\n  "])
+def test_a_line_break_after_a_pipe(space: str) -> None:
+    """The pipe continues on the next line, and its grep needs the same input as on one line."""
+    for arguments in wrapped(f"redis-cli -h a ping |{space}grep PONG"):
+        assert told(*arguments).endswith("; write redis://a")
+    assert "this use of grep" in told(f"redis-cli -h a ping >/dev/null |{space}grep PONG")

@@ -105,6 +105,9 @@ _HOSTS = (
     *("ping", "temporal"),
 )
 
+# Words that may start a wait. A shell only runs other commands, and an application may have a host as its argument.
+_MAY_WAIT = {*TOOLS, "k8s-wait-for", "kubectl", "for", "until", "while"} - {"[", "sh", *_HOSTS}
+
 # Nobody passes longer commands to the gate. The patterns below would take long to search in them.
 _MOST_WORDS, _LONGEST = 500, 4096
 # An argument that contains a secret, or that comes before one.
@@ -117,10 +120,16 @@ _HARMLESS_PARAMETERS = frozenset(
         *("?perfstandbyok", "?sealedcode", "?standbycode", "?standbyok", "?uninitcode"),
     )
 )
+# A text in quotes, or a character after a backslash. In double quotes, `$(...)` may have quotes of its own.
+_QUOTED = r"""'[^']*'|"(?:\\.|\$\([^()]*\)|(?!\$\([^()]*\))[^"\\])*"|\\(?:\r\n|.)"""
+# In quotes, spaces and operators are plain text. Unicode reserves their replacements for a program's internal use.
+_SYNTAX = " \t\r\n;&|()<>"
+_HIDE = {ord(sign): code for code, sign in enumerate(_SYNTAX, 0xFDD0)}
+_REVEAL = {code: sign for sign, code in _HIDE.items()}
 # A comment, or a word with its quotes. A `#` within a word does not start a comment. Nor does the one in
 # `mongo #timeout=5s`, which is a target with a space before its option.
 _COMMENT = re.compile(
-    r"""#[^\n]*|((?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s;&|]| #[a-z-]+=)+)""", re.DOTALL
+    rf"#[^\n]*|((?:{_QUOTED}|`[^`]*`|\$\{{[^{{}}]*\}}|[^\s;&|]| #[a-z-]+=)+)", re.DOTALL
 )
 # A backslash at the end of a line, or a part of a word that the shell keeps as it is.
 _CONTINUATION = re.compile(r"\\\r?\n|('[^']*'|\\.)")
@@ -152,24 +161,28 @@ _OWN_NAMESPACE = re.compile(
 _LATER_LOOP = re.compile(r"""(?:'[^']*'|"[^"]*"|[^'"#])*[;&\n][ \t]*(?:until|while)\s""")
 # A condition in parentheses: `until (nc -z db 5432)`.
 _SUBSHELL = re.compile(r"\b(until|while !) ?\(([^()]*)\)")
-# A text in quotes, a redirection that only hides or moves messages, or the sign of another redirection.
+# A redirection that only hides or moves messages.
 _REDIRECTION = re.compile(
-    r"""('[^']*'|"[^"]*")"""
-    r"|(?:(?:\s\d|\s?&)?(?:>>?|<)\s*(?:&[12]|/dev/null)|(?<!\s\d)>&\s*/dev/null)(?![^\s;|&)])"
-    r"|([<>])"
+    r"(?:(?:\s\d|\s?&)?(?:>>?|<)\s*(?:&[12]|/dev/null)|(?<!\s\d)>&\s*/dev/null)(?![^\s;|&)])"
 )
+# A `$` that would look like a variable without its backslash or quotes, or a `${` whose end is hard to find.
+_ODD_DOLLAR = re.compile(r"""\\\$|\$['"\\]+[\w{(]|\$\{[^}]*[{'"\\]""")
 # Parts of a script that lose their meaning when we split it into words: a `$` in single quotes, unless another shell
 # gets it, several spaces in the pattern of grep, and error messages that grep searches for more than a status.
 _LITERAL_DOLLAR = re.compile(r"""-\w*c +'[^']*'|"[^"]*"|('[^']*\$[\w{][^']*')|'[^']*'""")
-_ODD_GREP = re.compile(r"""grep[^;|&\n'"]*['"][^'"]*(?:  |\t)|2>&1 ?\| ?grep(?![^;|&]*\b\d{3}\b)""")
+_ODD_GREP = re.compile(
+    r"""grep[^;|&\n'"]*['"][^'"]*(?:  |\t)|2>&1\s*\|\s*grep(?![^;|&]*\b\d{3}\b)"""
+)
 # Pipes in which grep gets nothing to search: the output is discarded, or wget's headers go to standard error.
 _BLIND_GREP = re.compile(
-    r"(?:(?<![2>])>[>&]? ?/dev/null|wget(?=[^;|]* -(?:\w*S|-server))(?![^;|]*2>&1))[^;|\n]*\| ?grep"
+    r"(?:(?<![2>])>[>&]? ?/dev/null|wget(?=[^;|]* -(?:\w*S|-server))(?![^;|]*2>&1))[^;|\n]*\|\s*grep"
 )
 # Pipes in which grep also gets the log of curl or wget. Only that of `wget -S` has a translation: the status.
 _GREP_IN_LOG = re.compile(r"(?:curl|wget(?![^;|]* -(?:\w*S|-server)))(?=[^;|]*2>&1)[^;|]*\|\s*grep")
 # Commands that change nothing and always succeed.
-_IDLE = re.compile(r"(?:echo|printf)(?: .*)?|date(?: \+.*)?|:|true|set(?: -[euxo]+| pipefail)+")
+_IDLE = re.compile(
+    r"(?:echo|printf)(?: .*)?|date(?: \+.*)?|:|true|set(?: -[euxo]+| pipefail)+", re.DOTALL
+)
 # Patterns for the text before a variable, and the values that the variable may have there. The first match counts.
 _STAND_INS = (
     (r"^|^not\(", ("x", "https://x", "postgresql://x")),
@@ -301,7 +314,7 @@ def _chain(first: Sequence[str], command: Sequence[str]) -> list[str]:
     """Translate `FIRST -- COMMAND`, where the command may wait for more targets."""
     targets = _translate(first)
     if not command or _tool(command[0]) not in _WAITERS:
-        return [*targets, COMMAND]
+        return [*targets, *application(command)]
     more = _translate(command)
     limits = [[word for word in part if word.startswith("--timeout")] for part in (targets, more)]
     if limits[0] != limits[1]:
@@ -310,11 +323,27 @@ def _chain(first: Sequence[str], command: Sequence[str]) -> list[str]:
     return list(dict.fromkeys((*targets, *more)))
 
 
+def application(words: Sequence[str]) -> list[str]:
+    """Translate the words after the last wait. Raises Unknown if they may contain another wait."""
+    if _may_wait(words):
+        raise Unknown("a later command that may also wait")
+    return [COMMAND]
+
+
+def _may_wait(words: Sequence[str]) -> bool:
+    """Return True if the words, or a script in one of them, contain a loop or a tool that we know."""
+    text = re.sub(r"""['"\\]""", "", " ".join(words))
+    return "/dev/tcp/" in text or not _MAY_WAIT.isdisjoint(
+        map(_tool, re.split(r"[\s;&|()`]", text))
+    )
+
+
 def without_application(words: Sequence[str]) -> Sequence[str]:
-    """Return the words up to the `--` that starts the application, and not another tool that waits."""
+    """Return the words up to the `--` that starts the application, and not another wait."""
     for at, word in enumerate(words[:-1], 1):
         if word == "--" and _tool(words[at]) not in _WAITERS:
-            return words[:at]
+            is_chain = any(_tool(one) in _WAITERS for one in words[:at]) and _may_wait(words[at:])
+            return words if is_chain else words[:at]
     return words
 
 
@@ -377,7 +406,8 @@ def translate_script(text: str) -> list[str]:
             raise Unknown(f"{_named(words[0])} after a loop")
     if len(loops) > 1:
         _check_simultaneous(targets)
-    return [*targets, *([COMMAND] if commands else [])]
+    rest = [word for _, words in commands for word in words]
+    return [*targets, *(application(rest) if rest else [])]
 
 
 def _check_simultaneous(targets: Sequence[str]) -> None:
@@ -399,15 +429,22 @@ def _commands(text: str) -> list[tuple[str, list[str]]]:
         raise Unknown("this use of grep")
     if any(_LITERAL_DOLLAR.findall(text)):
         raise Unknown("a $ in single quotes")
-    # The patterns would take long to search in many spaces.
+    if _ODD_DOLLAR.search(text):
+        raise Unknown("this use of $")
+    # The patterns below must not change a text in quotes, which may be the script of another shell.
+    text = re.sub(_QUOTED, _hidden, VARIABLE.sub(r"${\1\2\3}", text), flags=re.DOTALL)
+    # They would take long to search in many spaces. After `&&` or `|`, a line break does not end a command.
     text = re.sub(r"\s+", lambda spaces: "\n" if "\n" in spaces[0] else " ", text)
+    text = re.sub(r"(&&|\|)\n", r"\1 ", text).replace("\n", ";")
     text = _EXIT.sub("", _OWN_NAMESPACE.sub(r"\1", text))
     # The folder shows `_is_idle` that `echo hello >/dev/tcp/db/5432` is not only a message.
     text = _ZOOKEEPER.sub(r"zkCli -server \1:\2", _CONNECTION.sub(r" /dev/tcp/nc \1 \2", text))
     text = _COMPARISON.sub(_with_grep, text)
     text = re.sub(r"\bwhile\s+(\[\[?|test)\s+!", r"while ! \1", text)
-    text = _REDIRECTION.sub(_without_redirection, text).replace("&&\n", "&& ")
-    text = _SUBSHELL.sub(r"\1 \2 ", VARIABLE.sub(r"${\1\2\3}", text.replace("\n", ";")))
+    text = _SUBSHELL.sub(r"\1 \2 ", _REDIRECTION.sub("", text))
+    if re.search("[<>]", text):
+        # The gate neither reads nor writes this file.
+        raise Unknown("a redirection from or to a file")
     lexer = shlex.shlex(text, posix=True, punctuation_chars=";&|()")
     lexer.whitespace_split = True
     lexer.commenters = ""
@@ -420,15 +457,13 @@ def _commands(text: str) -> list[tuple[str, list[str]]]:
                 "parentheses or $(...)" if {*"()"} & {*word} else f"the operator {word[:2]}"
             )
         else:
-            commands[-1][1].append(word)
+            commands[-1][1].append(word.translate(_REVEAL))
     return [(before, words) for before, words in commands if words]
 
 
-def _without_redirection(found: re.Match[str]) -> str:
-    if found[2]:
-        # The gate neither reads nor writes this file.
-        raise Unknown("a redirection from or to a file")
-    return found[1] or ""
+def _hidden(quoted: re.Match[str]) -> str:
+    """Return a text in quotes with its spaces and operators replaced, unless it is one command: `"$(curl URL)"`."""
+    return quoted[0] if re.fullmatch(r'"\$\([^()]*\)"', quoted[0]) else quoted[0].translate(_HIDE)
 
 
 def _is_idle(words: Sequence[str]) -> bool:

@@ -349,9 +349,11 @@ def _wait_for_it(line: Line) -> list[str]:
 
 
 def _dockerize(line: Line) -> list[str]:
+    from .commands import application
+
     command = line.words()
     line.drop(*command)
-    return [*line.all("wait"), *([COMMAND] if command else [])]
+    return [*line.all("wait"), *(application(command) if command else [])]
 
 
 def _postgresql(line: Line, path: str = "") -> str:
