@@ -287,6 +287,9 @@ def _translate_arguments(tool: str, rest: list[str], grep: str) -> list[str]:
         line.ignore("grep")
     limit = time_limit(line.get("timeout", "0")) if tool in _WAITERS else []
     targets = function(line)
+    if COMMAND in targets:
+        at = targets.index(COMMAND)
+        targets[at:] = _application(targets[at + 1 :])
     line.check(targets)
     return [*limit, *targets]
 
@@ -314,7 +317,7 @@ def _chain(first: Sequence[str], command: Sequence[str]) -> list[str]:
     """Translate `FIRST -- COMMAND`, where the command may wait for more targets."""
     targets = _translate(first)
     if not command or _tool(command[0]) not in _WAITERS:
-        return [*targets, *application(command)]
+        return [*targets, *_application(command)]
     more = _translate(command)
     limits = [[word for word in part if word.startswith("--timeout")] for part in (targets, more)]
     if limits[0] != limits[1]:
@@ -323,7 +326,7 @@ def _chain(first: Sequence[str], command: Sequence[str]) -> list[str]:
     return list(dict.fromkeys((*targets, *more)))
 
 
-def application(words: Sequence[str]) -> list[str]:
+def _application(words: Sequence[str]) -> list[str]:
     """Translate the words after the last wait. Raises Unknown if they may contain another wait."""
     if _may_wait(words):
         raise Unknown("a later command that may also wait")
@@ -407,7 +410,7 @@ def translate_script(text: str) -> list[str]:
     if len(loops) > 1:
         _check_simultaneous(targets)
     rest = [word for _, words in commands for word in words]
-    return [*targets, *(application(rest) if rest else [])]
+    return [*targets, *(_application(rest) if rest else [])]
 
 
 def _check_simultaneous(targets: Sequence[str]) -> None:

@@ -349,11 +349,10 @@ def _wait_for_it(line: Line) -> list[str]:
 
 
 def _dockerize(line: Line) -> list[str]:
-    from .commands import application
-
+    """Translate `dockerize`. Return the words of its application, too, after `COMMAND`."""
     command = line.words()
     line.drop(*command)
-    return [*line.all("wait"), *(application(command) if command else [])]
+    return [*line.all("wait"), *([COMMAND, *command] if command else [])]
 
 
 def _postgresql(line: Line, path: str = "") -> str:
