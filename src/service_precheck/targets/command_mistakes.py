@@ -7,11 +7,11 @@ from __future__ import annotations
 
 import json
 import re
-import shlex
 
 from ..errors import Masked, Mistake, suggestion
 from . import FLAG
-from .commands import MIGRATION, checked, recognized, without_application, without_comments
+from .commands import LONGEST, MIGRATION, checked, recognized, without_application
+from .shell import split
 from .tools import COMMAND
 
 TYPE_CHECKING = False
@@ -75,9 +75,9 @@ def explain_arguments(arguments: Sequence[str], options: Mapping[str, Option]) -
             break
         start += 1 if equals or options[name].kind is FLAG else 2
     # A shell splits `WAIT_HOSTS=a:1, b:2` into two arguments. Compose files have `WAIT_HOSTS: a:1`.
-    split = re.match(r"(\w+)(?:=|: )([^ ,]*(?: *, *[^ ,]*)*)", " ".join(arguments[start:]))
-    if split and split[1] in _VARIABLES and " " in split[0] and "JSON" not in split[1]:
-        return explain_variables({split[1]: split[2].strip("\"'")})
+    found = re.match(r"(\w+)(?:=|: )([^ ,]*(?: *, *[^ ,]*)*)", " ".join(arguments[start:]))
+    if found and found[1] in _VARIABLES and " " in found[0] and "JSON" not in found[1]:
+        return explain_variables({found[1]: found[2].strip("\"'")})
     tool, translation, part = recognized(arguments[start:])
     if not tool:
         return None
@@ -108,17 +108,18 @@ def explain_command(text: str) -> Mistake | None:
     """Return a mistake if the text of a target is the command of another tool."""
     if mistake := explain_variables(dict([text.split("=", 1)]) if "=" in text else {}):
         return mistake
-    text = without_comments(_without_brackets(text))
-    try:
-        tool, translation, part = recognized(shlex.split(text), text)
-    except ValueError:
+    text = _without_brackets(text)
+    # `mongo #timeout=5s` is a target with a space before its option, not a command with a comment.
+    if len(text) > LONGEST or re.fullmatch(r"[^\s#]+ #[a-z-]+=.*", text):
         return None
+    words = split(text)
+    tool, translation, part = recognized(words, text)
     if not tool:
         return _explain_substitution(text)
     limits = [f"#{word[2:].replace(' ', '=')}" for word in translation if word[:9] == "--timeout"]
     targets = [word + "".join(limits) for word in translation if word[:2] != "--"]
     after = f", and end the gate's arguments with {COMMAND}" * (COMMAND in translation)
-    return _mistake(tool, targets, "", after + _remarks(text), part)
+    return _mistake(tool, targets, "", after + _remarks(" ".join(words)), part)
 
 
 def _without_brackets(text: str) -> str:

@@ -1,8 +1,7 @@
 """Translate commands and short scripts, such as `until nc -z db 5432; do sleep 1; done`, into targets.
 
-This module finds the tools in a command, and `tools` translates the arguments of each. Both understand the usual, plain
-forms. They do not parse every shell script, and they show no target unless it does all that the command does.
-`command_mistakes` shows the translations in messages.
+`shell` reads a script, this module finds the tools in it, and `tools` translates the arguments of each. They understand
+the usual, plain forms, and show no target unless it does all that the command does. `command_mistakes` shows the translations in messages.
 
 A translation is a list: the targets, perhaps with `--timeout 30s` and `-- COMMAND` among them.
 """
@@ -12,10 +11,12 @@ from __future__ import annotations
 import re
 import shlex
 from contextlib import suppress
+from itertools import pairwise
 
 from ..errors import OperatorError
 from . import schemes
 from .services import program
+from .shell import ERRORS, OUTPUT, Command, Group, Loop, Step, parse
 from .tools import (
     COMMAND,
     TOOLS,
@@ -31,6 +32,8 @@ from .tools import (
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from .shell import Word
 
 # Other names of the tools in `TOOLS`.
 _SAME_TOOLS = {
@@ -109,7 +112,7 @@ _HOSTS = (
 _MAY_WAIT = {*TOOLS, "k8s-wait-for", "kubectl", "for", "until", "while"} - {"[", "sh", *_HOSTS}
 
 # Nobody passes longer commands to the gate. The patterns below would take long to search in them.
-_MOST_WORDS, _LONGEST = 500, 4096
+_MOST_WORDS, LONGEST = 500, 4096
 # An argument that contains a secret, or that comes before one.
 _SECRET = re.compile(r"(?i)pass|secret|token|://.*@|^-p.")
 # Parameters of the health pages of Elasticsearch and Vault. Their values are not secret, so a
@@ -120,65 +123,24 @@ _HARMLESS_PARAMETERS = frozenset(
         *("?perfstandbyok", "?sealedcode", "?standbycode", "?standbyok", "?uninitcode"),
     )
 )
-# A text in quotes, or a character after a backslash. In double quotes, `$(...)` may have quotes of its own.
-_QUOTED = r"""'[^']*'|"(?:\\.|\$\([^()]*\)|(?!\$\([^()]*\))[^"\\])*"|\\(?:\r\n|.)"""
-# In quotes, spaces and operators are plain text. Unicode reserves their replacements for a program's internal use.
-_SYNTAX = " \t\r\n;&|()<>"
-_HIDE = {ord(sign): code for code, sign in enumerate(_SYNTAX, 0xFDD0)}
-_REVEAL = {code: sign for sign, code in _HIDE.items()}
-# A comment, or a word with its quotes. A `#` within a word does not start a comment. Nor does the one in
-# `mongo #timeout=5s`, which is a target with a space before its option.
-_COMMENT = re.compile(
-    rf"#[^\n]*|((?:{_QUOTED}|`[^`]*`|\$\{{[^{{}}]*\}}|[^\s;&|]| #[a-z-]+=)+)", re.DOTALL
-)
-# A backslash at the end of a line, or a part of a word that the shell keeps as it is.
-_CONTINUATION = re.compile(r"\\\r?\n|('[^']*'|\\.)")
 _ASSIGNMENT = re.compile(r"(\w+)=(.*)", re.DOTALL)
 # Passwords before a command, which its translation can use. Other variables may change what it checks.
 _PASSWORDS = ("AWS_SECRET_ACCESS_KEY=", "PGPASSWORD=")
 # What tools print if they succeed.
 _ANSWERS = {"grpc_health_probe": "SERVING", "redis-cli": "PONG", "zkServer": "imok"}
-# Bash opens a connection for `</dev/tcp/db/5432`.
-_CONNECTION = re.compile(
-    r"(?:\(\s*)?(?:echo|:|cat|exec \d)?\s*(?:<\s*/dev/null)?\s*[<>]+\s*"
-    r"/dev/tcp/([^/\s]+)/([^\s;)'\"]+)(?:\s*\))?"
-)
+# Commands that only make Bash open the connection in `</dev/tcp/db/5432`.
+_CONNECTS = re.compile(r"(timeout \S+ )?(?:echo|:|cat|exec|true)? ?")
 # ZooKeeper answers `imok` if somebody sends it `ruok`.
-_ZOOKEEPER = re.compile(r"echo\s+\W?ruok\W?\s*\|\s*nc(?: -[vN]| -[qw] ?\d+)* ([^\s-]\S*) ([^\s;]+)")
+_ZOOKEEPER = re.compile(r"echo ruok \| nc(?: -[vN]| -[qw] ?\d+)* ([^\s-]\S*) (\S+)")
 # A comparison of a reply: `[ $(curl -o /dev/null -w "%{http_code}" URL) = 200 ]` or `[ $(redis-cli ping) = PONG ]`.
 _COMPARISON = re.compile(
-    r"(until|while)?\s*\[+\s*[\"']?\$\((curl\s[^()]*|(?:redis|valkey)-cli\s[^()<>;&|]*(?:2> ?/dev/null)?)\)[\"']?"
-    r"\s*(-eq|-ne|==?|!=)\s*[\"']?(\d{3}|PONG)[\"']?\s*\]+"
+    r"(?:\[\[?|test) \$\((.*)\) (-eq|-ne|==?|!=) (\d{3}|PONG)(?: \]\]?)?", re.DOTALL
 )
-# What people write after the command of a health check.
-_EXIT = re.compile(r"\s*\|\|\s*(?:exit(?:\s+[1-9]\d*)?|false)\s*;?\s*$")
-# The gate looks up a name without a suffix in its own namespace first. Other tools may send the name to the server, or
-# compare it with a certificate.
+# The gate looks up a name without a suffix in its own namespace first. Other tools than nc and nslookup may send the
+# name to the server, or compare it with a certificate.
 _OWN_NAMESPACE = re.compile(
-    r"\b((?:nc|nslookup) [\w .-]+)\.\$\(cat \S+/serviceaccount/namespace\)(?:\.svc(?:\.cluster\.local)?)?"
+    r"(?<=[\w-])\.\$\(cat \S+/serviceaccount/namespace\)(?:\.svc(?:\.cluster\.local)?)?$"
 )
-# A script with a loop after its first command. The loop is neither in quotes nor in an option of a target.
-_LATER_LOOP = re.compile(r"""(?:'[^']*'|"[^"]*"|[^'"#])*[;&\n][ \t]*(?:until|while)\s""")
-# A condition in parentheses: `until (nc -z db 5432)`.
-_SUBSHELL = re.compile(r"\b(until|while !) ?\(([^()]*)\)")
-# A redirection that only hides or moves messages.
-_REDIRECTION = re.compile(
-    r"(?:(?:\s\d|\s?&)?(?:>>?|<)\s*(?:&[12]|/dev/null)|(?<!\s\d)>&\s*/dev/null)(?![^\s;|&)])"
-)
-# A `$` that would look like a variable without its backslash or quotes, or a `${` whose end is hard to find.
-_ODD_DOLLAR = re.compile(r"""\\\$|\$['"\\]+[\w{(]|\$\{[^}]*[{'"\\]""")
-# Parts of a script that lose their meaning when we split it into words: a `$` in single quotes, unless another shell
-# gets it, several spaces in the pattern of grep, and error messages that grep searches for more than a status.
-_LITERAL_DOLLAR = re.compile(r"""-\w*c +'[^']*'|"[^"]*"|('[^']*\$[\w{][^']*')|'[^']*'""")
-_ODD_GREP = re.compile(
-    r"""grep[^;|&\n'"]*['"][^'"]*(?:  |\t)|2>&1\s*\|\s*grep(?![^;|&]*\b\d{3}\b)"""
-)
-# Pipes in which grep gets nothing to search: the output is discarded, or wget's headers go to standard error.
-_BLIND_GREP = re.compile(
-    r"(?:(?<![2>])>[>&]? ?/dev/null|wget(?=[^;|]* -(?:\w*S|-server))(?![^;|]*2>&1))[^;|\n]*\|\s*grep"
-)
-# Pipes in which grep also gets the log of curl or wget. Only that of `wget -S` has a translation: the status.
-_GREP_IN_LOG = re.compile(r"(?:curl|wget(?![^;|]* -(?:\w*S|-server)))(?=[^;|]*2>&1)[^;|]*\|\s*grep")
 # Commands that change nothing and always succeed.
 _IDLE = re.compile(
     r"(?:echo|printf)(?: .*)?|date(?: \+.*)?|:|true|set(?: -[euxo]+| pipefail)+", re.DOTALL
@@ -382,34 +344,40 @@ def _kubectl(words: Sequence[str]) -> list[str]:
 
 def translate_script(text: str) -> list[str]:
     """Translate a script that has only loops before its application, only tools that wait, or only checks with `&&` between them."""
-    commands = _commands(text)
-    if not any(words[0] in ("until", "while") for _, words in commands):
-        targets = [one for _, words in commands for one in _pipeline(words)]
-        if any(before != "&&" for before, _ in commands[1:]):
-            # After `;`, the earlier result does not count. But a tool that waits is like a loop.
-            if any(_tool(words[0]) not in _WAITERS for _, words in commands):
-                raise Unknown("several commands without && between them")
-            _check_simultaneous(targets)
-        # A time limit would apply to all targets.
-        if len(commands) > 1 and any(one.startswith("--") for one in targets):
-            raise Unknown("a time limit or an application in one of several commands")
-        return targets
-    loops: list[list[str]] = []
-    while commands and (commands[0][1][0] in ("until", "while") or _is_idle(commands[0][1])):
-        if _is_idle(commands[0][1]):
-            del commands[0]
-        else:
-            loops.append(_loop(commands))
+    steps = parse(text)
+    if any(isinstance(step.part, Loop) for step in steps):
+        return _loops(steps)
+    targets = [one for step in steps for one in _condition(step)]
+    if not all(step.follows_and for step in steps[1:]):
+        # After `;`, the earlier result does not count. But a tool that waits is like a loop.
+        if any(_tool(_first_word(step)) not in _WAITERS for step in steps):
+            raise Unknown("several commands without && between them")
+        _check_simultaneous(targets)
+    # A time limit would apply to all targets.
+    if len(steps) > 1 and any(one.startswith("--") for one in targets):
+        raise Unknown("a time limit or an application in one of several commands")
+    return targets
+
+
+def _loops(script: Sequence[Step]) -> list[str]:
+    """Translate the loops at the start of a script. The rest is its application."""
+    steps = [step for step in script if not _is_idle(step)]
+    loops = []
+    while steps and isinstance(loop := steps[0].part, Loop) and not steps[0].is_negated:
+        loops.append(_loop(loop))
+        del steps[0]
     targets = [one for loop in loops for one in loop]
-    # The gate does nothing before or between its checks, and it cannot pause after them.
-    if any(words[0] in ("until", "while") for _, words in commands):
-        raise Unknown(f"{_named(commands[0][1][0])} before a loop")
-    for _, words in commands:
-        if words[0] in ("exit", "sleep"):
-            raise Unknown(f"{_named(words[0])} after a loop")
     if len(loops) > 1:
         _check_simultaneous(targets)
-    rest = [word for _, words in commands for word in words]
+    # The gate does nothing before or between its checks, and it cannot pause after them.
+    if any(isinstance(step.part, Loop) for step in steps):
+        raise Unknown(f"{_named(_first_word(steps[0]))} before a loop")
+    rest: list[str] = []
+    for step in steps:
+        if not isinstance(step.part, list) or _first_word(step) in ("exit", "sleep"):
+            raise Unknown(f"{_named(_first_word(step))} after a loop")
+        for command in step.part:
+            rest += ["nc"] if command.connection else command.words
     return [*targets, *(_application(rest) if rest else [])]
 
 
@@ -419,116 +387,139 @@ def _check_simultaneous(targets: Sequence[str]) -> None:
         raise Unknown("a wait for one state after another")
 
 
-def without_comments(script: str) -> str:
-    """Return a script without its comments, and without white space around it. Join its continued lines."""
-    return _COMMENT.sub(lambda word: _CONTINUATION.sub(r"\1", word[1] or ""), script).strip()
+def _first_word(step: Step) -> str:
+    """Return the program or the keyword that starts a step, or "" if it has neither."""
+    match step.part:
+        case _ if step.is_negated:
+            return "!"
+        case Loop(keyword):
+            return keyword
+        case [Command([first, *_]), *_]:
+            return first
+    return ""
 
 
-def _commands(text: str) -> list[tuple[str, list[str]]]:
-    """Return the words of each command in a script, with the `;` or `&&` before it."""
-    text = without_comments(text)
-    greps = (_ODD_GREP, _BLIND_GREP, _GREP_IN_LOG)
-    if any(grep.search(text) for grep in greps):
-        raise Unknown("this use of grep")
-    if any(_LITERAL_DOLLAR.findall(text)):
-        raise Unknown("a $ in single quotes")
-    if _ODD_DOLLAR.search(text):
-        raise Unknown("this use of $")
-    # The patterns below must not change a text in quotes, which may be the script of another shell.
-    text = re.sub(_QUOTED, _hidden, VARIABLE.sub(r"${\1\2\3}", text), flags=re.DOTALL)
-    # They would take long to search in many spaces. After `&&` or `|`, a line break does not end a command.
-    text = re.sub(r"\s+", lambda spaces: "\n" if "\n" in spaces[0] else " ", text)
-    text = re.sub(r"(&&|\|)\n", r"\1 ", text).replace("\n", ";")
-    text = _EXIT.sub("", _OWN_NAMESPACE.sub(r"\1", text))
-    # The folder shows `_is_idle` that `echo hello >/dev/tcp/db/5432` is not only a message.
-    text = _ZOOKEEPER.sub(r"zkCli -server \1:\2", _CONNECTION.sub(r" /dev/tcp/nc \1 \2", text))
-    text = _COMPARISON.sub(_with_grep, text)
-    text = re.sub(r"\bwhile\s+(\[\[?|test)\s+!", r"while ! \1", text)
-    text = _SUBSHELL.sub(r"\1 \2 ", _REDIRECTION.sub("", text))
-    if re.search("[<>]", text):
-        # The gate neither reads nor writes this file.
-        raise Unknown("a redirection from or to a file")
-    lexer = shlex.shlex(text, posix=True, punctuation_chars=";&|()")
-    lexer.whitespace_split = True
-    lexer.commenters = ""
-    commands: list[tuple[str, list[str]]] = [(";", [])]
-    for word in lexer:
-        if word == "&&" or set(word) == {";"}:
-            commands.append((word, []))
-        elif word != "|" and re.fullmatch(r"[;&|()]+", word):
-            raise Unknown(
-                "parentheses or $(...)" if {*"()"} & {*word} else f"the operator {word[:2]}"
-            )
-        else:
-            commands[-1][1].append(word.translate(_REVEAL))
-    return [(before, words) for before, words in commands if words]
+def _is_idle(step: Step, *, may_sleep: bool = False) -> bool:
+    """Return True for a step that at most prints a message, and runs no other command for it."""
+    match step:
+        case Step([Command(words, connection=())], is_negated=False):
+            scripts = [script for word in words for script in word.scripts]
+            is_idle = _IDLE.fullmatch(" ".join(words)) or (may_sleep and words[0] == "sleep")
+            return bool(is_idle) and all(re.fullmatch("date[^;&|<>\n]*", one) for one in scripts)
+    return False
 
 
-def _hidden(quoted: re.Match[str]) -> str:
-    """Return a text in quotes with its spaces and operators replaced, unless it is one command: `"$(curl URL)"`."""
-    return quoted[0] if re.fullmatch(r'"\$\([^()]*\)"', quoted[0]) else quoted[0].translate(_HIDE)
-
-
-def _is_idle(words: Sequence[str]) -> bool:
-    """Return True for a command that at most prints a message, and runs no other command for it."""
-    text = " ".join(words)
-    return bool(_IDLE.fullmatch(text)) and not re.search(r"\||`|\$\((?!date\b)|/dev/tcp/", text)
-
-
-def _loop(commands: list[tuple[str, list[str]]]) -> list[str]:
-    """Remove the first loop from `commands`, and translate its condition. Its body may only print and sleep."""
-    _, first = commands.pop(0)
-    if first[0] == "while" and first[1:2] != ["!"]:
-        raise Unknown("while without !")
-    conditions = [first[1 if first[0] == "until" else 2 :]]
-    # In `while ! A && B`, the `!` applies only to A.
-    while commands and commands[0][0] == "&&" and first[0] == "until":
-        conditions.append(commands.pop(0)[1])
-    if commands and commands[0][1][0] != "do":
-        raise Unknown("several commands as the condition of this loop")
-    while commands and (words := commands.pop(0)[1]) != ["done"]:
-        words = words[words[0] == "do" :]
-        if words and not _is_idle(["echo", *words[1:]] if words[0] == "sleep" else words):
-            raise Unknown(f"{'a pipe' if '|' in words else _named(words[0])} in a loop")
-    targets = [one for words in conditions if not _is_idle(words) for one in _pipeline(words)]
+def _loop(loop: Loop) -> list[str]:
+    """Translate the condition of a loop. Its body may only print and sleep."""
+    for step in loop.body:
+        if not _is_idle(step, may_sleep=True):
+            is_pipe = isinstance(step.part, list) and len(step.part) > 1
+            raise Unknown(f"{'a pipe' if is_pipe else _named(_first_word(step))} in a loop")
+    targets = _conditions(loop.condition, succeed=loop.keyword == "until")
     if not targets or COMMAND in targets:
         raise Unknown("the condition of this loop")
     # In a loop, a time limit such as that of `timeout 5 COMMAND` belongs to one attempt.
     return [re.sub("#timeout=[^#]*", "", one) for one in targets if not one.startswith("--")]
 
 
-def _with_grep(found: re.Match[str]) -> str:
-    """Write a comparison of a reply as a command: `until curl URL | grep 200`."""
-    loop, command, operator, reply = found.groups()
-    if (loop == "while") != (operator in ("-ne", "!=")):
-        return found[0]
-    only_status = "_code}" in command and re.search(r"(?:o|--output) ?/dev/null", command)
-    if command.startswith("curl") and not only_status:
-        # curl prints the page, so the comparison fails.
-        return found[0]
-    start = {"until": "until ", "while": "while ! "}.get(loop, "")
-    return f"{start}{command} | grep {reply}"
+def _conditions(steps: Sequence[Step], *, succeed: bool) -> list[str]:
+    """Return the targets that are ready if some steps succeed, or if they fail."""
+    # `A && B` fails if only one of them fails. In `A; B`, only B counts.
+    if not all(succeed and step.follows_and for step in steps[1:]):
+        raise Unknown("several commands as one condition")
+    checks = (step for step in steps if not (succeed and _is_idle(step)))
+    targets = [one for step in checks for one in _condition(step, succeeds=succeed)]
+    if len(steps) > 1 and COMMAND in targets:
+        raise Unknown("an application in one of several commands")
+    return targets
 
 
-def _pipeline(words: list[str]) -> list[str]:
+def _condition(step: Step, *, succeeds: bool = True) -> list[str]:
+    """Return the targets that are ready if a step succeeds, or if it fails."""
+    succeeds ^= step.is_negated
+    match step.part:
+        case Loop():
+            raise Unknown("a nested loop")
+        case Group(steps):
+            return _conditions(steps, succeed=succeeds)
+        case [Command(words, connection=())] if found := _COMPARISON.fullmatch(" ".join(words)):
+            script, operator, reply = found.groups()
+            if words[1].scripts == (script,) and succeeds != (operator in ("-ne", "!=")):
+                return _comparison(script, reply)
+        case [Command(["[" | "[[" | "test" as test, "!", *rest], connection=())] if not succeeds:
+            return _translate([test, *_arguments(rest)])
+        case pipe if succeeds:
+            return _pipe(pipe)
+    raise Unknown("a wait until a command fails")
+
+
+def _comparison(script: str, reply: str) -> list[str]:
+    """Translate `[ $(SCRIPT) = REPLY ]`."""
+    match parse(script):
+        case [Step([command], is_negated=False)] if command.streams == {OUTPUT}:
+            words = _words(command)
+            text = " ".join(words)
+            # Otherwise, curl prints the page, so the comparison fails.
+            only_status = "_code}" in text and re.search(r"(?:o|--output) ?/dev/null", text)
+            if _tool(words[0]) == "redis-cli" or (words[0] == "curl" and only_status):
+                return _translate(words, reply)
+    raise Unknown("this comparison")
+
+
+def _pipe(pipe: list[Command]) -> list[str]:
     """Translate one command, perhaps with `| grep TEXT` after it."""
-    if "|" not in words:
-        return _translate(words)
-    at = words.index("|")
+    commands = [_words(command) for command in pipe]
+    if found := _ZOOKEEPER.fullmatch(" | ".join(map(" ".join, commands[:2]))):
+        commands[:2] = [["zkCli", "-server", f"{found[1]}:{found[2]}"]]
+    if len(commands) == 1:
+        return _translate(commands[0])
     # The last command decides whether a pipe succeeds.
-    last = "".join(words[len(words) - words[::-1].index("|") :][:1])
-    if last != "grep":
-        raise Unknown(f"{_named(last)} after a pipe")
-    if words.count("|") > 1:
+    if commands[-1][0] != "grep":
+        raise Unknown(f"{_named(commands[-1][0])} after a pipe")
+    if len(commands) > 2:
         raise Unknown("several pipes")
+    words, grep = commands
     try:
-        line = Line(words[at + 2 :], "", "quiet/q extended/E fixed/F no-messages/s")
+        line = Line(grep[1:], "", "quiet/q extended/E fixed/F no-messages/s")
     except Unknown as error:
         raise Unknown(f"grep with {error}") from None
     pattern = line.word()
-    if not pattern or line.words():
+    # Only `wget -S` writes a reply to standard error: the status. The log of other tools has no translation.
+    is_status = bool(re.search(r"\bwget .*(?<= )-(?:\w*S|-server)", " ".join(words)))
+    streams = {OUTPUT, ERRORS} if is_status else {OUTPUT}
+    is_plain = re.search(r"\b\d{3}\b" if is_status else ".", pattern) and not re.search(
+        r"  |[\t\n]", pattern
+    )
+    if line.words() or pipe[-2].streams != streams or not is_plain:
         raise Unknown("this use of grep")
-    return _translate(words[:at], pattern)
+    return _translate(words, pattern)
+
+
+def _words(command: Command) -> list[str]:
+    """Return the program and the arguments that do the same as a command."""
+    words = _arguments(command.words)
+    if not command.connection:
+        return words
+    found = _CONNECTS.fullmatch(" ".join(words))
+    if not found or len(command.connection) > 2:
+        raise Unknown("this use of /dev/tcp")
+    return [*(found[1] or "").split(), "nc", *command.connection]
+
+
+def _arguments(words: Sequence[Word]) -> list[str]:
+    """Return the texts of some words. Raises Unknown if a word has a meaning that its text does not show."""
+    texts: list[str] = []
+    for word in words:
+        tools = set(map(_tool, texts))
+        # Another shell reads its script itself.
+        if "sh" not in tools or not re.fullmatch(r"-\w*c", texts[-1]):
+            if word.has_false_variable:
+                raise Unknown("a $ that does not start a variable")
+            # The content of a file may be a password, which a target does not show. `checked` refuses other uses.
+            if not all(re.fullmatch(r"cat [\w./${}-]+", script) for script in word.scripts):
+                raise Unknown("a command in $(...)")
+        texts.append(_OWN_NAMESPACE.sub("", word) if tools & {"nc", "nslookup"} else word)
+    return texts
 
 
 def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str], str]:
@@ -536,13 +527,13 @@ def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str], st
 
     The tool is "" if the words are probably not a command. `text` is the whole command if it was one text.
     """
-    if len(words) > _MOST_WORDS or max(len(text), sum(map(len, words))) > _LONGEST:
+    if len(words) > _MOST_WORDS or max(len(text), sum(map(len, words))) > LONGEST:
         return "", [], ""
     if len(words) > 1 and words[0] in ("CMD", "CMD-SHELL"):
         # A script in one argument is a mistake of its own, which has the translation.
         if not text and len(words) == 2 and " " in words[1]:
             return "", [], ""
-        label, translation, part = recognized(words[1:], text.partition(" ")[2])
+        label, translation, part = recognized(words[1:], text.partition(words[0])[2])
         return label or "a health check of Docker", translation, part
     if words and words[0][:1] == "-" and any(word.partition("=")[0] == "-wait" for word in words):
         # Somebody has replaced only the name of the program, or its image.
@@ -552,20 +543,24 @@ def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str], st
     # `exec` runs the command after it, unless it only opens a file: `exec 3<>/dev/tcp/db/5432`.
     if len(words) > 1 and words[0] == "exec" and not re.match(r"\d*[<>]", words[1]):
         words = words[1:]
-    name = _program(next((word for word in words if not _ASSIGNMENT.fullmatch(word)), ""))
+    programs = (word for word in words if not re.fullmatch(r"(?s)\w+=.*|[;&(\n]+", word))
+    name = _program(next(programs, ""))
     if name in ("echo", "printf") and "|" in words[:-1]:
         # These programs only write the input of the tool.
         name = _program(words[words.index("|") + 1])
-    if re.match(r"for (\w+ in |\(\()", " ".join(words)):
+    if re.match(r"for (\w+ in |\( ?\()", " ".join(words)):
         # Such a loop gives up after some attempts, and the script may then continue.
         return "a shell", [], "a loop with for"
     operators = [word for word in words if re.fullmatch(r"[12]?[|&;<>]+1?|[12&]?>[^\s<]+", word)]
     if operators or name in ("until", "while"):
         # Somebody has copied a line of a script into a list of arguments.
         text = text or " ".join(word if word in operators else shlex.quote(word) for word in words)
-    if _LATER_LOOP.match(text):
+    if text and any(
+        a in (";", "&&", "&", "\n") and b in ("until", "while") for a, b in pairwise(words)
+    ):
         name = "until"
-    label = "a shell" if _CONNECTION.match(text) else _OWNERS.get(name, name)
+    connects = any(word.lstrip("<>").startswith("/dev/tcp/") for word in words)
+    label = "a shell" if connects else _OWNERS.get(name, name)
     try:
         return label, checked(translate_script(text) if text else _translate(words)), ""
     except _Migration:
@@ -583,12 +578,11 @@ def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str], st
         with suppress(ValueError):
             return "kubectl", checked(_kubectl(words)), ""
     # People also write `db 5432` and `db:5432 -t 30`, without a program. In `--timeout 30`, the number is our own.
-    pairs = zip(("", *words), words, strict=False)
     if name != "sleep" and any(
         word in ("-h", "-p", "-t")
         or word.startswith(("--host", "--port"))
         or (word.isdecimal() and before[:1] != "-")
-        for before, word in pairs
+        for before, word in pairwise(("", *words))
     ):
         try:
             translation = checked(_translate(["wait-for-it", *words]))
@@ -638,7 +632,7 @@ def checked(translation: Sequence[str]) -> list[str]:
 
 def _may_be_valid(target: str) -> bool:
     """Return True if the gate accepts a target, given suitable values for its variables."""
-    from .grammar import parse
+    from . import grammar
 
     texts = [re.sub(r":PORT$", ":1", target)]
     for before, values in _STAND_INS:
@@ -647,6 +641,6 @@ def _may_be_valid(target: str) -> bool:
         texts = list(dict.fromkeys(filled))
     for text in texts:
         with suppress(OperatorError):
-            parse(text)
+            grammar.parse(text)
             return True
     return False

@@ -61,11 +61,8 @@ def explain_text(text: str, longest: int, findings: Findings) -> None:
 
 def _is_script(text: str) -> bool:
     """Return True if several lines look like a script, and not like a target with options."""
-    from .commands import without_comments
-
-    script = without_comments(text)
     has_comment = any(line.lstrip().startswith(("# ", "#!")) for line in text.splitlines())
-    return has_comment or (" " in script and "#" not in script)
+    return has_comment or (" " in text and not re.search(r"\S#| #[a-z-]+=", text))
 
 
 def join_groups(texts: Sequence[tuple[str, str]], mistakes: list[Mistake]) -> tuple[Mistake, ...]:
