@@ -37,7 +37,7 @@ def test_a_file_that_is_missing(name: str, ask: Ask, tmp_path: Path) -> None:
         for where in (server.address, f"127.0.0.1:1{server.port % 1000}", "no-such-name.invalid:1"):
             for option in ("ca", "cert"):
                 verdict = ask(f"{name}://{where}#{option}={tmp_path}/later.pem")
-                assert verdict.cause == "local"
+                assert verdict.cause == "local", "call try_tls_files before you connect"
                 assert verdict.seen == (
                     f"{tmp_path}/later.pem cannot be read: No such file or directory"
                 )
