@@ -327,6 +327,30 @@ def hangs():
         assert names.count("precheck-hangs\n") == 1
 
 
+def test_a_late_result_does_not_count(monkeypatch: pytest.MonkeyPatch) -> None:
+    """After a call has timed out, neither its success nor its failure counts. Only a new call changes the state."""
+    monkeypatch.setattr(checks, "PATIENCE", 0.1)
+    entered, go_on = threading.Barrier(3), threading.Event()
+
+    def is_late() -> bool:
+        if go_on.is_set():
+            return False
+        entered.wait(30)
+        return go_on.wait(30)
+
+    def is_in_time() -> bool:
+        return not is_late()
+
+    with watched(is_late, is_in_time) as running:
+        entered.wait(30)
+        running.wait_for(DOWN, DOWN)
+        go_on.set()
+        until(lambda: [one.cause for one in running.dependencies] == ["failed", None])
+        broken, repaired = running.dependencies
+    assert broken.last_good is None
+    assert "failed" not in dict(repaired.failures)
+
+
 def test_restart_during_a_call() -> None:
     """After a change of the user, two watchers run for a moment. Each gets the result of its own call."""
     made, both = Checks(), threading.Barrier(2)

@@ -1,9 +1,9 @@
 """The application's own checks: functions that raise an exception if something is wrong.
 
-Each call runs in a thread of its own. If a function never returns, only this thread hangs, and the check fails until
-the function returns. An asynchronous function runs in the application's event loop, and never in another one: there, it
-could neither use the application's connections nor notice a deadlock. With gevent, each call is a greenlet instead of
-a thread, because gevent's sockets belong to one thread.
+Each call runs in a thread of its own. If a function never returns, only this thread hangs, and the check keeps
+failing. An asynchronous function runs in the application's event loop, and never in another one: there, it could
+neither use the application's connections nor notice a deadlock. With gevent, each call is a greenlet instead of a
+thread, because gevent's sockets belong to one thread.
 
 The text of an exception may contain any secret of the application, so nobody sees more than its type and place. To
 show a reason, a check raises `blocked` of `service_precheck.plugin`.
@@ -116,17 +116,17 @@ class Checks:
         while self.leaves_root and not os.geteuid():
             net.sleep(0.01)
         name = target.path
-        patience = 0.0
-        if name not in calls:
-            patience = PATIENCE
-            function = self._functions[name]
+        function = self._functions[name]
+        try:
+            if name in calls:
+                # This call has timed out. It must end before the next one begins, but its result is too old to count.
+                calls[name][0].get(0)
+                del calls[name]
             call = self._call(lambda: helpers.call(self._verdict, name, function), name)
             calls[name] = call, attempt.started
-        call, begun = calls[name]
-        try:
-            verdict: Verdict = call.get(patience)
+            verdict: Verdict = call.get(PATIENCE)
         except TimeoutError:
-            return _hanging(name, net.monotonic() - begun)
+            return _hanging(name, net.monotonic() - calls[name][1])
         del calls[name]
         return verdict
 
