@@ -1,6 +1,6 @@
 """A FastAPI application that stays in service without its cache.
 
-uvicorn main:app --workers 4
+uvicorn main:app --host 0.0.0.0 --workers 4
 """
 
 from collections.abc import AsyncIterator

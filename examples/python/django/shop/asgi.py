@@ -1,4 +1,4 @@
-"""uvicorn shop.asgi:application --workers 4"""
+"""uvicorn shop.asgi:application --host 0.0.0.0 --workers 4"""
 
 import os
 

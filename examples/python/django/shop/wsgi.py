@@ -1,4 +1,4 @@
-"""gunicorn shop.wsgi --workers 4 --preload
+"""gunicorn shop.wsgi --bind :8000 --workers 4 --preload
 
 Only servers import this file, and no other commands of manage.py. So this is the place to start the monitor.
 With --preload, it runs in gunicorn's master process, and answers even while gunicorn replaces all workers.
