@@ -22,7 +22,7 @@ groups:
         annotations:
           summary: "{{ $labels.pod }} is not ready"
           description: >-
-            This replica gets no requests, because it cannot use these dependencies:
+            This replica gets no requests. It cannot use these dependencies:
             {{- range query (printf "precheck_dependency_up{instance=%q} == 0" $labels.instance) }}
             {{ .Labels.dependency }}
             {{- end }}.

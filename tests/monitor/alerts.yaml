@@ -41,7 +41,7 @@ tests:
           - exp_labels: {severity: warning, namespace: shop, pod: a, instance: "a:8081"}
             exp_annotations:
               summary: a is not ready
-              description: "This replica gets no requests, because it cannot use these dependencies: volume."
+              description: "This replica gets no requests. It cannot use these dependencies: volume."
   # One monitor does not answer.
   - interval: 1m
     input_series:
