@@ -141,11 +141,17 @@ class Fields:
         return first
 
     def value(self) -> str | None:
-        """Return a length-encoded text, or None for NULL."""
+        """Return a length-encoded text, or None for NULL.
+
+        `init_connect` can make the server send UTF-16 or UTF-32, even for numbers, whose columns claim to be
+        binary. Without its zero bytes, ASCII text is the same in all these encodings. A BIT value of 0 has
+        only zero bytes, and keeps them.
+        """
         if self._data[self._position : self._position + 1] == bytes((NULL,)):
             self._position += 1
             return None
-        return self.take(self.length()).decode("utf-8", "replace")
+        data = self.take(self.length())
+        return (data.replace(b"\0", b"") or data).decode("utf-8", "replace")
 
 
 class Client:

@@ -430,6 +430,19 @@ def test_init_connect_fails(ask: Ask, db: MariaDB) -> None:
         db.sql("SET GLOBAL init_connect = ''")
 
 
+@pytest.mark.parametrize("charset", ["utf16", "utf16le", "utf32", "NULL"])
+def test_results_in_another_character_set(ask: Ask, db: MariaDB, charset: str) -> None:
+    """The verdict does not depend on the character set that `init_connect` chooses for results."""
+    target = f"mysql://app:geheim-17@{db.place}"
+    db.sql(f"SET GLOBAL init_connect = 'SET character_set_results = {charset}'")
+    try:
+        for value in ("COUNT(*) FROM shop.orders WHERE 0", "CONVERT('off' USING utf32)", "b'0'"):
+            not_ready(ask(f"{target}#query=SELECT {value}"), "missing-object", "for the query")
+        assert ask(f"{target}#role=primary#query=SELECT 10").ready
+    finally:
+        db.sql("SET GLOBAL init_connect = ''")
+
+
 def test_no_galera(ask: Ask, db: MariaDB) -> None:
     """With `galera`, a server that does not belong to a cluster is not ready."""
     verdict = ask(f"mysql://app:geheim-17@{db.place}#galera")
