@@ -83,6 +83,9 @@ def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> Not
         cause = next((cause for text, cause in _POOLER_MESSAGES if text in message), cause)
     elif code == "XX000" and error.from_pooler and message in _PGPOOL_REFUSALS:
         cause = "auth-refused"
+    elif cause == "failed" and code.startswith("42") and error.after_parse:
+        # The query is valid. The server rejects a value, as in `to_tsquery(column)`, and rows can change.
+        cause = "not-ready"
     hint = ""
     if code == "28000" and "valid client certificate" in message:
         cause, hint = "tls-client-cert", "add a client certificate with #cert= and #key="

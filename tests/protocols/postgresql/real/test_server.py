@@ -302,6 +302,8 @@ QUERIES = {
     "SELECT pg_read_file('/etc/passwd')": ("forbidden", "42501", False),
     "SELECT FROM WHERE": ("failed", "42601", True),
     "SELECT 1; SELECT 2": ("failed", "42601", True),
+    "SELECT to_tsquery(id || ' x') FROM counted": ("not-ready", "42601", False),
+    "SELECT ('a ' || id)::regtype FROM counted": ("not-ready", "42601", False),
     "SELECT (SELECT 1 UNION SELECT 2)": ("not-ready", "21000", False),
     "SELECT 1 AS id INTO made": ("failed", "25006", True),
     "WITH made AS (DELETE FROM counted RETURNING *) SELECT * FROM made": ("failed", "25006", True),
