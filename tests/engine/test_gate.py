@@ -223,7 +223,7 @@ def test_not_explains_that_its_member_is_still_there(sim: Simulation) -> None:
         ("all(x://a, x://b, x://c)", 30.0),
         ("any(all(x://a, x://c), quorum(x://a, x://b, x://never))", 20.0),
         ("not(all(x://a, x://leaves))", 7.0),
-        ("not(not(x://b))", 20.0),
+        ("not(any(not(x://b), x://never))", 20.0),
         ("all(not(x://leaves), any(x://never, x://a))", 10.0),
     ],
 )
@@ -725,7 +725,7 @@ def _group(members: st.SearchStrategy[str]) -> st.SearchStrategy[str]:
         st.tuples(st.sampled_from(("all", "any", "quorum")), several).map(
             lambda pair: f"{pair[0]}({', '.join(pair[1])})"
         ),
-        members.map(lambda member: f"not({member})"),
+        members.filter(lambda one: not one.startswith("not(")).map(lambda one: f"not({one})"),
         several.flatmap(
             lambda one: st.integers(1, len(one)).map(lambda n: f"atleast({n}, {', '.join(one)})")
         ),

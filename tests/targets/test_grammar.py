@@ -149,6 +149,7 @@ def groups(members: st.SearchStrategy[Node], table: tuple[Option, ...]) -> st.Se
 
     plain = st.builds(group, st.sampled_from(GROUPS[:4]), several, st.floats(0, 0.99), options)
     gone = members.filter(lambda node: can_be_gone(node) and all(map(fits_under_not, leaves(node))))
+    gone = gone.filter(lambda one: not (isinstance(one, Group) and one.kind == "not"))
     nots = st.builds(lambda member, given: Group("not", 1, (member,), given), gone, options)
     return plain | nots
 
@@ -895,4 +896,11 @@ def test_not_takes_one_object_for_each_target(place: str, first: str, second: st
         (mistake,) = mistakes(text)
         assert "names 2 objects" in mistake.wrong
     parse(f"not(any({place}{first}, {place}{second}))")
-    parse(f"not(not({both}))")
+    parse(f"not(any(a:1, not({both})))")
+
+
+@pytest.mark.parametrize("text", ["not(not(redis://h))", "any(a:1, not( not(b:1)#name=b))"])
+def test_double_negation(text: str) -> None:
+    """`not(not(A))` is a mistake, because it only hides A behind confusing messages."""
+    (mistake,) = mistakes(text)
+    assert mistake.wrong == "not(not(TARGET)) means the same as TARGET"

@@ -174,6 +174,9 @@ class GroupReader:
             whole = suggestion(f"{text[:start]}not(any({members})){text[end:]}")
             right = "write not(any(...)) if all of them must be gone"
             self._wrong(text[start:end], f"not() takes one member, not {count}", right, whole)
+        elif kind == "not" and isinstance(nodes[0], Group) and nodes[0].kind == "not":
+            wrong = "not(not(TARGET)) means the same as TARGET"
+            self._wrong(text[start:end], wrong, "write only the target")
         elif kind == "not" and nodes[0] is not None and not can_be_gone(nodes[0]):
             self._reject_not(nodes[0], text[start:end])
         elif kind == "atleast" and not 1 <= need <= count:

@@ -451,7 +451,9 @@ def test_not_checks_only_existence(text: str, same: str) -> None:
     assert parse(text) == parse(same)
 
 
-@pytest.mark.parametrize("text", ["not(not(kube://service/db))", "any(not(a), kube://service/db)"])
+@pytest.mark.parametrize(
+    "text", ["not(any(a, not(kube://service/db)))", "any(not(a), kube://service/db)"]
+)
 def test_not_leaves_targets_that_must_be_ready(text: str) -> None:
     """Existence is not enough after a `not` group, or inside two of them."""
     assert str(parse(text)) == text
