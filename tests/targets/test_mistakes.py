@@ -102,6 +102,8 @@ def test_a_message_shows_the_correction(text: str, message: str) -> None:
         ("redis://:hunter22@a,b", "write 'any(redis://a, redis://b)', each with the same login"),
         ("http://u:hunter22@h/a b", "encode ' ' as %20"),
         ("https:/u:hunter22@h", "start it with https://"),
+        ("postgres//app:hunter22@db/x", "start it with postgres://"),
+        ("mariadb:/app:hunter22@db/x", "start it with mariadb://"),
         ("http://u:hunter22@tcp(h:1)", "write h:1"),
     ],
 )

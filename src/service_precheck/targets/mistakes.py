@@ -136,14 +136,17 @@ class Explainer:
         word, slash, path = front.partition("/")
         name, _, host = word.partition(":")
         name = _OF_WAIT_ON.get(name.lower(), name.lower())
-        if name not in schemes.BUILT_IN and self._for_kubectl():
+        # In `opensearch/_cat`, opensearch is a host.
+        is_alias = name in schemes.ALIASES and (":" in word or path.startswith("/"))
+        is_scheme = is_alias or name in schemes.BUILT_IN
+        if not is_scheme and self._for_kubectl():
             return
         if " " in front and name != "exec":
             self._several_words()
             return
         wrong = "a path needs a scheme"
         # In `kafka:9092/x`, kafka is a host.
-        if path and name in schemes.BUILT_IN and not host.isdecimal():
+        if path and is_scheme and not host.isdecimal():
             wrong = f":// is missing after {name}"
             front = (f"{host}{slash}{path}" if host else path).lstrip("/")
             if name in ("unix", "file", "exec"):
