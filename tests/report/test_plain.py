@@ -184,6 +184,14 @@ def test_group_is_explained_by_its_members() -> None:
     ]
 
 
+def test_failed_dependency_comes_first() -> None:
+    """The dependency that ended the wait comes first, even if there are too many to explain them all."""
+    job = leaf("job", "failed", "job has failed", failed=True)
+    lines = reasons((*(unchecked(f"n{n}") for n in range(100)), job))
+    assert lines[0].startswith("  job has failed")
+    assert lines[1] == "  n0: no answer yet"
+
+
 def test_hint_is_below_its_reason() -> None:
     """If a verdict has a hint, the hint has its own line below the reason."""
     blocked = leaf("db", "tls-name", "the certificate is not for db", hint="set #server-name=")

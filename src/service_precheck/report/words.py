@@ -78,9 +78,12 @@ def line(state: State, *, brief: bool = False) -> str:
 
 
 def reasons(states: tuple[State, ...], indent: str = "  ") -> list[str]:
-    """Return lines that explain why dependencies are not ready, with hints. Members follow their group."""
+    """Return lines that explain why dependencies are not ready, with hints.
+
+    Failed dependencies come first, because they end the wait. Members follow their group.
+    """
     lines = []
-    blocked = blocking(states)
+    blocked = sorted(blocking(states), key=lambda state: not state.failed)
     for state in blocked[:MOST_EXPLAINED]:
         members = shown_members(state)
         lines.append(f"{indent}{line(state, brief=True)}")
