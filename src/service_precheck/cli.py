@@ -216,6 +216,9 @@ def understand(
             mistakes.append(
                 Mistake("", "there is no command after --", "write -- COMMAND [ARG...]")
             )
+        elif not command[0]:
+            right = "write -- COMMAND [ARG...]; if it is a variable, check that it is set"
+            mistakes.append(Mistake("", "the command after -- is empty", right))
     rows = {option.name: option for option in table}
     given, texts = read_words(words, rows, program, mistakes)
     options: dict[str, object] = {}

@@ -290,7 +290,6 @@ def test_a_command_that_cannot_start() -> None:
     assert run(READY, "--", "/nonexistent/program").status == 127
     assert run(READY, "--", "/etc/passwd").status == 126
     assert run(READY, "--", "/etc").status == 126
-    assert run(READY, "--", "").status == 127
 
 
 @pytest.mark.parametrize("status", [0, 3, 255])
@@ -589,3 +588,10 @@ def test_a_carriage_return_ends_a_comment() -> None:
     """Otherwise, the comment would hide the next target, and the gate would open without it."""
     done = run("--timeout=300ms", env={"PRECHECK_TARGETS": f"{READY} # first\r127.0.0.1:1\r"})
     assert done.status == 124
+
+
+def test_empty_command() -> None:
+    """An empty command can never run, so the gate reports a mistake before it waits."""
+    done = run(READY, "--", "", "serve")
+    assert done.status == 2
+    assert "the command after -- is empty" in done.stderr
