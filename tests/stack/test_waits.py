@@ -95,6 +95,18 @@ def test_commands(script: str, targets: str) -> None:
         ("while ! nc -z db 80 || ! timeout 5 nc -z my-db 80; do :; done", "db:80 my-db:80"),
         ("while [ $(curl -s http://db) != ok ]; do :; done", "db:80"),
         ("while ! echo > /dev/tcp/db/80; do :; done", "db:80"),
+        # Each way out of a loop is enough.
+        ("while true; do nc -z a 80 && break; nc -z db 80 && break; sleep 1; done", "a:80? db:80?"),
+        ("until nc -z a 80; do if nc -z db 80; then exit 0; fi; done", "a:80? db:80?"),
+        (
+            "while :\ndo\n nc -z a 80 && break\n [ -f /done ] && break\ndone; nc -z db 80",
+            "a:80? db:80",
+        ),
+        (
+            "while :; do nc -z a 80 && break; done; while true; do nc -z db 80 && break; done",
+            "a:80 db:80",
+        ),
+        ("until nc -z a 80; do while :; do nc -z db 80 && break; done; done", "a:80 db:80"),
         # With these options, curl connects to another address than the one in its URL.
         ("until curl --connect-to db:80:db:5433 http://db/; do :; done", "db:5433? db:80?"),
         ("until curl 'http://db/?a=1&b=2' --resolve db:80:10.0.0.1; do :; done", "db:80?"),

@@ -107,6 +107,11 @@ _LIST_END = re.compile(r"\n|;(?![>|])")
 _ALTERNATIVES = re.compile(
     r"\|\|[ ({]*+(?!$|!|;>&|(?:continue|exit|false|return|sleep)\b)|\bwhile .*&&"
 )
+# The commands that start a loop, leave it early, or close it. A loop with `while true` never ends by itself.
+_LOOP_COMMAND = re.compile(
+    r"(?:^|[\n;&|({]|(?<= )(?:-\w*c|do|then|else) ) ?(?:(?P<endless>for|while (?:true|:|sleep \S+|\[ 1 \])(?= ?[;\n]))"
+    r"|(?P<condition>while|until)|(?P<way_out>break|exit 0|return 0)|done)(?![\w=.-])"
+)
 # With these options, curl connects to another address than the one in its URL. A `&` may be a part of this URL.
 _DETOUR = re.compile(
     r"\bcurl(?=(?:[^\n;|&]|&\w)* (?:-[a-zA-Z]*x|--(?:connect-to|resolve|\S*unix-socket|(?:pre)?proxy|socks)))"
@@ -194,8 +199,25 @@ def on_localhost(words: str, stack: Stack, workload: Workload) -> list[Target]:
 
 def _only_certain(words: str) -> str:
     """Return a script without the commands that may succeed although the hosts in them are down."""
-    lists = _LIST_END.split(_DETOUR.sub("curl", words))
+    lists = _LIST_END.split(_DETOUR.sub("curl", _without_open_loops(words)))
     return "\n".join(one for one in lists if not _ALTERNATIVES.search(one))
+
+
+def _without_open_loops(words: str) -> str:
+    """Return a script without the loops that have several ways out, as in `A && break; B && break`."""
+    # The start of each loop around the current command, and its number of ways out.
+    loops: list[list[int]] = []
+    for found in _LOOP_COMMAND.finditer(words):
+        if found["endless"] or found["condition"]:
+            loops.append([found.start(), 1 if found["condition"] else 0])
+        elif loops and found["way_out"]:
+            loops[-1][1] += 1
+        elif loops:
+            start, ways_out = loops.pop()
+            if ways_out > 1:
+                # Keep the length, so that the positions remain valid.
+                words = words[:start] + ";" * (found.end() - start) + words[found.end() :]
+    return words
 
 
 def _is_target(before: str) -> bool:
