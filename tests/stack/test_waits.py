@@ -145,6 +145,11 @@ def test_a_main_container_keeps_its_guesses() -> None:
     [
         (shell("until nc -z $HOST $PORT; do :; done", HOST="db", PORT="80"), "db:80"),
         (shell("until nc -z db 80; do :; done", CACHE="cache:6379"), "db:80"),
+        # A proxy may know other hosts than the pod does.
+        (shell("until curl http://db && nc -z a 80; do :; done", http_proxy="p"), "db:80? a:80"),
+        (shell("until wget -q db:80; do :; done", HTTP_PROXY="p"), "db:80?"),
+        (shell("export https_proxy=$P; until curl https://db; do :; done"), "db:443?"),
+        (shell("until curl http://db; do :; done", no_proxy="db"), "db:80"),
         (shell("./migrate", URL="postgres://u:p@db:80/x"), "db:80?"),
         (shell("./migrate", HOST="db"), "db?"),
         (shell("./migrate", OWN_URL="http://a", DB_USER="db", PASSWORD="db:1234"), ""),

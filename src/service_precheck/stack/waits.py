@@ -56,6 +56,9 @@ _KUBECTL_IMAGE = re.compile(r"kubectl(?:[:@][^/]*)?$")
 _PROGRAM = re.compile(r"\.?/|(?:(?:ba|da|a)?sh|kubectl) ")
 # The clients of PostgreSQL read PGHOST, unless their arguments may name another host.
 _USES_PGHOST = re.compile(r"\b(?:pg_isready|psql)\b(?![^\n;|&]*(?: -h|host|://|\$))")
+# With these variables, HTTP clients connect to a proxy, which may know other hosts than the pod does.
+_PROXY_VARIABLE = re.compile(r"\b(?:https?|all)_proxy\b", re.IGNORECASE)
+_HTTP_REQUEST = re.compile(r"\b(?:curl|wget) |https?://[^\s;|&]*")
 # A command that may set any variable.
 _LOADS_VARIABLES = re.compile(
     r"(?:^|[\n;&|({]|\s(?:-\w*c|then|else|do)\s)[ \t]*(?:(?:\.|source|eval) |export \"?[$`])"
@@ -392,6 +395,9 @@ def _guessed(container: Json, where: str, stack: Stack, workload: Workload) -> I
         certain, replaced = program + _as_started(script, given), set(values)
     else:
         certain, replaced = words, changed(script, values)
+    names = (*values, *(text(one, "name") for one in parts(container, "env")))
+    if _PROXY_VARIABLE.search(" ".join((script, *names))):
+        certain = _HTTP_REQUEST.sub("proxied ", certain)
     found, targets = in_command(words, stack, workload), of_clients(certain, stack, workload)
     kept = {key: value for key, value in values.items() if key not in replaced}
     does_wait = bool(_WAITS.search(f"{title} {script}") or _CONNECTS.search(script))
