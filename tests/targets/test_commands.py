@@ -1145,3 +1145,14 @@ def test_a_line_break_after_a_pipe(space: str) -> None:
     for arguments in wrapped(f"redis-cli -h a ping |{space}grep PONG"):
         assert told(*arguments).endswith("; write redis://a")
     assert "this use of grep" in told(f"redis-cli -h a ping >/dev/null |{space}grep PONG")
+
+
+@pytest.mark.parametrize(
+    "line", ["-psecret99", "-psecret99 \\", "-p'secret99'", "-usecret99:", '- "-psecret99"', '"-psecret99",']
+)
+def test_a_line_that_starts_with_a_short_option(line: str) -> None:
+    """If somebody reads targets from a script, a line may start with a password. The message masks it."""
+    with pytest.raises(OperatorError) as caught:
+        parse_all([(line, "wait.sh:2")], {})
+    assert "secret99" not in str(caught.value)
+    assert "***" in str(caught.value)

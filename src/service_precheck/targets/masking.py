@@ -92,6 +92,8 @@ _STAND_IN = "xx"
 
 # An option of a command, except those that kubectl uses to find an object.
 _OPTION = re.compile(r"(?<!:)(?<=\w) +-(?!-?[nl]|-for|-selector)")
+# A short option with its value, such as `-pSECRET`. In a script, it may start a line.
+_WITH_VALUE = re.compile(r"""[\s"']*(?:- +["']?)?-[A-Za-z](?=\S)""")
 # The text before a command: quotes, brackets, a negation, the start of a group, and variables.
 _BEFORE_PROGRAM = re.compile(r"""(?:[\s"'!(\[]|not |[a-z]+ ?\(|[A-Z_][A-Z_\d]*=\S* )*""")
 # A program before its arguments, in a line or in a JSON list. Unlike most targets, it has no colon.
@@ -195,6 +197,8 @@ def mask(text: str, harmless: Collection[str] = ()) -> Masked:
 
 def _mask_input(text: str, harmless: Collection[str]) -> Masked:
     """Mask a text that was given as a target. If it may be a command, any of its arguments may be a secret."""
+    if option := _WITH_VALUE.match(text):
+        return Masked(f"{option[0]}***")
     before = _BEFORE_PROGRAM.match(text)
     if before and (program := _PROGRAM.match(text, before.end())) and not _is_object(text):
         start = mask(text[: program.end()], harmless)
