@@ -1156,3 +1156,9 @@ def test_a_line_that_starts_with_a_short_option(line: str) -> None:
         parse_all([(line, "wait.sh:2")], {})
     assert "secret99" not in str(caught.value)
     assert "***" in str(caught.value)
+
+
+@pytest.mark.parametrize("command", ["foo --host $DB_HOST", "env PGPASSWORD=$X psql -h db"])
+def test_an_unknown_command_with_a_variable(command: str) -> None:
+    """Another form of the variable would not help, so the message is about the command."""
+    assert told(command).startswith("this is a command or several targets")

@@ -532,6 +532,9 @@ class Explainer:
 
     def shell_variable(self) -> None:
         """Explain a variable such as `$DB_HOST` or `${DB_PORT:-5432}`, which only a shell replaces."""
+        if re.match(r"[\w./~-]+ +[^\s#]", self._text):
+            self._several_words()
+            return
         corrected = re.sub(r"\$\{(\w+)[^}]*\}|\$(\w+)", r"$(\1\2)", self._text)
         wrong = "no shell has replaced the variable after the $"
         if re.search(r"\$\{\w+[^\w}]", self._text):
