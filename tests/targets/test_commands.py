@@ -265,6 +265,8 @@ def caveat(command: str, right: str) -> str:
             " (like mysqladmin ping, a target without #user= is ready even if the password is wrong; "
             "to check the login, add #user= and #password-env=)"
         )
+    if command.startswith("psql") and re.search(r"\$\S+@", command):
+        return " (after the scheme, a variable's value must not be percent-encoded or contain a query, because the gate encodes it)"
     if "***" in right:
         return ", with your own value in place of ***"
     text = ". Use exec:// only for a program that just checks, because the gate kills each attempt at its time limit"
@@ -1148,7 +1150,15 @@ def test_a_line_break_after_a_pipe(space: str) -> None:
 
 
 @pytest.mark.parametrize(
-    "line", ["-psecret99", "-psecret99 \\", "-p'secret99'", "-usecret99:", '- "-psecret99"', '"-psecret99",']
+    "line",
+    [
+        "-psecret99",
+        "-psecret99 \\",
+        "-p'secret99'",
+        "-usecret99:",
+        '- "-psecret99"',
+        '"-psecret99",',
+    ],
 )
 def test_a_line_that_starts_with_a_short_option(line: str) -> None:
     """If somebody reads targets from a script, a line may start with a password. The message masks it."""
@@ -1162,3 +1172,11 @@ def test_a_line_that_starts_with_a_short_option(line: str) -> None:
 def test_an_unknown_command_with_a_variable(command: str) -> None:
     """Another form of the variable would not help, so the message is about the command."""
     assert told(command).startswith("this is a command or several targets")
+
+
+def test_a_variable_that_may_be_encoded() -> None:
+    """A shell pastes a variable into a URL, but the gate encodes it. The message warns where this matters."""
+    remark = "must not be percent-encoded"
+    assert remark in told("curl -f http://mq/api/aliveness-test/$VHOST")
+    assert remark in told("psql postgresql://app:$DB_PASSWORD@db/shop -c 'select 1'")
+    assert remark not in told("curl -f http://$HOST:$PORT/health")

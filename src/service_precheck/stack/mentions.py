@@ -107,7 +107,7 @@ _LIST_END = re.compile(r"\n|;(?![>|])")
 _ALTERNATIVES = re.compile(
     r"\|\|[ ({]*+(?!$|!|;>&|(?:continue|exit|false|return|sleep)\b)|\bwhile .*&&"
 )
-# The commands that start a loop, leave it early, or close it. A loop with `while true` never ends by itself.
+# The commands that start a loop, leave it early, or close it. A loop with `while true` has no condition that ends it.
 _LOOP_COMMAND = re.compile(
     r"(?:^|[\n;&|({]|(?<= )(?:-\w*c|do|then|else) ) ?(?:(?P<endless>for|while (?:true|:|sleep \S+|\[ 1 \])(?= ?[;\n]))"
     r"|(?P<condition>while|until)|(?P<way_out>break|exit 0|return 0)|done)(?![\w=.-])"

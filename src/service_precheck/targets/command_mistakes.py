@@ -22,13 +22,17 @@ if TYPE_CHECKING:
 
 _PAGE = "see 'What you have, what you write' in the documentation (docs/arriving.md)"
 _ONLY_CHECKS = ". Use exec:// only for a program that just checks, because the gate kills each attempt at its time limit"
-# Commands whose translations drop the login or need more than they do, and the remarks about this.
+# Commands that differ from their translations, and the remarks about this.
 _REMARKS = {
     r"\bruok\W*\|": (
         " (unlike ruok, this needs a quorum; if other servers start only after this wait, write only HOST:PORT)"
     ),
     r"\brabbitmq(?:-diagnostics|ctl) [^;&|]*\bping\b": (
         " (unlike ping, this needs a node that has finished starting; do not let its peers wait for this target)"
+    ),
+    r"^(?!.*pg_isready).*\w://[^\s/?]*(?:\$[^\s/?]*@|[/?]\S*\$)": (
+        " (after the scheme, a variable's value must not be percent-encoded or contain a query, "
+        "because the gate encodes it)"
     ),
     r"pg_isready [^;&|]*(?<= )(?:-U|--username)": (
         " (like pg_isready, a target without a user does not log in; "
