@@ -265,8 +265,6 @@ def caveat(command: str, right: str) -> str:
             " (like mysqladmin ping, a target without #user= is ready even if the password is wrong; "
             "to check the login, add #user= and #password-env=)"
         )
-    if command.startswith("psql") and re.search(r"\$\S+@", command):
-        return " (after the scheme, a variable's value must not be percent-encoded or contain a query, because the gate encodes it)"
     if "***" in right:
         return ", with your own value in place of ***"
     text = ". Use exec:// only for a program that just checks, because the gate kills each attempt at its time limit"

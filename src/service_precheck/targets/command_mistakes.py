@@ -30,7 +30,7 @@ _REMARKS = {
     r"\brabbitmq(?:-diagnostics|ctl) [^;&|]*\bping\b": (
         " (unlike ping, this needs a node that has finished starting; do not let its peers wait for this target)"
     ),
-    r"^(?!.*pg_isready).*\w://[^\s/?]*(?:\$[^\s/?]*@|[/?]\S*\$)": (
+    r"^(?!.*pg_isready).*\w://[^\s/?]*(?::\$[^\s/?]*@|[/?]\S*\$)": (
         " (after the scheme, a variable's value must not be percent-encoded or contain a query, "
         "because the gate encodes it)"
     ),
