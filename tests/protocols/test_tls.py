@@ -284,6 +284,7 @@ def test_insecure_accepts_any_certificate(enter: Enter, authority: Authority, as
     verdict = ask(target)
     assert verdict.ready
     assert verdict.seen.endswith("its certificate was not checked")
+    assert ask(f"{target}#min-days=0").cause == "tls-expired"
     assert ask(f"{target}#min-days=1").seen == (
         f"the certificate of {server.address} has expired, but #min-days= requires 1"
     )

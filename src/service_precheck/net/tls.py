@@ -71,7 +71,7 @@ class Settings(Frozen):
     )
     ca: str
     server_name: str
-    min_days: int
+    min_days: int | None
     alpn: tuple[str, ...]
     cert: str
     key: str
@@ -84,7 +84,7 @@ class Settings(Frozen):
         self,
         ca: str = "",
         server_name: str = "",
-        min_days: int = 0,
+        min_days: int | None = None,
         alpn: tuple[str, ...] = (),
         cert: str = "",
         key: str = "",
@@ -228,7 +228,7 @@ class TlsClient:
         left = self._time_left()
         days = None if left is None else int(left // _DAY)
         required = self._settings.min_days
-        if required and (left is None or left < required * _DAY):
+        if required is not None and (left is None or left < required * _DAY):
             state = (
                 "has an unknown expiry date"
                 if left is None

@@ -221,11 +221,11 @@ def tls_settings(target: Target, alpn: str = "") -> Settings:
     """Return the TLS settings of a target. `alpn` is the protocol to offer if the target has no `#alpn=`."""
     from ..net.tls import Settings
 
-    named = target.texts("alpn")
+    named, days = target.texts("alpn"), target.number("min-days")
     return Settings(
         target.text("ca"),
         target.text("server-name"),
-        int(target.number("min-days") or 0),
+        None if days is None else int(days),
         named or ((alpn,) if alpn else ()),
         target.text("cert"),
         target.text(_cert_key(target)),
