@@ -52,6 +52,7 @@ _CAUSES = {
     1054: "missing-object",
     1109: "missing-object",
     1146: "missing-object",
+    1176: "missing-object",
     1305: "missing-object",
     1630: "missing-object",
     4091: "missing-object",

@@ -221,6 +221,8 @@ def test_query(ask: Ask, db: MariaDB) -> None:
     missing = f"{of}#query=SELECT 1 FROM migrations WHERE version = 43"
     not_ready(ask(missing), "missing-object", "returns no row for the query")
     not_ready(ask(f"{of}#query=SELECT later FROM migrations"), "missing-object", "1054")
+    index = f"{of}#query=SELECT 1 FROM migrations FORCE INDEX (later)"
+    not_ready(ask(index), "missing-object", "1176")
 
 
 @pytest.mark.parametrize(
