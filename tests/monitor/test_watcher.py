@@ -359,6 +359,17 @@ def test_next_watcher_continues(sim: Simulation) -> None:
     assert after.dependencies[0].probes == len(sim.probed["a"])
 
 
+def test_watchers_that_each_see_one_failure(sim: Simulation) -> None:
+    """uWSGI kills workers that hang on a frozen database. The dependency still becomes down."""
+    sim.returns("a", ACCEPTED, REFUSED)
+    health = Watched(sim, "x://a").run(10.5)
+    assert health.dependencies[0].condition == DOUBTFUL
+    watched = Watched(sim, "x://a", before=health)
+    assert watched.run(11.0).dependencies[0].condition == DOWN
+    assert len(sim.probed["a"]) == 3
+    assert [usable for _, usable in watched.changes] == [False]
+
+
 def test_suspended_process(sim: Simulation) -> None:
     """If the process was suspended, what it knows expires. Afterwards, it probes each target once, and does not make up
     for the lost time."""

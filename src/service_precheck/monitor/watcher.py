@@ -87,6 +87,10 @@ class Watcher:
             for node, leaves in zip(self._tree.members, leave, strict=True)
         }
         self._was_ready = before.was_ready
+        # In an outage, a server may replace its workers so often that none of them sees several failures.
+        for leaf, node in self._members.items():
+            if self._dependencies[node].condition == DOUBTFUL:
+                self._failures[leaf] = max(self._failures[leaf], FAILURES - 1)
         # A complete job stays complete, even if Kubernetes has deleted it in the meantime.
         final = dict(_final_verdicts(one.state for one in before.dependencies))
         for leaf in self._tree.leaves:
