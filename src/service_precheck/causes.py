@@ -108,7 +108,7 @@ CAUSES = {
         "The server accepted the connection, but closed it without a useful reply.",
         "Often a proxy, a load balancer or a sidecar accepts the connection while the service behind it "
         "is down: check that service. A server does the same if it restarts, has too many connections, or "
-        "expects TLS on this port.",
+        "expects TLS on this port. Some servers do it if they do not accept the client certificate.",
     ),
     "no-reply": Advice(
         "The server accepted the connection, but did not send a complete reply in time.",

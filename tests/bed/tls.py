@@ -106,7 +106,9 @@ class Authority:
         )
         return self._write(issued)
 
-    def issue_without_san(self, name: str) -> Certificate:
+    def issue_without_san(
+        self, name: str, usage: x509.ObjectIdentifier = x509.OID_SERVER_AUTH
+    ) -> Certificate:
         """Return a server certificate without a subject alternative name (SAN), as old tools create them."""
         key = ec.generate_private_key(ec.SECP256R1())
         issuer = x509.load_pem_x509_certificate(self._root.cert_pem.bytes())
@@ -123,6 +125,7 @@ class Authority:
                 x509.AuthorityKeyIdentifier.from_issuer_public_key(signer.public_key()),
                 critical=False,
             )
+            .add_extension(x509.ExtendedKeyUsage([usage]), critical=False)
             .serial_number(x509.random_serial_number())
             .not_valid_before(now - datetime.timedelta(days=1))
             .not_valid_after(now + datetime.timedelta(days=90))

@@ -5,12 +5,14 @@ from __future__ import annotations
 import contextlib
 import socket
 import ssl
+import struct
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from service_precheck.errors import OperatorError
 from service_precheck.targets import Target, grammar
@@ -178,20 +180,60 @@ def test_a_late_refusal_of_the_client(authority: Authority, ask: Ask) -> None:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(issued.chain, issued.key)
     context.verify_mode = ssl.CERT_REQUIRED
-    incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
-    channel = context.wrap_bio(incoming, outgoing, server_side=True)
     with socket.create_server(("127.0.0.1", 0)) as listener, ThreadPoolExecutor() as pool:
         verdict = pool.submit(ask, f"tls://127.0.0.1:{listener.getsockname()[1]}#insecure")
         with listener.accept()[0] as connection:
-            with contextlib.suppress(ssl.SSLError):
-                while incoming.write(connection.recv(65536)):
-                    with contextlib.suppress(ssl.SSLWantReadError):
-                        channel.do_handshake()
-                    connection.sendall(outgoing.read())
+            alert = _shake_hands_until_the_alert(connection, context)
             # This delay is the fault.
             time.sleep(0.3)
-            connection.sendall(outgoing.read())
+            connection.sendall(alert)
             assert verdict.result().cause == "tls-client-cert"
+
+
+@pytest.mark.parametrize("version", [TLS_1_2, ssl.TLSVersion.TLSv1_3])
+@pytest.mark.parametrize("linger", [struct.pack("ii", 0, 0), struct.pack("ii", 1, 0)])
+def test_a_refusal_of_the_client_without_an_alert(
+    version: ssl.TLSVersion, linger: bytes, authority: Authority, ask: Ask
+) -> None:
+    """If a server asks for a client certificate and then closes or resets the connection, the verdict says so."""
+    issued = authority.issue()
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(issued.chain, issued.key)
+    context.verify_mode, context.maximum_version = ssl.CERT_REQUIRED, version
+    with socket.create_server(("127.0.0.1", 0)) as listener, ThreadPoolExecutor() as pool:
+        address = f"127.0.0.1:{listener.getsockname()[1]}"
+        asked = pool.submit(ask, f"tls://{address}#insecure")
+        with listener.accept()[0] as connection:
+            _shake_hands_until_the_alert(connection, context)
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, linger)
+        verdict = asked.result()
+    assert verdict.cause == "closed-early"
+    assert verdict.seen == f"{address} asked for a client certificate, then closed the connection"
+    assert verdict.hint == "if it requires one, add #cert=PATH and #key=PATH"
+
+
+def _shake_hands_until_the_alert(connection: socket.socket, context: ssl.SSLContext) -> bytes:
+    """Play the server in a handshake that fails. Return the alert instead of sending it."""
+    incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+    channel = context.wrap_bio(incoming, outgoing, server_side=True)
+    with contextlib.suppress(ssl.SSLError):
+        while incoming.write(connection.recv(65536)):
+            with contextlib.suppress(ssl.SSLWantReadError):
+                channel.do_handshake()
+            connection.sendall(outgoing.read())
+    return outgoing.read()
+
+
+def test_a_certificate_that_is_only_for_clients(
+    enter: Enter, authority: Authority, ask: Ask
+) -> None:
+    """If the server's certificate lacks serverAuth, the hint names that and not the issuer."""
+    issued = authority.issue_without_san("localhost", usage=ExtendedKeyUsageOID.CLIENT_AUTH)
+    server = enter(Server(echo, tls=TLS(issued)))
+    verdict = ask(f"tls://localhost:{server.port}#ca={authority.file}")
+    assert verdict.cause == "tls-untrusted"
+    assert verdict.seen == f"the certificate of {server.address} is not meant for a server"
+    assert verdict.hint == "issue a certificate with the extended key usage serverAuth"
 
 
 def test_cert_may_contain_the_key(enter: Enter, authority: Authority, ask: Ask) -> None:

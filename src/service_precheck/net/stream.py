@@ -377,7 +377,7 @@ class Stream:
                     return
                 got = self._step()
         except NotReady as error:
-            if error.verdict.cause != "closed-early":
+            if error.verdict.cause != "closed-early" or error.verdict.hint:
                 raise
             got, how = b"", "reset"
         if got == b"":
@@ -408,7 +408,7 @@ class Stream:
                 net.send(self._sock, channel.take())
             except OSError:
                 pass
-            raise _masked(error, host) from None
+            raise _masked(_explained(error, channel), host) from None
         self._send(channel.take())
         self._tls = channel
         self.session = channel.session()
@@ -540,7 +540,14 @@ class Stream:
 
     def _failure(self, error: OSError) -> NotReady:
         cause, phrase = net.explain_errno(error.errno or 0)
-        return blocked(cause, f"{self.peer} {phrase}")
+        return _explained(blocked(cause, f"{self.peer} {phrase}"), self._tls)
+
+
+def _explained(error: NotReady, tls: TlsClient | None) -> NotReady:
+    """Return the error, or a better one if the handshake suggests why the peer closed the connection."""
+    if tls is None or error.verdict.cause != "closed-early":
+        return error
+    return tls.silent_refusal() or error
 
 
 def connect(host: str, port: int, attempt: Attempt, *, listed: bool = False) -> Stream:

@@ -21,7 +21,7 @@ _DAY = 86_400
 # X509_V_FLAG_PARTIAL_CHAIN: trust an intermediate authority in `ca` as much as a root.
 _PARTIAL_CHAIN = 0x80000
 # X509_V_ERR_* from openssl/x509_vfy.h.
-_NOT_YET, _EXPIRED, _HOST, _IP = 9, 10, 62, 64
+_NOT_YET, _EXPIRED, _PURPOSE, _HOST, _IP = 9, 10, 26, 62, 64
 # The root certificates of macOS. Python from python.org has none until the user runs "Install Certificates.command".
 _MAC_ROOTS = "/etc/ssl/cert.pem"
 # A gate keeps at most this many contexts for later connections.
@@ -143,6 +143,9 @@ class TlsClient:
 
     Raises NotReady: `tls-expired`, `tls-name`, `tls-untrusted`, `tls-client-cert`, `tls-plaintext`,
     `closed-early`, `unsupported`, `protocol` or `local`.
+
+    `confirmed` is True once the server has accepted the handshake. In TLS 1.3, a server can still refuse the client
+    certificate after the client has finished the handshake. If it sends a session ticket or data, it has accepted it.
     """
 
     __slots__ = (
@@ -156,12 +159,13 @@ class TlsClient:
         "_seen",
         "_settings",
         "_ssl_object",
+        "confirmed",
     )
 
     def __init__(self, settings: Settings, host: str, peer: str, context: _ssl._SSLContext) -> None:
         self._settings = settings
         self._peer = peer
-        self._begun = False
+        self._begun = self.confirmed = False
         self._name = settings.server_name or plain_host(host)
         self._incoming = _ssl.MemoryBIO()
         self._outgoing = _ssl.MemoryBIO()
@@ -172,15 +176,6 @@ class TlsClient:
         self._ssl_object = context._wrap_bio(  # type: ignore[attr-defined]  # noqa: SLF001
             self._incoming, self._outgoing, False, self._name, owner=self
         )
-
-    @property
-    def confirmed(self) -> bool:
-        """True once the server has accepted the handshake.
-
-        In TLS 1.3, a server can still refuse the client certificate after the client has finished the
-        handshake. If it sends a session ticket, it has accepted the certificate.
-        """
-        return self._ssl_object.version() != "TLSv1.3" or _NEW_SESSION_TICKET in self._seen
 
     @property
     def verified(self) -> bool:
@@ -214,6 +209,7 @@ class TlsClient:
             return False
         except OSError as error:
             raise blocked(*self._explain(error)) from error
+        self.confirmed |= self._ssl_object.version() != "TLSv1.3"
         return True
 
     def session(self) -> Session:
@@ -252,10 +248,31 @@ class TlsClient:
         except _ssl.SSLWantReadError:
             return None
         except (_ssl.SSLZeroReturnError, _ssl.SSLEOFError):
-            return b""
+            got = b""
         except OSError as error:
             raise blocked(*self._explain(error)) from error
+        if not got and (refusal := self.silent_refusal()):
+            raise refusal
+        self.confirmed |= bool(got)
         return got
+
+    def silent_refusal(self) -> NotReady | None:
+        """Explain the end of the connection if the client certificate is the likely reason.
+
+        Some servers, such as those of gRPC, send no alert when they refuse a client. But a server that
+        only offers a login with a certificate may close for another reason. So the cause is `closed-early`.
+        """
+        if self.confirmed or _CERTIFICATE_REQUEST not in self._seen:
+            return None
+        if self._settings.cert:
+            seen = f"{self._peer} closed the connection after it received the client certificate"
+            hint = (
+                "check that the certificate has not expired, and that the server trusts its issuer"
+            )
+        else:
+            seen = f"{self._peer} asked for a client certificate, then closed the connection"
+            hint = f"if it requires one, add #cert=PATH and #{self._settings.key_option}=PATH"
+        return blocked("closed-early", seen, hint)
 
     def write(self, data: bytes) -> None:
         """Encrypt data for the peer. `take` returns the result."""
@@ -282,6 +299,7 @@ class TlsClient:
         if direction != "read" or record != _HANDSHAKE or not isinstance(message, int):
             return
         self._seen.add(message)
+        self.confirmed |= message == _NEW_SESSION_TICKET
         if message == _CERTIFICATE and isinstance(data, bytes):
             # The server's own certificate comes first, after its length. In TLS 1.3, the message contains one
             # more byte before that (RFC 8446 section 4.4.2).
@@ -334,6 +352,9 @@ class TlsClient:
         if code == _NOT_YET:
             hint = "check the clocks of both machines"
             return "tls-expired", f"the certificate of {peer} is not valid yet", hint
+        if code == _PURPOSE:
+            hint = "issue a certificate with the extended key usage serverAuth"
+            return "tls-untrusted", f"the certificate of {peer} is not meant for a server", hint
         if code in (_HOST, _IP):
             # OpenSSL never compares an address with the common name.
             if not self._has_alternative_names and (code == _IP or not self._settings.common_name):

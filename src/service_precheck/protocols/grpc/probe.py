@@ -78,12 +78,10 @@ def check_health(
 
 def _hint(target: Target) -> str:
     """Return the hint for a server that closes the connection at once or speaks another protocol."""
-    if not wants_tls(target):
-        remedy = "use grpcs://" if target.scheme.option("tls") is None else "add #tls"
-        return f"if the server requires TLS, {remedy}"
-    if target.text("cert"):
+    if wants_tls(target):
         return ""
-    return "if the server requires a client certificate, add #cert= and #key="
+    remedy = "use grpcs://" if target.scheme.option("tls") is None else "add #tls"
+    return f"if the server requires TLS, {remedy}"
 
 
 _GRPC = Scheme(

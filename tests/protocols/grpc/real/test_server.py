@@ -155,13 +155,15 @@ def test_client_certificates(ask: Ask, enter: Enter, authority: Authority) -> No
     """A server that requires a client certificate closes connections without one. The hint explains that."""
     with GrpcServer(certificate=authority.issue(), demand=authority) as server:
         ours, theirs = authority.client(), enter(Authority()).client()
-        target = f"grpcs://{server.address}#ca={authority.file}"
-        assert ask(f"{target}#cert={ours.chain}#key={ours.key}").ready
-        without = ask(target, 2)
-        assert without.cause in ("closed-early", "tls-client-cert"), without
-        assert "#cert=" in without.hint
-        other = ask(f"{target}#cert={theirs.chain}#key={theirs.key}", 2)
-        assert other.cause in ("closed-early", "tls-client-cert"), other
+        where = f"{server.address}#ca={authority.file}"
+        assert ask(f"grpcs://{where}#cert={ours.chain}#key={ours.key}").ready
+        for scheme in ("grpcs", "tls", "https"):
+            without = ask(f"{scheme}://{where}", 2)
+            assert without.cause in ("closed-early", "tls-client-cert"), without
+            assert "add #cert=PATH and #key=PATH" in without.hint
+            other = ask(f"{scheme}://{where}#cert={theirs.chain}#key={theirs.key}", 2)
+            assert other.cause in ("closed-early", "tls-client-cert"), other
+            assert "the client certificate" in other.seen
 
 
 def test_tls_to_a_plain_port(server: GrpcServer, ask: Ask) -> None:
