@@ -182,7 +182,7 @@ def _urgency(one: Dependency, health: Health) -> tuple[bool, bool, int]:
 
 
 def _since(one: Dependency) -> float | None:
-    """Return when the condition of a dependency began."""
+    """Return when the condition of a dependency began or, if it is doubtful, when it was last up."""
     if one.cannot_probe:
         return one.since
     return {UNKNOWN: one.checked, DOUBTFUL: one.last_good}.get(one.condition, one.since)
@@ -208,7 +208,8 @@ def _beginning(worst: list[Dependency]) -> str:
     times = [since for one in worst if one.condition != UP and (since := _since(one)) is not None]
     if not times:
         return ""
-    return f" ({'the first ' if len(times) > 1 else ''}since {_time(min(times))})"
+    word = "last up" if worst[0].condition == DOUBTFUL else "since"
+    return f" ({'the first ' if len(times) > 1 else ''}{word} {_time(min(times))})"
 
 
 def _consequence(health: Health, good: bool) -> str:
@@ -226,7 +227,9 @@ def _row(one: Dependency, now: float) -> str:
     lost = sum(not member.ready for member in members)
     called = _text(name(state)) + (" (optional)" if state.optional else "")
     facts = f"<b>{one.condition}</b>"
-    if since is not None:
+    if since is not None and one.condition == DOUBTFUL:
+        facts += f", last up {_time(since)}"
+    elif since is not None:
         facts += f" for {_length(now - since)}, since {_time(since)}"
     if one.cannot_probe:
         facts += ", because the monitor cannot probe it:"
