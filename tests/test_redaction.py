@@ -41,6 +41,7 @@ def spellings(secret: str) -> list[str]:
         base64.urlsafe_b64encode(secret.encode()).decode().rstrip("="),
         secret.encode().hex(),
         secret.encode().hex().upper(),
+        "\0".join(secret),
         secret.encode().decode("latin-1"),
     ]
 

@@ -176,6 +176,8 @@ def _spellings(value: str) -> Iterator[str]:
             yield found.replace("+", "-").replace("/", "_")
     yield raw.hex()
     yield raw.hex().upper()
+    # UTF-16 that was read as UTF-8.
+    yield "\0".join(value)
     if "\n" in (lines := value.strip()) or "\r" in lines:
         # Redis replaces each of these characters with a space.
         yield lines.replace("\r", " ").replace("\n", " ")

@@ -20,7 +20,9 @@ def one(name: str, condition: str, minute: int = 1, *, leaves: bool = False) -> 
 DB, WEB, CACHE = one("db", DOWN, 2), one("web", UP), one("cache", DOWN, 3)
 SENTENCES = {
     "db is down (since 0:02), but this replica still serves requests.": (DB, WEB, CACHE),
-    "db is doubtful (last up 0:01), but this replica still serves requests.": (one("db", DOUBTFUL),),
+    "db is doubtful (last up 0:01), but this replica still serves requests.": (
+        one("db", DOUBTFUL),
+    ),
     "No news about db (since 0:01), but this replica still serves requests.": (one("db", UNKNOWN),),
     "The optional cache is down (since 0:03), but this replica still serves requests.": (
         WEB,
