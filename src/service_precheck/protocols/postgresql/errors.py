@@ -29,6 +29,9 @@ _CAUSES = {
     "42704": "missing-object",
     "42883": "missing-object",
     "3F000": "missing-object",
+    # A column has another type than the query needs, but a migration may still change it.
+    "42804": "not-ready",
+    "42846": "not-ready",
     # The query is invalid, or it tries to write. Waiting cannot fix this.
     "42": "failed",
     "25006": "failed",

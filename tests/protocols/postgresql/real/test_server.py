@@ -298,6 +298,8 @@ QUERIES = {
     "SELECT * FROM nowhere": ("missing-object", "42P01", False),
     "SELECT nothing": ("missing-object", "42703", False),
     "SELECT nothing()": ("missing-object", "42883", False),
+    "SELECT 1 FROM counted WHERE id": ("not-ready", "42804", False),
+    "SELECT id::uuid FROM counted": ("not-ready", "42846", False),
     "SELECT 1/0": ("not-ready", "22012", False),
     "SELECT pg_read_file('/etc/passwd')": ("forbidden", "42501", False),
     "SELECT FROM WHERE": ("failed", "42601", True),
