@@ -243,10 +243,12 @@ CAUSES = {
         "means that the dependency still exists.",
     ),
     "failed": Advice(
-        "The dependency has failed. Examples are a failed job, and a stalled rollout with `#failed=fail`.",
-        "Look at its log, fix the problem, and run it again. The gate stops, because waiting rarely helps. "
-        "With `--keep-waiting`, or for a custom resource that may recover, it keeps waiting while you fix the "
-        "problem.",
+        "The dependency or the check has failed. Examples are a failed job, a stalled rollout with `#failed=fail`, "
+        "an invalid `#query=`, and an application's own check that returns False or raises an exception.",
+        "For a job or a rollout, look at its log, fix the problem, and run it again. For a query, correct the "
+        "error in the message, and make sure that the query only reads. For an application's own check, look at "
+        "its function. The gate stops, because waiting rarely helps. With `--keep-waiting`, or for a custom "
+        "resource that may recover, it keeps waiting while you fix the problem. The monitor always keeps checking.",
     ),
     "forbidden": Advice(
         "The service does not allow this request. In HTTP, this is status 403.",
