@@ -28,7 +28,7 @@ from service_precheck.net.tls import Settings
 from service_precheck.targets import VARIABLE, Option, Scheme, schemes
 from service_precheck.targets.security import PASSWORD_OPTIONS
 from tests.bed.asking import probe
-from tests.bed.facts import facts_of
+from tests.bed.facts import facts_of, path_of
 from tests.bed.pages import Request, ScriptedHTTP, page
 from tests.bed.process import SOURCE, TOOLBOX, Finished, Gate, run
 from tests.bed.recording import Recording, all_recordings, at, replay, shown
@@ -229,12 +229,12 @@ def of_schemes(ports: Sequence[int], secret: Path) -> Iterator[str]:
     """Generate targets of all schemes, with the canary as their secret. The servers on these ports use
     another protocol."""
     for name in schemes.BUILT_IN:
-        scheme = scheme_of(name)
+        scheme, path = scheme_of(name), path_of(name)
         for port in ports:
             if scheme.option("password-file") is not None:
-                yield f"{name}://{login_with_canary(scheme)}@127.0.0.1:{port}"
+                yield f"{name}://{login_with_canary(scheme)}@127.0.0.1:{port}{path}"
             for option in secrets(scheme, secret, f"127.0.0.1:{port}"):
-                yield f"{name}://127.0.0.1:{port}{option}"
+                yield f"{name}://127.0.0.1:{port}{path}{option}"
 
 
 def plant(data: bytes) -> bytes:

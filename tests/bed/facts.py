@@ -11,7 +11,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from service_precheck.targets import schemes
+from service_precheck.targets import Target, schemes
+from service_precheck.targets.grammar import parse
 
 FOLDER = Path(__file__).parents[1] / "protocols"
 
@@ -100,6 +101,15 @@ def facts_of(scheme: str) -> Facts:
     """Return the facts about a scheme's protocol or service. Return empty facts if it has no folder in the
     tests."""
     return all_facts().get(folder_of(scheme), Facts())
+
+
+def path_of(name: str) -> str:
+    """Return the path in a scheme's own example, or "" if it has none. A login may need a path."""
+    scheme = schemes.load(name)
+    assert scheme is not None
+    example = parse(scheme.example)
+    assert isinstance(example, Target)
+    return example.path.removesuffix("/")
 
 
 def protocol_of(scheme: str) -> str:

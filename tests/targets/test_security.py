@@ -12,7 +12,7 @@ from service_precheck.model import Verdict, ready
 from service_precheck.net.stream import Attempt, Shared
 from service_precheck.targets import TEXT, Option, Scheme, Target, schemes, security
 from service_precheck.targets.grammar import parse
-from tests.bed.facts import facts_of
+from tests.bed.facts import facts_of, path_of
 from tests.bed.mistakes import reports
 from tests.bed.sockets import Server, hang
 
@@ -193,7 +193,7 @@ def test_a_user_without_a_password(name: str, text: str) -> None:
     assert scheme is not None
     if scheme.option("user") is None:
         return
-    text = text.format("a" if scheme.port else "a:1")
+    text = text.format(("a" if scheme.port else "a:1") + path_of(name))
     if facts_of(name).user_alone:
         parse(f"{name}://{text}")
         return
