@@ -405,3 +405,19 @@ def test_the_address_in_a_secret_variable_is_not_masked() -> None:
     """Only the password of the target's own URL is a secret."""
     (target,) = leaves(parse_all([("$(URL)", "")], {"URL": "redis://app:s3cr3t@cache"}))
     assert target.secrets == ("s3cr3t",)
+
+
+@pytest.mark.parametrize(
+    ("text", "shown"),
+    [
+        ("postgres://a:hunter2@$(UNSET)#role=primary", "postgres://a:***@$(UNSET)#role=primary"),
+        ("$(UNSET)#tls=require#key=hunter2", "$(UNSET)#tls=require#key=***"),
+        ("$(UNSET)#tls=hunter2", "$(UNSET)#tls=***"),
+        ("tcp://$(UNSET):1#send=hunter2#expect=OK", "tcp://$(UNSET):1#send=***#expect=OK"),
+    ],
+)
+def test_options_next_to_an_unset_variable(text: str, shown: str) -> None:
+    """The message about an unset variable shows harmless options, and masks those that may be secrets."""
+    with pytest.raises(OperatorError) as caught:
+        parse_all([(text, "")], {})
+    assert [one.given for one in caught.value.mistakes] == [shown]

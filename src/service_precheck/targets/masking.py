@@ -12,6 +12,7 @@ from itertools import islice
 from ..errors import Masked, Mistake, closest
 from ..model import Frozen
 from . import COMMON, is_usual_name, masked_query, password_start, schemes
+from .security import STARTTLS
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -60,6 +61,8 @@ def harmless_names(known: Collection[Scheme]) -> frozenset[str]:
     rows = [*COMMON, *(option for scheme in known for option in scheme.options)]
     secret = {option.name for option in rows if option.secret}
     names = {option.name for option in rows} - secret
+    # The scheme may be unknown, as in `$(DB_URL)#tls=require`.
+    names |= {f"tls={mode}" for mode in STARTTLS.kind.shape.split("|")}
     names |= {f"?{parameter}" for scheme in known for parameter in scheme.query}
     names |= {f"{row.name}=:" for row in rows if row.secret and row.kind.shape == "NAME: VALUE"}
     return frozenset(names)

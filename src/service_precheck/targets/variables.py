@@ -18,6 +18,8 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
+    from . import Scheme
+
 # These characters would end a user's name, a password or a parameter, so they are encoded there.
 _IN_LOGIN = b"+:/?@ $"
 _IN_QUERY = b"&=+;/:?@ $"
@@ -40,6 +42,9 @@ def replaced(text: str, environment: Mapping[str, str], findings: Findings) -> s
     mistake, too, because the target would check something else. Only a part of such an argument and the password of
     a URL may be empty.
     """
+    if scheme := _built_in_scheme(text):
+        # A message masks all options, unless it knows their scheme.
+        findings.schemes[scheme.name] = scheme
     done, at = "", 0
     for start, end, name in _variables(text):
         if len(done) > LONGEST:
@@ -211,10 +216,15 @@ def _special_characters(before: str, after: str) -> bytes | None:
         return _IN_LOGIN
     if "?" in before:
         return _IN_QUERY
-    name, _, rest = before.partition("://")
-    scheme = schemes.load(name.lower()) if name.lower() in schemes.BUILT_IN else None
+    scheme, rest = _built_in_scheme(before), before.partition("://")[2]
     is_path = scheme is not None and scheme.form in ("path", "object")
     return IN_PATH + b"$" if is_path or "/" in rest else None
+
+
+def _built_in_scheme(text: str) -> Scheme | None:
+    """Return the built-in scheme with which a text starts, or None."""
+    name = text.partition("://")[0].lower()
+    return schemes.load(name) if name in schemes.BUILT_IN or name in schemes.ALIASES else None
 
 
 def _may_be_empty(before: str, after: str) -> bool:
