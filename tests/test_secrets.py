@@ -26,6 +26,7 @@ from service_precheck.model import Secrets
 from service_precheck.net.stream import Attempt, Shared, connect
 from service_precheck.net.tls import Settings
 from service_precheck.targets import VARIABLE, Option, Scheme, schemes
+from service_precheck.targets.grammar import parse
 from service_precheck.targets.security import PASSWORD_OPTIONS
 from tests.bed.asking import probe
 from tests.bed.facts import facts_of, path_of
@@ -509,6 +510,33 @@ def test_a_url_in_a_wrong_place(words: tuple[str, ...]) -> None:
     done = run(*(word.format(c=CANARY.lower()) for word in words), command=TOOLBOX)
     assert done.status in (2, 127)
     assert not any(part.lower() in done.stdout + done.stderr for part in PARTS)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        f"http://a#header-file=X-Key: {CANARY}",
+        f"http://a#header-file=X-Key:{CANARY}==",
+        f"http://a#header-file=Authorization=Bearer {CANARY}",
+        f"any(a:1, grpc://a:1#metadata-file=x-key: {CANARY})",
+        f"grpc://a:1#metadata-file=x-key={''.join(PARTS)}0",
+        f"grpc://a:1#token-file=Bearer%20{CANARY}",
+        f"http://a#token-file={BASIC}",
+        f"elasticsearch://a#api-key-file={CANARY}=",
+        f"redis://a#password-file={CANARY},!",
+    ],
+)
+def test_a_secret_instead_of_its_path(text: str) -> None:
+    """A value that is clearly not a path is a mistake, and the message does not show it."""
+    done = run(text, "--timeout=1ms")
+    assert (done.status, found(done.stderr)) == (2, [])
+    assert "a path" in done.stderr
+
+
+@pytest.mark.parametrize("path", ["db_password.txt", "secrets/a b", "./a b", f"/{BASIC}"])
+def test_the_path_of_a_secret(path: str) -> None:
+    """The path of a secret may be relative. Only its first part must look like the name of a file."""
+    assert str(parse(f"redis://a#password-file={path}")).endswith(path)
 
 
 def test_a_user_without_a_password() -> None:

@@ -13,6 +13,7 @@ from ..errors import Masked, Mistake, closest
 from ..model import Frozen
 from . import COMMON, is_usual_name, masked_query, password_start, schemes
 from .security import STARTTLS
+from .values import is_unlike_path
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -176,10 +177,9 @@ def mask(text: str, harmless: Collection[str] = ()) -> Masked:
         if name == "user" and is_login:
             # Some people write `user:password` as the value.
             shown.append(_PARAMETERS.sub(r"\1***", f"{user}:***", count=1))
-        elif (
-            name in harmless
-            and name.endswith("-env")
-            and _may_be_secret(option[len(name) + 1 : end])
+        elif name in harmless and (
+            (name.endswith("-env") and _may_be_secret(option[len(name) + 1 : end]))
+            or (name.endswith("-file") and _lacks_path(option))
         ):
             shown.append(f"{name}=***")
         elif name in harmless or option[:end] in harmless:
@@ -218,6 +218,13 @@ def _is_object(text: str) -> bool:
 def _may_be_secret(name: str) -> bool:
     """Return True if the value of an option such as `#password-env=` may be the secret, instead of its name."""
     return bool(name) and not is_usual_name(name) and not _is_variable(name)
+
+
+def _lacks_path(option: str) -> bool:
+    """Return True if the value of an option such as `#token-file=` may be the secret, instead of its path."""
+    name, _, value = option.partition("=")
+    parts = value.split("=", 1) if name in ("header-file", "metadata-file") else [value]
+    return any(is_unlike_path(part) and not _is_variable(part.partition("/")[0]) for part in parts)
 
 
 def _is_typing_error(name: str, harmless: Collection[str]) -> bool:

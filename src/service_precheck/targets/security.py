@@ -9,6 +9,7 @@ from ..errors import NotReady
 from ..model import keep_secret
 from ..net import host_port, is_address, is_name
 from . import COUNT, FLAG, PATH, TEXT, VARIABLE, Kind, Option, Target, Wrong, choice, enclosed
+from .values import SECRET_PATH
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -94,7 +95,10 @@ def _read_user(text: str) -> str:
 # The login options of services that have a password, but no users.
 PASSWORD_OPTIONS = (
     Option(
-        "password-file", PATH, "a file that contains the password", check=_check_password_options
+        "password-file",
+        SECRET_PATH,
+        "a file that contains the password",
+        check=_check_password_options,
     ),
     Option("password-env", VARIABLE, "an environment variable that contains the password"),
 )

@@ -115,6 +115,21 @@ def _line(text: str) -> str:
     return _text(text)
 
 
+def is_unlike_path(text: str) -> bool:
+    """Return True if a text looks like a secret or a header, not like a path. `/...` and `./...` are paths."""
+    first = text.partition("/")[0]
+    words = "".join(" " if c in "._-~,)" else c for c in first).split()
+    return " " in first or not all(w.isalnum() and (len(w) < 20 or w.isalpha()) for w in words)
+
+
+def read_secret_path(text: str) -> str:
+    """Return the path of a file with a secret. Raises Wrong if the text may be the secret itself."""
+    if is_unlike_path(text):
+        right = "put the secret into a file, and write its path, starting with / or ./"
+        raise Wrong(f"the value does not look like a path; {right}")
+    return _text(text)
+
+
 def _positive_duration(text: str) -> float:
     duration = read_duration(text)
     if duration <= 0:
@@ -156,6 +171,7 @@ TEXT = Kind("TEXT", _text)
 # A text without line breaks or other control characters, which a probe can send as part of a line.
 LINE = Kind("TEXT", _line)
 PATH = Kind("PATH", _text)
+SECRET_PATH = Kind("PATH", read_secret_path)
 # The name of an environment variable. The variable must be set before the first probe.
 VARIABLE = Kind("NAME", _text)
 FLAG = Kind("true|false", _flag, _write_flag)

@@ -89,7 +89,7 @@ def _words() -> Iterator[tuple[str, list[str]]]:
 
 def _values(prefix: str, table: tuple[Option, ...]) -> Iterator[tuple[str, list[str]]]:
     for option in table:
-        if option.kind is PATH:
+        if option.kind.shape == PATH.shape:
             yield f"{prefix}{option.name}", [FILES]
         elif option.kind is not FLAG and ("|" in option.kind.shape or option.kind.shape.islower()):
             yield f"{prefix}{option.name}", option.kind.shape.split("|")

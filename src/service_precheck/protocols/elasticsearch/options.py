@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from ...model import Frozen
-from ...targets import FLAG, NUMBER, PATH, TEXT, Option, Target, choice
+from ...targets import FLAG, NUMBER, TEXT, Option, Target, choice
 from ...targets.security import (
     COLON_IN_USER,
     LOGIN_OPTIONS,
@@ -12,11 +12,12 @@ from ...targets.security import (
     TLS_OPTIONS,
     check_login,
 )
+from ...targets.values import SECRET_PATH
 
 OPTIONS = (
     *LOGIN_OPTIONS,
-    Option("api-key-file", PATH, "a file that contains the encoded API key to log in with"),
-    Option("token-file", PATH, "a file with the bearer token to log in with"),
+    Option("api-key-file", SECRET_PATH, "a file that contains the encoded API key to log in with"),
+    Option("token-file", SECRET_PATH, "a file with the bearer token to log in with"),
     ON_AUTH_REFUSED,
     Option(
         "status",

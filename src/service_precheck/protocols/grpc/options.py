@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from ...errors import blocked
 from ...model import keep_secret
-from ...targets import PATH, TEXT, Kind, Option, Target, Wrong
+from ...targets import TEXT, Kind, Option, Target, Wrong
 from ...targets.security import ON_AUTH_REFUSED, mask_header
+from ...targets.values import SECRET_PATH, read_secret_path
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -26,7 +27,8 @@ def _read_metadata_file(text: str) -> str:
     name, _, path = text.partition("=")
     if _mistake(name, "") or not path:
         example = "x-api-key=/run/secrets/key"
-        raise Wrong(f"{text!r} is not a metadata name and a path; use a value like {example}")
+        raise Wrong(f"the value is not a metadata name and a path; use a value like {example}")
+    read_secret_path(path)
     return text
 
 
@@ -56,7 +58,7 @@ OPTIONS = (
         "a metadata entry to send, with its value in a file",
         many=True,
     ),
-    Option("token-file", PATH, "a file with a bearer token to log in with"),
+    Option("token-file", SECRET_PATH, "a file with a bearer token to log in with"),
     ON_AUTH_REFUSED,
 )
 

@@ -15,6 +15,7 @@ from ...targets.security import (
     check_login,
     mask_header,
 )
+from ...targets.values import SECRET_PATH, read_secret_path
 
 # The names of other methods are case-sensitive.
 _METHODS = frozenset(("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"))
@@ -72,7 +73,8 @@ def _read_header_file(text: str) -> str:
     name, _, path = text.partition("=")
     if http1.check_header(name, "") or not path:
         example = "Authorization=/run/secrets/header"
-        raise Wrong(f"{text!r} is not a header name and a path; use a value like {example}")
+        raise Wrong(f"the value is not a header name and a path; use a value like {example}")
+    read_secret_path(path)
     return text
 
 
@@ -108,7 +110,7 @@ OPTIONS = (
         many=True,
     ),
     *LOGIN_OPTIONS,
-    Option("token-file", PATH, "a file with a bearer token to log in with"),
+    Option("token-file", SECRET_PATH, "a file with a bearer token to log in with"),
     ON_AUTH_REFUSED,
     Option("contains", TEXT, "text that the first 64 KiB of the page must contain", many=True),
     Option(
