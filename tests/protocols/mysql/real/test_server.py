@@ -305,6 +305,17 @@ def test_query_with_a_single_value(ask: Ask, db: MariaDB, value: str, found: str
         assert verdict.seen == f"{db.place} returns {found} for the query"
 
 
+def test_query_with_bits(ask: Ask, db: MariaDB) -> None:
+    """MariaDB sends the maximum of a BIT column as digits, but its type is still BIT. A 0 must not count."""
+    target = f"mysql://app:geheim-17@{db.place}/shop#query=SELECT"
+    db.sql("CREATE TABLE shop.bits (zero BIT(8), flags BIT(16)) SELECT 0 AS zero, 48 AS flags")
+    try:
+        not_ready(ask(f"{target} MAX(zero) FROM bits"), "missing-object", "for the query")
+        assert ask(f"{target} flags <> 0 FROM bits").ready
+    finally:
+        db.sql("DROP TABLE shop.bits")
+
+
 def test_a_locked_table(ask: Ask, db: MariaDB) -> None:
     """If a table is locked, the attempt ends at its deadline, and leaves no query waiting on the server."""
     target = f"mysql://app:geheim-17@{db.place}/shop#table=orders"
