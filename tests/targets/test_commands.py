@@ -226,6 +226,7 @@ sh -c 'set -eu; echo start; until nc -z a 1; do echo "$(date) no" >&2; sleep 1; 
 sh -c "until nc -z a 1; do :; done && until nc -z b 2 </dev/null; do sleep 1; done && ./start" | a:1 b:2 -- COMMAND
 sh -c "until kubectl wait --for=condition=complete job/a --timeout=5s; do sleep 1; done" | kube://job/a
 sh -c "until wget -S --spider http://x 2>&1 | grep '200 OK'; do sleep 1; done" | http://x#status=200#redirects=any
+sh -c "until nc -z a 1; do :; done; if true; then ./start; fi" | a:1 -- COMMAND
 sh -c "nc -z a 1 && nc -z b 2" | a:1 b:2
 sh -c '[ "$(redis-cli ping)" = PONG ]' | redis://localhost
 sh -c 'until [ "$(redis-cli -h r -a $PW ping 2>/dev/null)" = "PONG" ]; do sleep 1; done' | redis://r#password-env=PW
@@ -593,6 +594,15 @@ def test_a_translation_loses_nothing(script: str) -> None:
         ("./tunnel; until nc -z a 1; do sleep 1; done", "the command ./tunnel before a loop"),
         ("until nc -z a 1 || nc -z b 2; do sleep 1; done", "the operator ||"),
         ("curl http://x|jq .a", "the command jq after a pipe"),
+        ("if nc -z a 1; then echo up; fi", "a branch with if"),
+        ("if true; then until nc -z a 1; do sleep 1; done; fi", "a branch with if"),
+        ("while true; do if nc -z a 1; then break; fi; done", "a branch with if in a loop"),
+        ("case $X in a) nc -z a 1;; esac", "a branch with case"),
+        ("PGPASSWORD=secret99; psql -h db", "the assignment to PGPASSWORD"),
+        ("secret99=a; until nc -z a 1; do :; done", "an assignment before a loop"),
+        ("until nc -z a 1; do echo $(./fix secret99); done", "a command in $(...) in a loop"),
+        ("echo $(./fix); until nc -z a 1; do :; done", "a command in $(...) before a loop"),
+        ("echo a | ./fix; until nc -z a 1; do :; done", "a pipe before a loop"),
         ("curl http://x | grep -v secret99", "grep with the option -v"),
     ],
 )
@@ -1017,6 +1027,7 @@ def test_an_option_after_a_space_is_not_a_comment() -> None:
         "echo 'waiting'\nuntil curl -f http://x | grep ok; do sleep 1; done",
         "set -e; while ! ./check; do sleep 1; done",
         "echo > /dev/tcp/db/5432",
+        "if nc -z db 5432; then echo up; fi",
     ],
 )
 def test_a_script_is_written_for_a_shell(script: str) -> None:

@@ -16,7 +16,7 @@ from itertools import pairwise
 from ..errors import OperatorError
 from . import schemes
 from .services import program
-from .shell import ERRORS, OUTPUT, Command, Group, Loop, Step, parse
+from .shell import BRANCHES, ERRORS, OUTPUT, Command, Group, Loop, Step, parse
 from .tools import (
     COMMAND,
     TOOLS,
@@ -73,6 +73,7 @@ _OF_KUBECTL = re.compile(
 _OWNERS = {
     **dict.fromkeys(_OF_WAIT4X, "wait4x"),
     **dict.fromkeys(_OF_K8S_WAIT_FOR, "k8s-wait-for"),
+    "if": "a shell",
     "until": "a shell",
     "wait_for": "k8s-wait-for",
     "while": "a shell",
@@ -167,7 +168,7 @@ def _translate(arguments: Sequence[str], grep: str = "") -> list[str]:
     words = list(arguments)
     if words[:1] in (["exec"], ["ETCDCTL_API=3"]):
         return _translate(words[1:], grep)
-    if words and words[0].startswith(_PASSWORDS):
+    if len(words) > 1 and words[0].startswith(_PASSWORDS):
         name, _, value = words[0].partition("=")
         # The assignment is gone with the command, so the target must read its value instead.
         assigned, own = login("", f"${name}"), login("", value)
@@ -260,6 +261,10 @@ def _named(word: str) -> str:
     """Return the words for a command in a message, given its first word. An unusual word may be a secret."""
     if variable := re.match(r"([A-Z_]{1,40})=", word):
         return f"the assignment to {variable[1]}"
+    if _ASSIGNMENT.fullmatch(word):
+        return "an assignment"
+    if word in BRANCHES:
+        return BRANCHES[word]
     is_plain = word in (*TOOLS, *_CHECKS) or re.fullmatch(r"[a-z./_!-]{1,60}", word)
     return f"the command {word}" if is_plain else "one of its commands"
 
@@ -371,11 +376,11 @@ def _loops(script: Sequence[Step]) -> list[str]:
         _check_simultaneous(targets)
     # The gate does nothing before or between its checks, and it cannot pause after them.
     if any(isinstance(step.part, Loop) for step in steps):
-        raise Unknown(f"{_named(_first_word(steps[0]))} before a loop")
+        raise Unknown(f"{_named_step(steps[0])} before a loop")
     rest: list[str] = []
     for step in steps:
         if not isinstance(step.part, list) or _first_word(step) in ("exit", "sleep"):
-            raise Unknown(f"{_named(_first_word(step))} after a loop")
+            raise Unknown(f"{_named_step(step)} after a loop")
         for command in step.part:
             rest += ["nc"] if command.connection else command.words
     return [*targets, *(_application(rest) if rest else [])]
@@ -399,13 +404,30 @@ def _first_word(step: Step) -> str:
     return ""
 
 
+def _named_step(step: Step) -> str:
+    """Return the words for the part of a step that does more than print or sleep."""
+    first = _first_word(step)
+    match step.part:
+        case Group():
+            return "parentheses"
+        case [_, _, *_] if first not in BRANCHES:
+            return "a pipe"
+        case [Command(words)] if first in ("echo", "printf", "sleep") and _runs_commands(words):
+            return "a command in $(...)"
+    return _named(first)
+
+
+def _runs_commands(words: Sequence[Word]) -> bool:
+    """Return True if the shell runs any other command than `date` to expand these words."""
+    return not all(re.fullmatch("date[^;&|<>\n]*", one) for word in words for one in word.scripts)
+
+
 def _is_idle(step: Step, *, may_sleep: bool = False) -> bool:
     """Return True for a step that at most prints a message, and runs no other command for it."""
     match step:
         case Step([Command(words, connection=())], is_negated=False):
-            scripts = [script for word in words for script in word.scripts]
             is_idle = _IDLE.fullmatch(" ".join(words)) or (may_sleep and words[0] == "sleep")
-            return bool(is_idle) and all(re.fullmatch("date[^;&|<>\n]*", one) for one in scripts)
+            return bool(is_idle) and not _runs_commands(words)
     return False
 
 
@@ -413,8 +435,7 @@ def _loop(loop: Loop) -> list[str]:
     """Translate the condition of a loop. Its body may only print and sleep."""
     for step in loop.body:
         if not _is_idle(step, may_sleep=True):
-            is_pipe = isinstance(step.part, list) and len(step.part) > 1
-            raise Unknown(f"{'a pipe' if is_pipe else _named(_first_word(step))} in a loop")
+            raise Unknown(f"{_named_step(step)} in a loop")
     targets = _conditions(loop.condition, succeed=loop.keyword == "until")
     if not targets or COMMAND in targets:
         raise Unknown("the condition of this loop")

@@ -44,6 +44,8 @@ _UNFINISHED = {"'": "a quote that is not closed", "\\": "the backslash at its en
 # What people write after the command of a health check. It changes only the exit status of a failure.
 _EXIT = re.compile(r"\|\| (?:exit(?: [1-9]\d*)?|false)(?: [;\n])*")
 _KEYWORDS = ("do", "done", "for", "until", "while")
+# The parser reads these keywords as programs, because they may start the application after the last wait.
+BRANCHES = {"case": "a branch with case", "if": "a branch with if"}
 
 
 class Word(str):  # noqa: SLOT000 slots cannot have defaults
@@ -159,6 +161,8 @@ class _Parser:
 
     def __init__(self, words: list[Word]) -> None:
         self._words = deque(words)
+        # The words for the last branch so far. Its syntax may look like a mistake.
+        self._branch = ""
 
     @property
     def _next(self) -> str:
@@ -206,6 +210,7 @@ class _Parser:
         words: list[Word] = []
         destinations = {OUTPUT: OUTPUT, ERRORS: ERRORS}
         connection: tuple[str, ...] = ()
+        self._branch = BRANCHES.get(self._next, self._branch)
         while self._words and (words or self._next not in _KEYWORDS):
             if _REDIRECTION.fullmatch(self._next):
                 connection += self._redirect(destinations)
@@ -238,7 +243,7 @@ class _Parser:
         if self._next == "for":
             return Unknown("a loop with for")
         if self._next in ("(", ")"):
-            return Unknown("these parentheses")
+            return Unknown(self._branch or "these parentheses")
         if self._next.strip() and _OPERATOR.fullmatch(self._next):
             return Unknown(f"the operator {self._next}")
-        return Unknown("a script with a syntax error")
+        return Unknown(self._branch or "a script with a syntax error")
