@@ -594,6 +594,17 @@ def test_a_translation_loses_nothing(script: str) -> None:
         ("./tunnel; until nc -z a 1; do sleep 1; done", "the command ./tunnel before a loop"),
         ("until nc -z a 1 || nc -z b 2; do sleep 1; done", "the operator ||"),
         ("curl http://x|jq .a", "the command jq after a pipe"),
+        ("test -f secret99.txt", "an address, because the path is not absolute"),
+        ("nc -zU ./x.sock", "an address, because the path is not absolute"),
+        ("nc -z db secret99", "an address, because *** is not a port"),
+        (
+            "psql 'postgres://db?password=a#hunter=1'",
+            "an address, because postgresql:// has no option #***",
+        ),
+        (
+            "kubectl wait job/a --timeout=0",
+            "the value for #timeout, because the duration must be greater than zero",
+        ),
         ("if nc -z a 1; then echo up; fi", "a branch with if"),
         ("if true; then until nc -z a 1; do sleep 1; done; fi", "a branch with if"),
         ("while true; do if nc -z a 1; then break; fi; done", "a branch with if in a loop"),

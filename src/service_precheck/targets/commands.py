@@ -33,6 +33,7 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ..errors import Mistake
     from .shell import Word
 
 # Other names of the tools in `TOOLS`.
@@ -637,8 +638,7 @@ def checked(translation: Sequence[str]) -> list[str]:
         target = VARIABLE.sub(r"$(\1\2\3)", text)
         if re.search("[$`]", rest):
             raise Unknown("a value that only a shell can expand")
-        if not _may_be_valid(target):
-            raise Unknown("one of its addresses or values")
+        _check_valid(target)
         # Without a scheme, it is a name, or starts with a variable that contains a URL.
         names = [target.partition("://")[0]] if "://" in target else ["dns", "https", "postgresql"]
         known = [scheme for scheme in map(schemes.load, names) if scheme is not None]
@@ -651,8 +651,8 @@ def checked(translation: Sequence[str]) -> list[str]:
     return shown
 
 
-def _may_be_valid(target: str) -> bool:
-    """Return True if the gate accepts a target, given suitable values for its variables."""
+def _check_valid(target: str) -> None:
+    """Raise Unknown with the gate's reason if it rejects a target, even with suitable values for its variables."""
     from . import grammar
 
     texts = [re.sub(r":PORT$", ":1", target)]
@@ -660,8 +660,17 @@ def _may_be_valid(target: str) -> bool:
         variable = re.compile(rf"({before})\$\([A-Za-z_]\w*\)")
         filled = (variable.sub(rf"\g<1>{value}", text) for text in texts for value in values)
         texts = list(dict.fromkeys(filled))
+    mistakes: list[Mistake] = []
     for text in texts:
-        with suppress(OperatorError):
+        try:
             grammar.parse(text)
-            return True
-    return False
+        except OperatorError as error:
+            mistakes += error.mistakes
+        else:
+            return
+    given, wrong = mistakes[0].given, mistakes[0].wrong
+    # A value may be a secret, and an unknown option may be the end of a password with a #.
+    reason = re.sub(r"""(?<!\w)['"].*['"]|(?<=no option #).*""", "***", wrong)
+    option = re.match("#[a-z-]+", given) if "no option" not in wrong else None
+    part = f"the value for {option[0]}" if option else "an address"
+    raise Unknown(f"{part}, because {reason}")
