@@ -85,6 +85,7 @@ kubectl wait --for=condition=complete job/migrate --timeout=60s | kube://job/mig
 kubectl wait --for=condition=ready pod/a --timeout=-1s | kube://pod/a
 kubectl wait --for=condition=ready pod -l a=b,c=d | kube://pod#selector=a=b,c=d
 kubectl rollout status deploy/web | kube://deploy/web
+kubectl rollout status deploy/web --timeout=0s | kube://deploy/web
 kubectl rollout status deployment web | kube://deployment/web
 pg_isready -q | postgresql://localhost#unix-socket=PATH
 pg_isready -h localhost | postgresql://localhost

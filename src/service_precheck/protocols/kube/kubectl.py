@@ -52,6 +52,9 @@ def translate(line: str) -> str:
         if words[:1] == ["get"] and given.keys() <= _PLACES:
             # With names, it succeeds if the objects exist. With a selector, it succeeds even if none does.
             words[0], given["--for"] = "wait", "create"
+    if words[:1] == ["rollout"] and re.fullmatch("0+[smh]?", given.get("--timeout", "")):
+        # This command then waits for ever, but `wait` checks only once.
+        del given["--timeout"]
     for command in _COMMANDS:
         if words[: len(command)] == command:
             del words[: len(command)]
