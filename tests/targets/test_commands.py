@@ -216,6 +216,8 @@ wget -T 20 -O /dev/null http://x | http://x#redirects=any#attempt-timeout=20s
 curl -k http://x | http://x#status=200-599
 curl -f $API_URL/health | $(API_URL)/health#status=200-399
 curl --max-time 5 http://db:3306 | mysql://db:3306
+sh -c "curl -f http://x | grep -qF 'v1.2[a]'" | http://x#status=200-399#contains=v1.2[a]
+sh -c "curl -f http://x | grep --fixed-strings a.b" | http://x#status=200-399#contains=a.b
 sh -c "curl -f http://x | grep 200" | http://x#status=200-399#contains=200
 wait-for-port --host db 5432 | db:5432
 wait-for-port --timeout=5 --host=x --state=inuse 19530 | --timeout 5s x:19530
@@ -595,6 +597,8 @@ def test_a_translation_loses_nothing(script: str) -> None:
         ("./tunnel; until nc -z a 1; do sleep 1; done", "the command ./tunnel before a loop"),
         ("until nc -z a 1 || nc -z b 2; do sleep 1; done", "the operator ||"),
         ("curl http://x|jq .a", "the command jq after a pipe"),
+        ("curl http://x | grep a.b", "a regular expression"),
+        ('curl http://x | grep -F "$(cat /x)"', "a pattern that the shell expands"),
         ("test -f secret99.txt", "an address, because the path is not absolute"),
         ("nc -zU ./x.sock", "an address, because the path is not absolute"),
         ("nc -z db secret99", "an address, because *** is not a port"),

@@ -21,6 +21,7 @@ from .tools import (
     COMMAND,
     TOOLS,
     VARIABLE,
+    Fixed,
     Line,
     Unknown,
     is_harmless_header,
@@ -502,7 +503,7 @@ def _pipe(pipe: list[Command]) -> list[str]:
         raise Unknown("several pipes")
     words, grep = commands
     try:
-        line = Line(grep[1:], "", "quiet/q extended/E fixed/F no-messages/s")
+        line = Line(grep[1:], "", "quiet/q extended-regexp/E fixed-strings/F no-messages/s")
     except Unknown as error:
         raise Unknown(f"grep with {error}") from None
     pattern = line.word()
@@ -514,7 +515,7 @@ def _pipe(pipe: list[Command]) -> list[str]:
     )
     if line.words() or pipe[-2].streams != streams or not is_plain:
         raise Unknown("this use of grep")
-    return _translate(words, pattern)
+    return _translate(words, Fixed(pattern) if "fixed-strings" in line else pattern)
 
 
 def _words(command: Command) -> list[str]:

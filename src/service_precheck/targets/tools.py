@@ -71,6 +71,12 @@ class Unknown(ValueError):
     """
 
 
+class Fixed(str):
+    """A pattern of `grep -F`, in which no character is special."""
+
+    __slots__ = ()
+
+
 def named_option(word: str) -> str:
     """Return the words for an option in a message, without its value. An unusual name may contain a secret."""
     name = re.match(r"-[^\W_]|--(?!password[^-=])[A-Za-z-]{2,40}(?==|$)", word)
@@ -764,8 +770,10 @@ def _wait4x(line: Line) -> list[str]:
 
 
 def _literal(pattern: str) -> str:
-    """Return the text that a pattern for grep matches. The pattern must not contain special characters."""
-    if re.search(r"[][\\.*+?^$|(){}]", pattern):
+    """Return the text that a pattern for grep matches. Raises Unknown if it may match other texts."""
+    if re.search(r"\$[{(]", pattern):
+        raise Unknown("a pattern that the shell expands")
+    if not isinstance(pattern, Fixed) and re.search(r"[][\\.*+?^$|(){}]", pattern):
         raise Unknown("a regular expression")
     return quoted(pattern)
 
