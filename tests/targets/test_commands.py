@@ -93,7 +93,7 @@ psql -U app shop | postgresql://localhost/shop#unix-socket=PATH#user=app#passwor
 pg_isready -h db -p 5432 -U app -d shop | postgresql://db:5432
 pg_isready -h db -U $POSTGRES_USER -d $POSTGRES_DB | postgresql://db
 pg_isready -d postgresql://$LOGIN@db/$NAME | postgresql://db
-curl -f -u $NAME:$PW --connect-timeout $LIMIT http://x | http://x#user=$(NAME)#password-env=PW#status=200-399
+curl -f -u $NAME:$PW --retry-delay $PAUSE http://x | http://x#user=$(NAME)#password-env=PW#status=200-399
 pg_isready -p 5433 | postgresql://localhost:5433#unix-socket=PATH
 pg_isready -h /run/postgresql | postgresql://localhost#unix-socket=/run/postgresql/.s.PGSQL.5432
 PGPASSWORD=$WORD psql -h db -U app -d shop -c "select 1;" | postgresql://db/shop#user=app#password-env=WORD
@@ -212,6 +212,12 @@ dig @10.0.0.10 db.shop SRV | db.shop#server=10.0.0.10#type=SRV
 nslookup db.shop 10.0.0.10 | db.shop#server=10.0.0.10
 curl -fL -u me:$PW http://x | http://x#user=me#password-env=PW#redirects=any
 curl -f --retry 9 -m 30 http://x | http://x#status=200-399#attempt-timeout=30s
+curl -f --connect-timeout 30 http://x | http://x#status=200-399#attempt-timeout=30s
+curl -f --connect-timeout 0.5 http://x | http://x#status=200-399
+curl -f --connect-timeout 30 -m 10 http://x | http://x#status=200-399#attempt-timeout=10s
+mysqladmin ping -h db --connect-timeout=30 | mysql://db#attempt-timeout=30s
+cqlsh db --connect-timeout=20 --request-timeout=60 -e exit | cassandra://db#attempt-timeout=60s
+grpc_health_probe -addr=a:1 -connect-timeout 20s -rpc-timeout 250ms | grpc://a:1#attempt-timeout=20s
 wget -T 20 -O /dev/null http://x | http://x#redirects=any#attempt-timeout=20s
 curl -k http://x | http://x#status=200-599
 curl -f $API_URL/health | $(API_URL)/health#status=200-399
@@ -483,6 +489,7 @@ timeout 60 wait-for-it a:1 -t 5
 timeout 60 wait-for-it a:1 -- ./start
 curl -f --retry 10 --retry-max-time 60 http://a/h
 curl -f -m $LIMIT http://a/h
+curl -f --connect-timeout $LIMIT http://a/h
 curl -f http://a/h http://b/h
 curl -f 'http://a/h[1-3]'
 curl -f -H 'Accept:' http://a/h
@@ -635,7 +642,7 @@ def test_a_password_that_looks_like_a_command(password: str) -> None:
 
 # Options whose values need not appear in a target. They set the timing or the output, or contain a password.
 MAY_BE_LOST = {
-    "": "connect-timeout interval request-timeout rpc-timeout",
+    "": "interval",
     "cqlsh": "password",
     "curl": "retry retry-delay",
     "dockerize": "wait-retry-interval",

@@ -37,10 +37,10 @@ _SAME_OPTIONS = {
 # Options that change only the output of a tool, or the timing of its attempts. A limit for the whole wait matters.
 _UNIMPORTANT = frozenset(
     (
-        *("attempt", "backoff-policy", "compressed", "connect-timeout", "count", "errexit"),
+        *("attempt", "backoff-policy", "compressed", "count", "errexit"),
         *("interval", "json", "list", "log", "no-auth-warning", "no-color", "no-password"),
-        *("no-verbose", "nounset", "quiet", "recursive", "request-timeout", "retry"),
-        *("retry-all-errors", "retry-connrefused", "retry-delay", "rpc-timeout", "show-error"),
+        *("no-verbose", "nounset", "quiet", "recursive", "retry"),
+        *("retry-all-errors", "retry-connrefused", "retry-delay", "show-error"),
         *("silent", "spider", "strict", "trace", "tries", "tuples-only", "verbose"),
         *("wait-for-dns", "wait-retry-interval", "zero"),
     )
@@ -226,15 +226,18 @@ def time_limit(text: str) -> list[str]:
     return [f"--timeout {text}{'s' * text.isdecimal()}"]
 
 
-def _attempt_limit(name: str, text: str) -> str:
-    """Return the option for a tool's limit on one attempt, or "" if the scheme `name` waits at least as long."""
+def _attempt_limit(name: str, *texts: str) -> str:
+    """Return the option for a tool's longest limit within one attempt, or "" if the scheme `name` waits as long."""
     scheme = schemes.load(name)
     assert scheme is not None
-    if not text or not (limit := time_limit(text)):
-        return ""
-    duration = DURATION.read(text)
-    assert isinstance(duration, float)
-    return f"#attempt-timeout={limit[0].split()[1]}" if duration > scheme.attempt_timeout else ""
+    option, longest = "", scheme.attempt_timeout
+    for text in texts:
+        if text and (limit := time_limit(text)):
+            duration = DURATION.read(text)
+            assert isinstance(duration, float)
+            if duration > longest:
+                option, longest = f"#attempt-timeout={limit[0].split()[1]}", duration
+    return option
 
 
 def _text(value: str) -> str:
@@ -413,9 +416,10 @@ def _mysql_server(line: Line, path: str = "") -> str:
     socket = line.get("socket")
     # With only a port, MariaDB's clients use TCP.
     protocol = line.get("protocol", "tcp" if line.get("port") and not socket else "socket")
+    limit = _attempt_limit("mysql", line.get("connect-timeout"))
     if line.get("host", "localhost") == "localhost" and protocol.lower() == "socket":
-        return f"mysql://localhost{path}#unix-socket={socket or 'PATH'}"
-    return f"mysql://{line.address()}{path}"
+        return f"mysql://localhost{path}#unix-socket={socket or 'PATH'}{limit}"
+    return f"mysql://{line.address()}{path}{limit}"
 
 
 def _mysql(line: Line) -> list[str]:
@@ -497,7 +501,8 @@ def _cassandra(line: Line) -> list[str]:
     if not query or not (_used(query) or re.fullmatch(_ANY_QUERY["cqlsh"], _statement(query))):
         raise Unknown("this query" if query else "cqlsh without the option -e")
     where = (":".join(line.words()) or "localhost") + _path(_used(query) or line.get("keyspace"))
-    return [f"cassandra://{where}{line.login()}{'#tls' * ('ssl' in line)}"]
+    limit = _attempt_limit("cassandra", line.get("connect-timeout"), line.get("request-timeout"))
+    return [f"cassandra://{where}{line.login()}{'#tls' * ('ssl' in line)}{limit}"]
 
 
 def _clickhouse(_line: Line) -> list[str]:
@@ -525,7 +530,8 @@ def _cub(line: Line) -> list[str]:
 
 def _grpc(line: Line) -> list[str]:
     service = f"#service={_text(line.get('service'))}" if "service" in line else ""
-    return [f"grpc{'s' * ('tls' in line)}://{line.get('addr')}{service}"]
+    limit = _attempt_limit("grpc", line.get("connect-timeout"), line.get("rpc-timeout"))
+    return [f"grpc{'s' * ('tls' in line)}://{line.get('addr')}{service}{limit}"]
 
 
 def _influxdb(line: Line) -> list[str]:
@@ -600,7 +606,9 @@ def _curl(line: Line) -> list[str]:
     if "compressed" in line and "grep" in line:
         # The gate does not decompress a page.
         raise Unknown("the option --compressed with grep")
-    return _pages(line, statuses, line.get("max-time"), follows=follows)
+    # The time to connect is a part of the total time.
+    limit = line.get("max-time", line.get("connect-timeout"))
+    return _pages(line, statuses, limit, follows=follows)
 
 
 def _wget(line: Line) -> list[str]:
