@@ -151,18 +151,29 @@ def closest(name: str, known: Iterable[str], likeness: float = 0.6) -> str:
     return names[near[0]] if near else ""
 
 
-def similar(name: str, names: Iterable[str], separator: str = "-") -> str:
-    """Return the name that somebody probably meant, or "".
+def similar(name: str, names: Iterable[str], separator: str = "-") -> list[str]:
+    """Return the name that somebody probably meant, or all names that are equally likely.
 
-    Shared words alone do not count: `shop-prod-db` is not a misspelling of `shop-prod-web`.
+    Shared words alone do not count: `shop-prod-db` is not a misspelling of `shop-prod-web`. The length of a
+    missing word does not count either: `redis` may mean `redis-master` just as well as `redis-slave`.
     """
+    from difflib import SequenceMatcher
 
     def rest(one: str, other: str) -> str:
         shared = other.lower().split(separator)
         return separator.join(word for word in one.lower().split(separator) if word not in shared)
 
+    def likeness(other: str) -> float:
+        return SequenceMatcher(None, other.lower(), name[:80].lower()).ratio()
+
     def is_close(other: str) -> bool:
         mine, theirs = rest(name, other), rest(other, name)
         return not mine or not theirs or bool(closest(mine, [theirs], 0.65))
 
-    return closest(name, filter(is_close, names), 0.7)
+    close = set(filter(is_close, names))
+    best = max(sorted(close), key=likeness, default="")
+    if not best or likeness(best) < 0.7:
+        return []
+    if rest(best, name) and not rest(name, best):
+        return sorted(one for one in close if not rest(name, one))
+    return sorted(one for one in close if likeness(one) == likeness(best))

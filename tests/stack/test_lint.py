@@ -376,6 +376,22 @@ def serving(port: str) -> Json:
             ],
             "error: did you mean kafka-all?",
         ),
+        (
+            [workload("a", "r-redis:80"), service("r-redis-slave"), service("r-redis-master")],
+            "error: did you mean r-redis-master or r-redis-slave?",
+        ),
+        (
+            [
+                workload("a", "r-redis-mastr:80"),
+                service("r-redis-slave"),
+                service("r-redis-master"),
+            ],
+            "error: did you mean r-redis-master?",
+        ),
+        (
+            [workload("a", "redis3:80"), service("redis1"), service("redis2")],
+            "error: did you mean redis1 or redis2?",
+        ),
         ([workload("prod-a", "db:80"), service("prod-db")], "error: did you mean prod-db?"),
         ([workload("a", "db:80"), service("prod-db")], "warning: did you mean prod-db?"),
         ([workload("prod-a", "db:81"), service("prod-db")], "warning: create it"),

@@ -471,7 +471,7 @@ def meant_by(service: Service, stack: Stack) -> Workload | None:
     others = {one.name: one for one in stack.workloads if one.namespace == service.namespace}
     for name in (service.name, *map(str, service.selector.values())):
         while near := similar(name, others):
-            if not _is_client(found := others.pop(near), service, stack):
+            if not _is_client(found := others.pop(near[0]), service, stack):
                 return found
     return None
 

@@ -250,6 +250,6 @@ def _for_missing(name: str, environment: Mapping[str, str], *, is_secret: bool) 
         host = service.lower().replace("_", "-")
         right = f"{host}, the Service's name" if field == "HOST" else "the number of the port"
         return f"write {right}, because Kubernetes sets this variable only if the Service is older than the pod"
-    near = similar(name, environment, "_")
+    near = " or ".join(f"$({one})" for one in similar(name, environment, "_"))
     right = "set it in the container's env, or export it in your shell script"
-    return f"did you mean $({near})?" if near else right
+    return f"did you mean {near}?" if near else right

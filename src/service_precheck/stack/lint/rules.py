@@ -188,8 +188,10 @@ def _links(
     used = {linked_service(name, container, workload, stack): name for name in reversed(names)}
     for service, name in used.items():
         if service and service not in services:
-            near = similar(service, services)
-            near = near and f"$({near.upper().replace('-', '_')}{name[len(service) :]})"
+            near = [
+                f"$({one.upper().replace('-', '_')}{name[len(service) :]})"
+                for one in similar(service, services)
+            ]
             yield _missing(workload, f"$({name})", f"service {service}", near, is_sure=False)
 
 
@@ -329,17 +331,19 @@ def _resolves_anyway(host: str, place: Place, workload: Workload) -> bool:
     return host in workload.aliases or workload.pods == (host,) or place.service == "kubernetes"
 
 
-def _meant(place: Place, port: int | None, workload: Workload, stack: Stack) -> tuple[str, bool]:
-    """Return the host that a workload probably means, or "", and whether this is clear."""
+def _meant(
+    place: Place, port: int | None, workload: Workload, stack: Stack
+) -> tuple[list[str], bool]:
+    """Return the hosts that a workload probably means, and whether it clearly means one of them."""
     for other in stack.workloads:
         governing = text_of(other.thing, "spec", "serviceName")
         if governing and other.namespace == place.namespace and place.service in other.pods:
-            return f"{place.service}.{governing}", True
+            return [f"{place.service}.{governing}"], True
     if twins := [one for one in stack.services.values() if one.name == place.service]:
         # An object that names no namespace may end up in any, so the two may still meet.
         are_apart = all(text_of(one.thing, "metadata", "namespace") for one in (workload, *twins))
         twin = next((one for one in twins if _accepts(one, port)), twins[0])
-        return f"{twin.name}.{twin.namespace}", are_apart and _accepts(twin, port)
+        return [f"{twin.name}.{twin.namespace}"], are_apart and _accepts(twin, port)
     others = [
         one
         for one in stack.services.values()
@@ -355,10 +359,10 @@ def _meant(place: Place, port: int | None, workload: Workload, stack: Stack) -> 
         for one in others
         if one.name.endswith(f"-{place.service}") and port in one.ports
     }
-    if near := next((name for name in prefixes if workload.name.startswith(prefixes[name])), ""):
+    if near := [name for name in prefixes if workload.name.startswith(prefixes[name])]:
         return near, True
     if len(prefixes) == 1:
-        return next(iter(prefixes)), False
+        return list(prefixes), False
     return similar(place.service, (one.name for one in others)), False
 
 
@@ -367,8 +371,10 @@ def _accepts(service: Service, port: int | None) -> bool:
     return port is None or service.is_headless or not service.ports or port in service.ports
 
 
-def _missing(workload: Workload, text: str, what: str, near: str, *, is_sure: bool) -> Finding:
-    """Return the finding that there is no such object. `near` is a similar name, or "".
+def _missing(
+    workload: Workload, text: str, what: str, near: list[str], *, is_sure: bool
+) -> Finding:
+    """Return the finding that there is no such object. `near` contains the similar names, if any.
 
     `is_sure` is False if the object may appear anyway, for example because an operator creates it.
     """
@@ -376,10 +382,11 @@ def _missing(workload: Workload, text: str, what: str, near: str, *, is_sure: bo
     if not near:
         right = f"create it or remove the wait, unless the {what} is already in the cluster"
         return Finding(WARNING, "missing", workload, wrong, right, what)
+    question = f"did you mean {' or '.join(near)}?"
     if not is_sure:
-        right = f"did you mean {near}? If not, the {what} may already be in the cluster"
+        right = f"{question} If not, the {what} may already be in the cluster"
         return Finding(WARNING, "missing", workload, wrong, right, what)
-    return Finding(ERROR, "missing", workload, wrong, f"did you mean {near}?", what)
+    return Finding(ERROR, "missing", workload, wrong, question, what)
 
 
 def _no_pods(service: Service, workload: Workload, text: str, stack: Stack) -> Finding | None:

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from .pods import Pod
 
 # Each round of the search asks again, and comparing names is slow.
-_similar_name = cache(similar)
+_similar_names = cache(similar)
 # In place of a port: the waiter needs only the name of a Service, or any port of it.
 NAME, ANY_PORT = 0, -1
 
@@ -90,7 +90,8 @@ def no_object(cluster: Cluster, kind: str, namespace: str, name: str, waiter: Wo
 
 def _similar(cluster: Cluster, kind: str, namespace: str, name: str) -> str:
     others = (one for one in (*cluster.stack.objects, *cluster.pods) if one.namespace == namespace)
-    return _similar_name(name, tuple(one.name for one in others if one.kind.lower() == kind))
+    names = tuple(one.name for one in others if one.kind.lower() == kind)
+    return " or ".join(_similar_names(name, names))
 
 
 def no_service(cluster: Cluster, place: Place, waiter: Workload) -> Cause:
