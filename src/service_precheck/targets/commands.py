@@ -11,7 +11,7 @@ from __future__ import annotations
 import re
 import shlex
 from contextlib import suppress
-from itertools import pairwise
+from itertools import dropwhile, pairwise
 
 from ..errors import OperatorError
 from . import schemes
@@ -354,6 +354,9 @@ def translate_script(text: str) -> list[str]:
     steps = parse(text)
     if any(isinstance(step.part, Loop) for step in steps):
         return _loops(steps)
+    # A message matters only after `;`, where its success replaces the result of the check before it.
+    checks = (s for s in dropwhile(_is_idle, steps) if not (s.follows_and and _is_idle(s)))
+    steps = list(checks) or steps
     targets = [one for step in steps for one in _condition(step)]
     if not all(step.follows_and for step in steps[1:]):
         # After `;`, the earlier result does not count. But a tool that waits is like a loop.
@@ -578,9 +581,8 @@ def recognized(words: Sequence[str], text: str = "") -> tuple[str, list[str], st
     if operators or name in ("until", "while"):
         # Somebody has copied a line of a script into a list of arguments.
         text = text or " ".join(word if word in operators else shlex.quote(word) for word in words)
-    if text and any(
-        a in (";", "&&", "&", "\n") and b in ("until", "while") for a, b in pairwise(words)
-    ):
+    waits = _MAY_WAIT if name in ("echo", "printf", "set") else ("until", "while")
+    if text and any(a in (";", "&&", "&", "\n") and _tool(b) in waits for a, b in pairwise(words)):
         name = "until"
     connects = any(word.lstrip("<>").startswith("/dev/tcp/") for word in words)
     label = "a shell" if connects else _OWNERS.get(name, name)
