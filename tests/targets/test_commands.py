@@ -237,6 +237,7 @@ sh -c "until kubectl wait --for=condition=complete job/a --timeout=5s; do sleep 
 sh -c "until wget -S --spider http://x 2>&1 | grep '200 OK'; do sleep 1; done" | http://x#status=200#redirects=any
 sh -c "until nc -z a 1; do :; done; if true; then ./start; fi" | a:1 -- COMMAND
 sh -c "nc -z a 1 && nc -z b 2" | a:1 b:2
+sh -c "set -e; echo wait; nc -z a 1 && echo one && nc -z b 2 && echo two" | a:1 b:2
 sh -c '[ "$(redis-cli ping)" = PONG ]' | redis://localhost
 sh -c 'until [ "$(redis-cli -h r -a $PW ping 2>/dev/null)" = "PONG" ]; do sleep 1; done' | redis://r#password-env=PW
 sh -c 'while [[ $(valkey-cli -h r ping) != PONG ]]; do sleep 1; done' | redis://r
@@ -1036,6 +1037,26 @@ def test_continued_lines_do_not_change_a_translation(command: str, right: str) -
 def test_an_unknown_script_with_comments(script: str) -> None:
     """The message refers to the page about scripts, and does not show the comments."""
     assert told(script).startswith("the target has several lines (argument 1); ")
+
+
+def test_messages_around_a_wait_without_a_loop() -> None:
+    """A message does not prevent a translation, unless its success replaces the result of the check."""
+    wait = 'echo "Waiting for a"\nkubectl wait --for=condition=complete job/a'
+    assert told(wait) == "this is written for a shell (argument 1); write kube://job/a"
+    assert "cannot translate the command echo" in told("echo a; nc -z a 1; echo done")
+
+
+@pytest.mark.parametrize(
+    ("text", "sentence"),
+    [
+        ('echo "Waiting for the target"\n./check', "; for a script, see docs/arriving.md"),
+        ("postgresql://app@db#query=SELECT 1 WHERE n LIKE '%20240101'", "a % in a LIKE pattern"),
+        ("http://web#header=X-Env: a postgresql://a@db/shop", "the value of #header contains"),
+    ],
+)
+def test_masking_leaves_our_own_sentences_alone(text: str, sentence: str) -> None:
+    """A message stays readable if a masked part of the input has the same words."""
+    assert sentence in told(text)
 
 
 def test_an_option_after_a_space_is_not_a_comment() -> None:

@@ -8,7 +8,7 @@ no files, except the one with the pod's own namespace for `kube://pod#all`.
 
 from __future__ import annotations
 
-from ..errors import Mistake, OperatorError, origin
+from ..errors import Masked, Mistake, OperatorError, origin
 from ..model import Secrets
 from ..net import is_address, is_name, one_spelling, read_port, secret_problem
 from . import (
@@ -573,7 +573,7 @@ def _options(
             "write one target per line (in YAML, use | instead of >) or per argument. "
             "If the space belongs to the value, write it as %20"
         )
-        findings.add(f"#{name}", wrong, right)
+        findings.add(f"#{name}", Masked(wrong), Masked(right))
         # The remaining options may belong to the other target.
         findings.unread.update(rows)
         return ()

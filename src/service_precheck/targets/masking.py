@@ -387,7 +387,7 @@ class _View:
 
     def message(self, text: str) -> str:
         """Return a message about the target's text, without any secrets in it."""
-        return text if text in self._innocent else self._hide(text)
+        return text if isinstance(text, Masked) or text in self._innocent else self._hide(text)
 
     def _hide(self, text: str) -> str:
         for fragment in self._fragments:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 
-from ..errors import Mistake, OperatorError, closest, for_shell, split_advice, suggestion
+from ..errors import Masked, Mistake, OperatorError, closest, for_shell, split_advice, suggestion
 from ..net import is_address, is_name
 from . import IN_PATH, quoted, schemes
 from .groups import GROUPS
@@ -50,8 +50,8 @@ def explain_text(text: str, longest: int, findings: Findings) -> None:
         right = "write several targets as several arguments or lines"
         findings.add(f"{text[:word]}...", wrong, right)
     elif "\n" in text and _is_script(text):
-        right = "write one target in each argument; for a script, see docs/arriving.md"
-        findings.add("" if "#" in text else text, "the target has several lines", right)
+        right = Masked("write one target in each argument; for a script, see docs/arriving.md")
+        findings.add("" if "#" in text else text, Masked("the target has several lines"), right)
     else:
         strange = next(c for c in text if not c.isprintable())
         meant = strange != "\0" and not "\ud800" <= strange <= "\udfff"

@@ -5,6 +5,7 @@ The gate loads this module only for a text that contains `#query=` and a percent
 
 from __future__ import annotations
 
+from ..errors import Masked
 from .groups import GROUPS, Findings
 
 TYPE_CHECKING = False
@@ -26,7 +27,7 @@ def reject_bare_percent(text: str, findings: Findings) -> None:
         if any(_is_bare(rest, needed) for one in patterns for rest in one.split("%")[1:]):
             wrong = "a % in a LIKE pattern would be decoded together with the next two characters"
             right = "write %25 for the wildcard %; write a space or another character as it is"
-            findings.add("", wrong, right)
+            findings.add("", Masked(wrong), Masked(right))
 
 
 def _patterns(query: str) -> Iterator[str]:
