@@ -1,8 +1,8 @@
 """Explain the errors of PostgreSQL and its poolers, each with a cause and, if possible, a hint.
 
 The SQLSTATE of an error determines its cause. See the appendix "PostgreSQL Error Codes" in PostgreSQL's
-documentation. The text of an error matters only for three codes: 28000 has several meanings, pgbouncer
-before 1.20 uses 08P01 for all its errors, and Pgpool-II uses XX000 for most of its own.
+documentation. The text of an error matters only for four codes: 28000 and 42501 have several meanings,
+pgbouncer before 1.20 uses 08P01 for all its errors, and Pgpool-II uses XX000 for most of its own.
 """
 
 from __future__ import annotations
@@ -65,6 +65,7 @@ _DESCRIPTIONS = {
     "22012": "division by zero",
     "22": "a value is invalid or out of range",
     "42601": "the syntax of a value is invalid",
+    "42501": "the server may not use a file",
     "58P01": "a file is missing on the server",
     "58": "the server had a system error, such as an I/O error",
     "XX001": "data is corrupted",
@@ -86,6 +87,8 @@ def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> Not
         cause = next((cause for text, cause in _POOLER_MESSAGES if text in message), cause)
     elif code == "XX000" and error.from_pooler and message in _PGPOOL_REFUSALS:
         cause = "auth-refused"
+    elif _is_about_a_file(error):
+        cause = "not-ready"
     elif cause == "failed" and code.startswith("42") and error.after_parse:
         # The query is valid. The server rejects a value, as in `to_tsquery(column)`, and rows can change.
         cause = "not-ready"
@@ -100,6 +103,10 @@ def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> Not
         hint = "set hot_standby=on"
     elif code == "08P01" and cause == "unsupported":
         hint = "#query= needs a read-only transaction; use #table=, or connect to the server itself"
+    elif _is_about_a_file(error):
+        hint = "check the owner and the mode of the server's files, and that its volume is writable"
+    elif code == "3D000" and "subdirectory" in error.fields.get("D", ""):
+        hint = "unless somebody has just dropped this database, check the server's volume"
     elif code == "57014":
         hint = "use a faster query, or a longer #attempt-timeout="
     seen = f"{error.peer} returned {error}"
@@ -113,6 +120,11 @@ def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> Not
     return NotReady(Verdict(cause, seen, hint, final=cause == "failed", inconclusive=inconclusive))
 
 
+def _is_about_a_file(error: ServerError) -> bool:
+    """Return True if the operating system has refused the server, and not the server our user."""
+    return error.code == "42501" and error.fields.get("M", "").startswith("could not ")
+
+
 def _may_quote_a_row(error: ServerError) -> bool:
     """Return True if the message of a query's error may contain a value from a table."""
     # The server finds these errors in the text of the query, before it reads a row. A later error can also
@@ -120,4 +132,5 @@ def _may_quote_a_row(error: ServerError) -> bool:
     in_text = not error.after_parse and (
         "P" in error.fields or error.fields.get("R") == "exec_parse_message"
     )
-    return not (in_text or error.fatal or error.code.startswith(_WITHOUT_VALUES))
+    without_values = error.code.startswith(_WITHOUT_VALUES) and not _is_about_a_file(error)
+    return not (in_text or error.fatal or without_values)

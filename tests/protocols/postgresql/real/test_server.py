@@ -349,6 +349,16 @@ def test_error_with_a_value(server: PostgreSQL, ask: Ask, value: str, shown: str
     assert verdict.seen == f"{server.address} returned ERROR {shown}"
 
 
+def test_a_file_that_the_server_may_not_read(server: PostgreSQL, ask: Ask) -> None:
+    """PostgreSQL reports this like a missing privilege, but no GRANT helps, and the name may come from a row."""
+    (server.data / "alice").touch(mode=0)
+    server.sql("GRANT EXECUTE ON FUNCTION pg_read_file(text) TO app", "postgres")
+    place = f"postgresql://app:{WORD}@{server.address}/postgres"
+    verdict = ask(f"{place}#query=SELECT pg_read_file('alice')")
+    assert verdict.cause == "not-ready"
+    assert verdict.seen == f"{server.address} returned ERROR 42501: the server may not use a file"
+
+
 def test_query_that_takes_too_long(server: PostgreSQL, ask: Ask) -> None:
     """The server itself ends a query that takes too long, so no query keeps running after the attempt."""
     place = f"postgresql://app:{WORD}@{server.address}/shop"
