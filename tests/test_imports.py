@@ -224,7 +224,7 @@ def test_a_service_loads_what_its_facts_list(
     where = f"`loads` in tests/protocols/{folder_of(recording.scheme.name)}/facts.py"
     assert not (ours - listed) | others, (
         f"add {sorted(ours - listed)} and builtin={tuple(sorted(others))} to {where}; "
-        "`builtin` may contain only C modules of the standard library"
+        "`builtin` may contain only C modules, so do not import others, such as `struct`"
     )
     assert not listed - ours, f"the gate does not load {sorted(listed - ours)}; check {where}"
 
