@@ -119,6 +119,11 @@ redis-cli -h cache -p 6380 -a $WORD ping | redis://cache:6380#password-env=WORD
 psql postgresql://app:secret99@db/shop?sslmode=require | postgresql://app:***@db/shop?sslmode=require
 curl -f http://vault:8200/v1/sys/health?sealedcode=200 | http://vault:8200/v1/sys/health?sealedcode=200#status=200-399
 redis-cli -u redis://:secret99@cache ping | redis://:***@cache
+redis-cli -u $REDIS_URL -a $DB_PASSWORD ping | '$(REDIS_URL)#password-env=DB_PASSWORD'
+psql $DATABASE_URL -c 'select * from e' | '$(DATABASE_URL)#table=e'
+psql -d $DATABASE_URL -c 'select 1 from e limit 1' | '$(DATABASE_URL)#table=e'
+curl -f $SCHEME://x/up | '$(SCHEME)://x/up#status=200-399'
+nc -z [$ADDRESS] 80 | '[$(ADDRESS)]:80'
 aws s3 ls s3://uploads | s3s://uploads.s3.amazonaws.com#user=$(AWS_ACCESS_KEY_ID)#password-env=AWS_SECRET_ACCESS_KEY
 aws --endpoint-url http://minio:9000 s3 ls s3://x/a/ | s3://minio:9000/x/a/#user=$(AWS_ACCESS_KEY_ID)#password-env=AWS_SECRET_ACCESS_KEY
 aws s3api head-object --bucket x --key a/b | s3s://x.s3.amazonaws.com/a/b#user=$(AWS_ACCESS_KEY_ID)#password-env=AWS_SECRET_ACCESS_KEY
@@ -618,6 +623,7 @@ def test_a_translation_loses_nothing(script: str) -> None:
             "kubectl wait job/a --timeout=0",
             "the value for #timeout, because the duration must be greater than zero",
         ),
+        ("nslookup $A_URL/a 10.0.0.1", "an address with a variable"),
         ("if nc -z a 1; then echo up; fi", "a branch with if"),
         ("if true; then until nc -z a 1; do sleep 1; done; fi", "a branch with if"),
         ("while true; do if nc -z a 1; then break; fi; done", "a branch with if in a loop"),

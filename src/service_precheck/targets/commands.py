@@ -150,7 +150,9 @@ _IDLE = re.compile(
 )
 # Patterns for the text before a variable, and the values that the variable may have there. The first match counts.
 _STAND_INS = (
-    (r"^|^not\(", ("x", "https://x", "postgresql://x")),
+    (r"^(?=[^/#?]*://)", ("https",)),
+    (r"^|^not\(", ("x", "https://x", "postgresql://x", "postgresql://x@x", "redis://x")),
+    (r"\[", ("::1",)),
     ("://", ("x", "x:1", "/x")),
     ("#server=", ("10.0.0.1",)),
     ("#(?:ca|unix-socket)=", ("/x",)),
@@ -643,7 +645,8 @@ def checked(translation: Sequence[str]) -> list[str]:
             raise Unknown("a value that only a shell can expand")
         _check_valid(target)
         # Without a scheme, it is a name, or starts with a variable that contains a URL.
-        names = [target.partition("://")[0]] if "://" in target else ["dns", "https", "postgresql"]
+        written = re.match(r"([^$]*?)://", target)
+        names = [written[1]] if written else ["dns", "https", "postgresql"]
         known = [scheme for scheme in map(schemes.load, names) if scheme is not None]
         if known and names != ["kube"]:
             # `mask` compares an option up to its first comma or parenthesis.
@@ -663,17 +666,26 @@ def _check_valid(target: str) -> None:
         variable = re.compile(rf"({before})\$\([A-Za-z_]\w*\)")
         filled = (variable.sub(rf"\g<1>{value}", text) for text in texts for value in values)
         texts = list(dict.fromkeys(filled))
-    mistakes: list[Mistake] = []
+    attempts: list[list[str]] = []
     for text in texts:
         try:
             grammar.parse(text)
         except OperatorError as error:
-            mistakes += error.mistakes
+            attempts.append([_rejected_part(mistake) for mistake in error.mistakes])
         else:
             return
-    given, wrong = mistakes[0].given, mistakes[0].wrong
+    # If a scheme lacks an option, the variable probably contains another scheme.
+    likely = [parts for parts in attempts if "no option" not in "".join(parts)] or attempts
+    # A mistake that depends on the stand-ins is not the user's.
+    certain = (part for part in likely[0] if all(part in parts for parts in likely))
+    raise Unknown(next(certain, "an address with a variable"))
+
+
+def _rejected_part(mistake: Mistake) -> str:
+    """Return the words for the part of a target that has a mistake, with the reason."""
+    given, wrong = mistake.given, mistake.wrong
     # A value may be a secret, and an unknown option may be the end of a password with a #.
     reason = re.sub(r"""(?<!\w)['"].*['"]|(?<=no option #).*""", "***", wrong)
     option = re.match("#[a-z-]+", given) if "no option" not in wrong else None
     part = f"the value for {option[0]}" if option else "an address"
-    raise Unknown(f"{part}, because {reason}")
+    return f"{part}, because {reason}"
