@@ -614,10 +614,16 @@ def test_a_translation_loses_nothing(script: str) -> None:
         ('curl http://x | grep -F "$(cat /x)"', "a pattern that the shell expands"),
         ("test -f secret99.txt", "an address, because the path is not absolute"),
         ("nc -zU ./x.sock", "an address, because the path is not absolute"),
-        ("nc -z db secret99", "an address, because *** is not a port"),
+        ("nc -z db secret99", "an address, because its port is not a number from 1 to 65535"),
+        ("nc -z $HOST 79-81", "an address, because its port is not a number from 1 to 65535"),
+        ("curl telnet://h:81", "an address, because its scheme is unknown"),
+        ("nc -z a=b 1", "an address, because a host name cannot contain one of its characters"),
+        ("curl http://a:1:2", "an address, because a part of it has more than one colon"),
+        ("dig $HOST @secret99", "the value for #server, because it is not a DNS server"),
+        ("zkCli.sh -server zk ls /secret99//a", "an address, because its path has an empty part"),
         (
             "psql 'postgres://db?password=a#hunter=1'",
-            "an address, because postgresql:// has no option #***",
+            "an address, because postgresql:// lacks one of its options",
         ),
         (
             "kubectl wait job/a --timeout=0",

@@ -161,6 +161,17 @@ _STAND_INS = (
     (":|#status=", ("200",)),
     ("", ("x", "1")),
 )
+_QUOTED = r"""(?<!\w)['"].*['"]"""
+_NO_OPTION = "lacks one of its options"
+# Words for the values in the gate's reasons. A value may be a secret, and an unknown option may be the end of a
+# password with a #.
+_WITHOUT_VALUES = (
+    ("has no option #.*", _NO_OPTION),
+    (f"{_QUOTED} is not a port", "its port is not a number from 1 to 65535"),
+    (f"there is no scheme {_QUOTED}", "its scheme is unknown"),
+    (f"cannot contain {_QUOTED}", "cannot contain one of its characters"),
+    (f"^the (database|name|path|range) {_QUOTED}", r"its \1"),
+)
 
 
 class _Migration(Exception):
@@ -675,7 +686,7 @@ def _check_valid(target: str) -> None:
         else:
             return
     # If a scheme lacks an option, the variable probably contains another scheme.
-    likely = [parts for parts in attempts if "no option" not in "".join(parts)] or attempts
+    likely = [parts for parts in attempts if _NO_OPTION not in "".join(parts)] or attempts
     # A mistake that depends on the stand-ins is not the user's.
     certain = (part for part in likely[0] if all(part in parts for parts in likely))
     raise Unknown(next(certain, "an address with a variable"))
@@ -683,9 +694,10 @@ def _check_valid(target: str) -> None:
 
 def _rejected_part(mistake: Mistake) -> str:
     """Return the words for the part of a target that has a mistake, with the reason."""
-    given, wrong = mistake.given, mistake.wrong
-    # A value may be a secret, and an unknown option may be the end of a password with a #.
-    reason = re.sub(r"""(?<!\w)['"].*['"]|(?<=no option #).*""", "***", wrong)
-    option = re.match("#[a-z-]+", given) if "no option" not in wrong else None
+    reason = mistake.wrong
+    for pattern, words in _WITHOUT_VALUES:
+        reason = re.sub(pattern, words, reason)
+    option = re.match("#[a-z-]+", mistake.given) if _NO_OPTION not in reason else None
     part = f"the value for {option[0]}" if option else "an address"
-    return f"{part}, because {reason}"
+    reason = re.sub(f"^{_QUOTED}", "it" if option else "a part of it", reason)
+    return part if re.search(rf"{_QUOTED}|\*\*\*", reason) else f"{part}, because {reason}"
