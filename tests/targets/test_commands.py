@@ -119,6 +119,8 @@ redis-cli -h cache -p 6380 -a $WORD ping | redis://cache:6380#password-env=WORD
 psql postgresql://app:secret99@db/shop?sslmode=require | postgresql://app:***@db/shop?sslmode=require
 curl -f http://vault:8200/v1/sys/health?sealedcode=200 | http://vault:8200/v1/sys/health?sealedcode=200#status=200-399
 redis-cli -u redis://:secret99@cache ping | redis://:***@cache
+redis-cli -u redis://secret99@cache:6380 ping | redis://:***@cache:6380
+redis-cli -u redis://app:secret99@cache ping | redis://app:***@cache
 redis-cli -u $REDIS_URL -a $DB_PASSWORD ping | '$(REDIS_URL)#password-env=DB_PASSWORD'
 psql $DATABASE_URL -c 'select * from e' | '$(DATABASE_URL)#table=e'
 psql -d $DATABASE_URL -c 'select 1 from e limit 1' | '$(DATABASE_URL)#table=e'

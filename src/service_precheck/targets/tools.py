@@ -448,7 +448,11 @@ def _redis(line: Line) -> list[str]:
     if not line.take("ping") and "grep" in line:
         raise Unknown(line.named("grep"))
     if "url" in line:
-        return [line.get("url") + line.login()]
+        url = line.get("url")
+        if may_be_login(url):
+            raise Unknown(_LOGIN_IN_VARIABLE)
+        # For redis-cli, a single word before the host is the password. In a target, it would be the user.
+        return [re.sub(r"^\w+://(?=[^:@]+@)", r"\g<0>:", url) + line.login()]
     ca = f"#ca={line.get('cacert')}" if "cacert" in line else ""
     socket = f"#unix-socket={line.get('socket')}" if "socket" in line else ""
     where = ("localhost" if socket else line.address()) + _path(line.get("db")) + socket
