@@ -231,6 +231,7 @@ curl -f $API_URL/health | $(API_URL)/health#status=200-399
 curl --max-time 5 http://db:3306 | mysql://db:3306
 sh -c "curl -f http://x | grep -qF 'v1.2[a]'" | http://x#status=200-399#contains=v1.2[a]
 sh -c "curl -f http://x | grep --fixed-strings a.b" | http://x#status=200-399#contains=a.b
+sh -c "curl -f http://x | grep -q 'a+b (ok)?'" | 'http://x#status=200-399#contains=a+b (ok)?'
 sh -c "curl -f http://x | grep 200" | http://x#status=200-399#contains=200
 wait-for-port --host db 5432 | db:5432
 wait-for-port --timeout=5 --host=x --state=inuse 19530 | --timeout 5s x:19530
@@ -613,6 +614,8 @@ def test_a_translation_loses_nothing(script: str) -> None:
         ("until nc -z a 1 || nc -z b 2; do sleep 1; done", "the operator ||"),
         ("curl http://x|jq .a", "the command jq after a pipe"),
         ("curl http://x | grep a.b", "a regular expression"),
+        ("curl http://x | grep -E a+b", "a regular expression"),
+        (r"curl http://x | grep 'a\+b'", "a regular expression"),
         ('curl http://x | grep -F "$(cat /x)"', "a pattern that the shell expands"),
         ("test -f secret99.txt", "an address, because the path is not absolute"),
         ("nc -zU ./x.sock", "an address, because the path is not absolute"),

@@ -531,7 +531,9 @@ def _pipe(pipe: list[Command]) -> list[str]:
     )
     if line.words() or pipe[-2].streams != streams or not is_plain:
         raise Unknown("this use of grep")
-    return _translate(words, Fixed(pattern) if "fixed-strings" in line else pattern)
+    # Without -E, characters such as `+` and `(` are not special.
+    is_literal = "extended-regexp" not in line and not re.search(r"[\\.*^$[]", pattern)
+    return _translate(words, Fixed(pattern) if "fixed-strings" in line or is_literal else pattern)
 
 
 def _words(command: Command) -> list[str]:

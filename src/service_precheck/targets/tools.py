@@ -72,7 +72,7 @@ class Unknown(ValueError):
 
 
 class Fixed(str):
-    """A pattern of `grep -F`, in which no character is special."""
+    """A pattern in which no character is special, such as that of `grep -F`."""
 
     __slots__ = ()
 
