@@ -687,10 +687,13 @@ def _check_valid(target: str) -> None:
             attempts.append([_rejected_part(mistake) for mistake in error.mistakes])
         else:
             return
-    # If a scheme lacks an option, the variable probably contains another scheme.
+    # A mistake that depends on the stand-ins is not the user's. Only a scheme with an option checks its value.
     likely = [parts for parts in attempts if _NO_OPTION not in "".join(parts)] or attempts
-    # A mistake that depends on the stand-ins is not the user's.
-    certain = (part for part in likely[0] if all(part in parts for parts in likely))
+    certain = (
+        part
+        for part in likely[0]
+        if all(part in parts for parts in (likely if "value for #" in part else attempts))
+    )
     raise Unknown(next(certain, "an address with a variable"))
 
 
