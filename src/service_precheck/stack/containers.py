@@ -63,6 +63,14 @@ def may_have(
     return _may_link(_service_of(link), workload, stack)
 
 
+def is_url_link(name: str, workload: Workload, stack: Stack) -> bool:
+    """Return True if Kubernetes sets a variable to `tcp://IP:PORT`, because of a Service in the stack."""
+    link = _LINK.fullmatch(name)
+    return bool(
+        link and link["url"] and f"{link['service']}_SERVICE_HOST" in links(workload, stack)
+    )
+
+
 def linked_service(name: str, container: Json, workload: Workload, stack: Stack) -> str:
     """Return the name of the Service without which a container lacks a variable, or ""."""
     link = _LINK.fullmatch(name)

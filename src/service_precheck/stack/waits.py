@@ -17,7 +17,7 @@ from ..model import Frozen
 from ..protocols.kube.options import Spec
 from ..targets import COMMON, Target, schemes
 from ..targets.grammar import TARGETS_VARIABLE, leaves, lines, parse_all
-from .containers import command, files, links, may_have, may_set, variables
+from .containers import command, files, is_url_link, links, may_have, may_set, variables
 from .mentions import (
     changed,
     expanded,
@@ -301,11 +301,23 @@ def read_arguments(
         mistakes += error.mistakes
     made_up = values | dict.fromkeys((*unknown, *unknown_in(_NAMED_VARIABLE)), "1")
     mistakes += [one for one in _unset_variables(texts, made_up) if one not in mistakes]
+    urls = [name for name in ports if is_url_link(name, workload, stack)]
+    mistakes = [_about_link(one, urls) for one in mistakes]
     shown = explained(mistakes, [*words, *arguments[end:]], texts, rows)
     if shown != mistakes:
         # The arguments of another tool are not targets, even if they look like hosts.
         targets, partial = [], []
     return Gate(options, tuple(targets), tuple(shown), unknown, tuple(partial))
+
+
+def _about_link(mistake: Mistake, urls: list[str]) -> Mistake:
+    """Return a mistake, corrected if it calls a variable unset that Kubernetes sets to a URL."""
+    name = next((name for name in urls if name in mistake.wrong.split()), "")
+    if not name or not mistake.is_unset:
+        return mistake
+    wrong = f"Kubernetes sets the variable {name} to tcp://IP:PORT, not to a number"
+    right = "write the number of the port, or set the variable in the container's env"
+    return Mistake(Masked(mistake.given), wrong, right, mistake.place)
 
 
 def _with_known_hosts(
