@@ -111,10 +111,15 @@ def test_long_notices() -> None:
     assert read_rows(message(b"N", bytes(72_645)) + READY) == []
 
 
-def test_endless_notices() -> None:
-    """The client stops reading when a server sends one notice after another."""
+def test_many_notices() -> None:
+    """A query may raise a notice for each row of a table, and still succeed."""
+    assert read_rows(message(b"N", b"\0") * 5000 + READY) == []
+
+
+def test_endless_messages() -> None:
+    """The client stops reading when a server sends one setting after another."""
     with pytest.raises(NotReady, match="more than 1000 messages"):
-        read_rows(message(b"N", b"\0") * 1001)
+        read_rows(message(b"S", b"a\0b\0") * 1001)
 
 
 @given(st.binary(max_size=200))

@@ -16,7 +16,8 @@ if TYPE_CHECKING:
 
 PROTOCOL, SSL_REQUEST = 196_608, 80_877_103
 # The longest message that the client keeps, and the longest row or notice that it skips, in bytes. A session
-# may have at most MAX_MESSAGES messages.
+# may have at most MAX_MESSAGES messages besides notices. A query may raise any number of those, so only the
+# deadline limits them.
 MAX_MESSAGE, MAX_ROW, MAX_MESSAGES = 65_536, 1 << 24, 1000
 # An error that seems longer than this is in the format of protocol 2, which is plain text. Servers use this
 # old format when they cannot start a process.
@@ -130,9 +131,9 @@ class Client:
         Notices are skipped. If the server sends its version, store it in `version`.
         """
         while self._messages_left > 0:
-            self._messages_left -= 1
             head = self._stream.read_exactly(5, "a complete reply")
             kind = head[:1]
+            self._messages_left -= kind != b"N"
             if kind == b"E":
                 raise self._read_error(head[1:])
             length = int.from_bytes(head[1:], "big") - 4
