@@ -697,3 +697,13 @@ def test_a_comma_that_cuts_off_a_required_path(kind: str) -> None:
     assert messages[-1].endswith("for the URL write %2C")
     assert "http://" not in "".join(messages)
     parse(f"{kind}(redis+sentinel://a:1%2Cb:2/main)")
+
+
+@pytest.mark.parametrize("option", ["password-env:", "password_env:", "password_env="])
+def test_a_misspelled_option_for_a_variable_shows_only_a_name(option: str) -> None:
+    """The value may be the password itself, unless it looks like the name of a variable."""
+    for value, shown in (("Zq1abcdef", "NAME"), ("zq1", "NAME"), ("DB_PASSWORD", "DB_PASSWORD")):
+        with pytest.raises(OperatorError) as caught:
+            parse(f"postgresql://app@db#{option}{value}")
+        assert f"#password-env={shown}" in str(caught.value)
+        assert "zq1" not in str(caught.value).lower()

@@ -113,6 +113,8 @@ _GROUP = re.compile(r"\w+\(")
 _NEXT_URL = re.compile(r"(, ?)(?=[a-z+]{2,20}://)")
 # The @ in a filter, as in `#jsonpath=.items[?(@.name=="a")]`. It does not end a login: no host starts with a dot.
 _FILTER = re.compile(r"(#json(?:path)?=[^#@]*\[\?\()@(?=\.)")
+# A misspelled option that takes the name of a variable: `#password-env:SECRET`, `#password_env=SECRET`.
+_FOR_VARIABLE = re.compile(r"([a-z_-]+env)[:=]")
 # A variable in place of a port. In this form, even a name with lower-case letters is not a secret.
 _PORT_VARIABLE = re.compile(r":\$\([A-Za-z_]\w*\)(?![^/,;) ])")
 # The rest of a query or a connection string. `q` and `charset` are parameters of media types.
@@ -186,6 +188,8 @@ def mask(text: str, harmless: Collection[str] = ()) -> Masked:
             # The # may belong to a URL's query or a connection string, and further parameters may follow.
             value = option[:end] + _mask_front(option[end:], harmless)
             shown.append(_PARAMETERS.sub(r"\1***", value, count=1))
+        elif (typo := _FOR_VARIABLE.match(option)) and _is_typing_error(typo[1], harmless):
+            shown.append(f"{typo[0]}***")
         elif equals:
             # If the name is not a word, it may be the rest of a secret that contained a `#`.
             word = name.replace("-", "")

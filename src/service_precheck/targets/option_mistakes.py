@@ -6,7 +6,7 @@ The gate loads this module only when an option is wrong.
 from __future__ import annotations
 
 from ..errors import closest, split_advice, suggestion
-from . import COMMON, COUNT, DURATION, FLAG, JSON, NUMBER, PORT, SIZE, Wrong, schemes
+from . import COMMON, COUNT, DURATION, FLAG, JSON, NUMBER, PORT, SIZE, VARIABLE, Wrong, schemes
 from .mistakes import Explainer
 
 TYPE_CHECKING = False
@@ -257,6 +257,9 @@ def _is_harmless(option: Option, same: bool, given: str, value: str) -> bool:
     """
     if option.kind in (FLAG, NUMBER, COUNT, SIZE, DURATION, PORT) or "|" in option.kind.shape:
         harmless = same or bool(closest(given, [option.name], 0.75))
+    elif option.kind is VARIABLE:
+        # Any other value may be the secret, instead of the name of its variable.
+        harmless = given.lower().replace("_", "-") == option.name and value.isupper()
     else:
         # Somebody who writes `#token=` instead of `#token-file=` may have written the token.
         is_file = option.name.endswith(("-file", "-env", "key"))
