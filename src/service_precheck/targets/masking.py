@@ -85,6 +85,8 @@ _IN_STRINGS = (
     *("host", "hostaddr", "server", "port", "dbname", "database"),
     *("user", "uid", "username"),
 )
+# A value in such a string, if the next word lacks its `=`, as in `user=app password SECRET`.
+_BEFORE_LOOSE_WORD = re.compile(r"= *[^ ;=]+[ ;]+(?=[^ ;=]+(?: +[^ =]| *;| *$))")
 # The characters at which the grammar splits a target into parts.
 _CUTS = frozenset("/?:@#,() ")
 _MOST_CUTS = 24
@@ -293,6 +295,9 @@ def _mask_string(text: str, harmless: Collection[str]) -> str:
     """Mask a connection string such as `host=db password=x`, from the first value on that may be a secret."""
     if text.startswith("jdbc:oracle:thin:") and "@" not in text:
         return "jdbc:oracle:thin:***"
+    if value := _BEFORE_LOOSE_WORD.search(text):
+        start = _mask_string(text[: value.end()], harmless)
+        return start if start.endswith("***") else f"{start}***"
     equals = text.partition("?")[0].find("=")
     while equals >= 0:
         before = text[:equals].replace(";", " ").replace(":", " ").replace(",", " ")

@@ -7,8 +7,13 @@ from __future__ import annotations
 
 import re
 from pathlib import Path
+from urllib.parse import unquote
 
+import psycopg
 import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+from psycopg.conninfo import conninfo_to_dict
 
 from service_precheck.errors import OperatorError
 from service_precheck.protocols.postgresql.urls import HARMLESS
@@ -121,6 +126,16 @@ def test_a_connection_string_in_a_variable() -> None:
             "'x' is not a port ('host=db:x user=app password=***')",
         ),
         ("host=db user=app sslmode=requier password=hunter22", "the TLS mode is unknown"),
+        ("host=db user=app sslrootcert= password=hunter22", "a setting has no value"),
+        ("host=db user= password = hunter22", "a setting has no value"),
+        ("pgsql:host=db;user=app;options=;password=hunter22", "a setting has no value"),
+        ("host=db user=app password hunter22", "is not a setting ('host=db user=app ***')"),
+        ("pgsql:host=db;password hunter22;user=app", "is not a setting"),
+        ("host=db user=app password=my hunter22 dbname=shop", "is not a setting"),
+        ("host=db user=app dbname:shop", "is not a setting"),
+        ("host=db user=app password='hunter22", "is not closed"),
+        ("host=db user=app dbname='a password = hunter22 port=1'", "inside the value of another"),
+        ("host=db user=app;password=hunter22", "inside the value of another"),
         ("a=b", "a host name cannot contain '='"),
         ("jdbc:oracle:thin:@//db:1521/x", "write db:1521 to check only the port"),
         ("jdbc:h2:mem:x", "nothing has to wait for it"),
@@ -143,6 +158,45 @@ def test_mistakes(url: str, message: str) -> None:
     (mistake,) = caught.value.mistakes
     assert message in str(mistake)
     assert "hunter22" not in str(mistake)
+
+
+SETTINGS = st.tuples(
+    st.sampled_from(["user", "dbname", "application_name", "host"]),
+    st.sampled_from(["=", "=", "=", "=", " = ", "= ", " ", ":"]),
+    st.sampled_from(
+        ["a", "b", "c", "", "''", "'a b'", r"a\ b", r"'a\''", "a b", "'a", "a'", "%41"]
+    ),
+).map("".join)
+PASSWORDS = st.tuples(
+    st.sampled_from(["password=", "password = "]),
+    st.sampled_from(["Zq1", "'Zq1 Zq2'", "Zq1 Zq2", "'Zq1", "Zq1=Zq2", "Zq1 Zq2=Zq3", "'Zq1'Zq2"]),
+).map("".join)
+
+
+@given(st.lists(SETTINGS, max_size=2), PASSWORDS, st.lists(SETTINGS, max_size=2))
+def test_connection_strings_agree_with_libpq(
+    before: list[str], password: str, after: list[str]
+) -> None:
+    """The gate rejects the syntax that libpq rejects, reads the same values, and never shows the password."""
+    text = " ".join(("host=db user=app", *before, password, *after))
+    target = None
+    try:
+        target = next(leaves(parse(text)))
+        shown = f"{target} {target.notes}"
+    except OperatorError as error:
+        shown = str(error)
+    assert "Zq" not in shown
+    if target is None:
+        return
+    if "the gate does not know" in shown:
+        # Other drivers know more names, so the gate only logs a note.
+        with pytest.raises(psycopg.ProgrammingError, match="invalid connection option"):
+            conninfo_to_dict(text)
+        return
+    theirs = conninfo_to_dict(text)
+    assert (target.host, target.user) == (theirs["host"], theirs["user"])
+    assert target.password == theirs.get("password", "")
+    assert unquote(target.path).removeprefix("/") == theirs.get("dbname", "")
 
 
 def test_the_page_lists_the_parameters_without_effect() -> None:

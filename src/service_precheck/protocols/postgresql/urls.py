@@ -7,7 +7,7 @@ follow one of the two, except where this module says so.
 from __future__ import annotations
 
 from ...model import percent_decoded
-from ...targets import Wrong, quoted
+from ...targets import Wrong, password_start, quoted
 from ...targets.drivers import Address, literal, pairs, split, with_port
 
 # The role for each value of `target_session_attrs` (libpq) and `targetServerType` (pgJDBC).
@@ -107,21 +107,46 @@ def read(_scheme: str, driver: str, url: str) -> Address:
 
 
 def _words(text: str) -> list[tuple[str, str]]:
-    """Return the names and values in a connection string such as `host=db password='a b'`."""
-    found = []
-    rest = percent_decoded(literal(text)).strip()
+    """Return the names and values in a connection string such as `host=db password='a b'`.
+
+    Raises Wrong. The messages repeat no word, because any word may be a part of a password.
+    """
+    found = {}
+    rest = literal(text).lstrip()
     while rest:
-        name, _, rest = rest.partition("=")
-        rest = rest.lstrip()
+        name, equals, after = rest.partition("=")
+        if not equals or not _is_name(name.rstrip()):
+            raise Wrong(
+                "a word in the connection string is not a setting; "
+                "write NAME=VALUE, or NAME='VALUE' if the value contains a space"
+            )
+        rest = after.lstrip()
+        if rest != after and "=" in rest and _is_name(rest.partition("=")[0].rstrip()):
+            raise Wrong(
+                "a setting has no value, so the driver would take the next setting as its value; "
+                "remove the empty setting, or write NAME=''"
+            )
         in_quotes = rest.startswith("'")
         value, at = "", int(in_quotes)
-        while at < len(rest) and (rest[at] != "'" if in_quotes else not rest[at].isspace()):
+        while at < len(rest) and rest[at] != ("'" if in_quotes else " "):
             at += rest[at] == "\\"
             value += rest[at : at + 1]
             at += 1
-        found.append((name.strip(), value))
-        rest = rest[at + in_quotes :].lstrip()
-    return found
+        if in_quotes and at >= len(rest):
+            raise Wrong("a quote in the connection string is not closed; add ' after the value")
+        if password_start(value) and not password_start(f"{name}="):
+            raise Wrong(
+                "the password is inside the value of another setting; "
+                "end that value, and write a space before the next setting"
+            )
+        found[name.rstrip()] = percent_decoded(value)
+        rest = rest[at + 1 :].lstrip()
+    return list(found.items())
+
+
+def _is_name(text: str) -> bool:
+    """Return True if a text can name a setting. Go's drivers accept more names than libpq, such as `app.tenant`."""
+    return text.replace(".", "_").replace("-", "_").isidentifier() and text[0] != "-"
 
 
 def _read_hosts(address: Address, hosts: str, given: dict[str, str]) -> str:
