@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import pytest
+from hypothesis import example, given
+from hypothesis import strategies as st
 
 from service_precheck.errors import OperatorError
 from service_precheck.model import Secrets, printable
@@ -84,6 +86,41 @@ def test_passwords_in_the_urls_of_drivers(text: str) -> None:
     assert (target.host, target.user, target.password) == ("db", "app", secret)
     (target,) = leaves(parse_all([("mysql:host=db;user=a;password=$(P)", "")], {"P": "a&b=c"}))
     assert target.password == "a&b=c"
+
+
+SYNTAX = (*" '\"\\;%=&?@#$(),:/+éa", "%23", "%2C", "%$%41", "//", "password=", "@tcp(", "$A", "::1")
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "host=db password=$(SECRET) user=a@b dbname=shop",
+        "host=db user=a@b password='$(SECRET)' dbname=shop",
+        "any(host=db user=a@b password = $(SECRET) dbname=shop, b)",
+        "pgsql:host=db;user=a@b;password=$(SECRET);dbname=shop",
+        "mysql:host=db;user=a@b;password=$(SECRET);dbname=shop",
+        "a@b:$(SECRET)@tcp($(HOST))/shop",
+        "jdbc:mariadb://db/shop?password=$(SECRET)&user=$(LOGIN)",
+    ],
+)
+@given(secret=st.lists(st.sampled_from(SYNTAX), min_size=1, max_size=5).map("".join))
+@example(secret="correct horse")
+@example(secret="a' dbname=b;dbname=c&%23\\")
+def test_a_value_in_a_connection_string_is_only_text(text: str, secret: str) -> None:
+    """No character of a password ends it, or changes another setting."""
+    secret = secret if secret == secret.strip() else f"a{secret}a"
+    target = next(leaves(parse_all([(text, "")], {**VALUES, "SECRET": secret, "LOGIN": "a@b"})))
+    assert (target.host, target.user, target.password) == ("db", "a@b", secret)
+    assert target.path.removeprefix("/") == "shop"
+
+
+def test_a_variable_in_place_of_a_setting() -> None:
+    """It can contain several settings. After `NAME=`, it cannot, and the output would show their password."""
+    variables = {"MORE": "user=app password=hunter22"}
+    (target,) = leaves(parse_all([("host=db $(MORE)", "")], variables))
+    assert (target.user, target.password) == ("app", "hunter22")
+    with pytest.raises(OperatorError, match="MORE looks like a secret"):
+        parse_all([("host=db user=app dbname=$(MORE)", "")], variables)
 
 
 @pytest.mark.parametrize(

@@ -103,9 +103,29 @@ def pairs(url: str) -> list[tuple[str, str]]:
 def literal(text: str) -> str:
     """Encode a connection string that its driver does not decode, so that decoding it returns the same text.
 
-    Only `%23` and `%24` stand for `#` and `$`, because these two have a meaning in targets.
+    Only `%23` and `%24` stand for `#` and `$`, because these two have a meaning in targets. The escapes from
+    `as_value` become ordinary ones, so split the result before you decode it.
     """
-    return text.replace("%", "%25").replace("%2523", "%23").replace("%2524", "%24")
+    return "%".join(
+        part.replace("%", "%25").replace("%2523", "%23").replace("%2524", "%24")
+        for part in text.split(_ESCAPE)
+    )
+
+
+# Starts an escape in a connection string, where a % alone is ordinary text. Users write `%24` for a `$` there.
+_ESCAPE = "%$%"
+
+
+def as_value(text: str) -> str:
+    """Encode a text for a connection string, so that none of its characters counts as syntax."""
+    return quoted(text, b" '\"\\;=&?@$()").replace("//", "%2F%2F").replace("%", _ESCAPE)
+
+
+def ends_in_value(text: str) -> bool:
+    """Return True if a text is the start of a connection string of libpq or PHP, and ends inside a value."""
+    in_quotes = text.replace("\\'", "").count("'") % 2 == 1
+    is_between = text.endswith((" ", ";")) and not text.rstrip().endswith(("=", "\\"))
+    return _driver(text)[0] in ("libpq", "pdo") and (in_quotes or not is_between)
 
 
 def with_port(host: str, port: str) -> str:

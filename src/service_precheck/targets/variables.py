@@ -61,6 +61,7 @@ def replaced(text: str, environment: Mapping[str, str], findings: Findings) -> s
             continue
         value = environment.get(name, "")
         special = _special_characters(member, text[end:])
+        in_string = _is_in_string(member, text[end:])
         may_be_empty = special is not None and _may_be_empty(member, text[end:])
         if escaped:
             wrong = f"$$({name}) is for Kubernetes manifests, which turn it into $({name})"
@@ -77,7 +78,8 @@ def replaced(text: str, environment: Mapping[str, str], findings: Findings) -> s
                 right += f" (if it is not a variable, write %24({shown}))"
             findings.add(text, wrong, right, is_unset=True)
         elif (value or not may_be_empty) and (why := secret_problem(value.strip())):
-            right = "set it to a host or a URL" if special is None else "set it to a value"
+            is_place = special is None and not in_string
+            right = "set it to a host or a URL" if is_place else "set it to a value"
             findings.add(
                 text,
                 f"the environment variable {name} {why}",
@@ -91,7 +93,12 @@ def replaced(text: str, environment: Mapping[str, str], findings: Findings) -> s
             findings.add(text, wrong, f"remove it from the value; {ECHO_ADDS_LINE_BREAK}")
         if _has_escapes(member):
             value = value.replace("\\", "\\\\")
-        value = _in_address(value, member) if special is None else quoted(value, special)
+        if in_string:
+            from .drivers import as_value
+
+            value = as_value(value)
+        else:
+            value = _in_address(value, member) if special is None else quoted(value, special)
         done += as_member(value) if in_group else value
     return done + text[at:]
 
@@ -157,7 +164,7 @@ def _is_exempt(name: str, value: str, before: str, after: str) -> bool:
         return True
     if "://" in value or _has_password(value):
         # If the value is the address of the target, the parser finds the secrets in it.
-        return _special_characters(before, after) is None
+        return _special_characters(before, after) is None and not _is_in_string(before, after)
     # This is the name of a Secret, as in `kube://secret/$(TLS_SECRET)` and `/run/secrets/$(DB_SECRET)`.
     return name.upper().endswith("SECRET") and before.endswith(("secret/", "secrets/"))
 
@@ -207,8 +214,7 @@ def _special_characters(before: str, after: str) -> bytes | None:
     """
     if "#" in before:
         return b"$ "
-    for_go = "://" not in before and ("@tcp(" in after or "@unix(" in after)
-    if for_go or ("?" in before and before.startswith("jdbc:mariadb:")):
+    if _is_in_string(before, after) or ("?" in before and before.startswith("jdbc:mariadb:")):
         # These drivers decode nothing, so an encoded password would be a wrong one.
         return None
     end = min((place for place in map(after.find, "/?#,") if place >= 0), default=len(after))
@@ -219,6 +225,23 @@ def _special_characters(before: str, after: str) -> bytes | None:
     scheme, rest = _built_in_scheme(before), before.partition("://")[2]
     is_path = scheme is not None and scheme.form in ("path", "object")
     return IN_PATH + b"$" if is_path or "/" in rest else None
+
+
+def _is_in_string(before: str, after: str) -> bool:
+    """Return True if a variable between these parts of a target is in a value that its driver does not decode."""
+    if "#" in before:
+        return False
+    if "://" in before:
+        parameter = before.partition("?")[2].rpartition("&")[2]
+        return before.startswith("jdbc:mariadb:") and "=" in parameter
+    if any(network in after.partition(",")[0] for network in ("@tcp(", "@unix(")):
+        # This is the login in a string of Go's driver for MySQL.
+        return True
+    if "=" not in before:
+        return False
+    from .drivers import ends_in_value
+
+    return ends_in_value(before)
 
 
 def _built_in_scheme(text: str) -> Scheme | None:
