@@ -19,8 +19,12 @@ def test_the_shell_that_starts_the_cluster_is_not_the_cluster(
 ) -> None:
     """The shell becomes `unshare`, and has no command line for a moment. `up` took that for the cluster's end."""
     monkeypatch.setattr(run, "STATE", tmp_path)
-    words = (program, "-c", "read line", "tools.cluster.inside")
-    with subprocess.Popen(words, executable="/bin/sh", stdin=subprocess.PIPE) as process:
+    words = (program, "-c", "echo; read line", "tools.cluster.inside")
+    pipe = subprocess.PIPE
+    with subprocess.Popen(words, executable="/bin/sh", stdin=pipe, stdout=pipe) as process:
+        # `Popen` may return while this process has no command line either.
+        assert process.stdout is not None
+        process.stdout.readline()
         (tmp_path / "pid").write_text(f"{process.pid}\n")
         assert run.pid() == (process.pid if found else 0)
         process.communicate()
