@@ -95,7 +95,7 @@ class Member(Frozen):
             ARBITER: f"an arbiter{of}",
             HIDDEN: f"a hidden member{of}",
             STARTING: f"a member{of} that is starting, recovering, rolling back or stepping down",
-            UNCONFIGURED: "a member of a replica set that is not configured yet",
+            UNCONFIGURED: "a server that is not part of a configured replica set",
         }[self.kind]
 
 

@@ -85,7 +85,10 @@ def _unsuitable(member: Member, spec: Spec) -> _Obstacle:
     cause, detail, hint = "not-ready", "", ""
     if member.kind == UNCONFIGURED:
         detail = f": {member.info}" if member.info else ""
-        hint = "if the set is new, run rs.initiate() on one member; after a restart, wait a moment"
+        hint = (
+            "if the set is new, run rs.initiate() on one member; after a restart, wait a moment; "
+            "otherwise, check that rs.conf() on the primary has this member's current name"
+        )
     elif member.kind == STARTING:
         cause = "starting"
     elif member.kind == ARBITER:

@@ -334,7 +334,10 @@ def test_not_initiated(ask: Ask, gate: Callable[..., Gate]) -> None:
         target = f"mongodb://{server.place}/?replicaSet=rs0#role=primary"
         verdict = ask(target)
         assert verdict.cause == "not-ready"
-        assert "not configured yet: Does not have a valid replica set config" in verdict.seen
+        assert (
+            "not part of a configured replica set: Does not have a valid replica set config"
+            in verdict.seen
+        )
         assert "rs.initiate()" in verdict.hint
         assert not writes(client(f"mongodb://{server.place}/?replicaSet=rs0"))
         started = gate("--output", "json", "-v", target)
