@@ -43,7 +43,7 @@ OPTIONS = (
     Option(
         "from", PATH, "read targets from a file, one per line; - means standard input", many=True
     ),
-    Option("allow-empty", FLAG, "exit with 0 if there are no targets", False),
+    Option("allow-empty", FLAG, "open the gate if there are no targets", False),
     Option("keep-waiting", FLAG, "keep waiting if a Job, a rollout or a query has failed", False),
     Option(
         "termination-log",
