@@ -746,6 +746,41 @@ def test_objects_outrank_an_old_line(target: str, cause: str, kind: str) -> None
     assert [one.cause.kind for one in gave_up(target, cause).answer("shop").findings] == [kind]
 
 
+def with_gate_line(stack: str, line: str) -> Snapshot:
+    """Return a stack in which the gate of `shop` has written this line about its only target."""
+    snapshot = Snapshot.of(stack)
+    pod = snapshot.one("Pod", "shop")
+    pod["spec"]["initContainers"][0]["args"] = [line.partition(": ")[0]]
+    pod["status"]["initContainerStatuses"][0].update(
+        state={"running": {"startedAt": ago(snapshot, 20)}}, lastState={}, restartCount=0
+    )
+    (key,) = (key for key in snapshot.logs if re.fullmatch(r"shop/shop-.*/precheck", key))
+    snapshot.logs[key] = f"2026-12-25T03:00:00Z waiting: {line}\n"
+    return snapshot
+
+
+@pytest.mark.parametrize(
+    ("stack", "count"), [("12", 2), ("84", 1), ("67", 1)], ids=["failed", "running", "complete"]
+)
+def test_a_missing_permission_in_each_state_of_a_job(stack: str, count: int) -> None:
+    """A gate that may not read a Job would wait even if the Job were complete, so this is a cause of its own."""
+    snapshot = with_gate_line(stack, "kube://job/migrate: 403 Forbidden [forbidden]")
+    kinds = [one.cause.kind for one in snapshot.answer("shop").findings]
+    assert (kinds.count("permission"), len(kinds)) == (1, count)
+
+
+def test_many_gates_do_not_displace_a_quote() -> None:
+    """If many gates wait for a slow workload, `why` reads the log of this workload, but none of theirs."""
+    snapshot = Snapshot.of("84")
+    snapshot.answer()
+    needed = {one for one in snapshot.requests if re.match("logs (?!shop)", one)}
+    many(snapshot, "shop", 20)
+    snapshot.requests.clear()
+    snapshot.answer()
+    assert needed
+    assert {one for one in snapshot.requests if one.startswith("logs")} == needed
+
+
 def test_a_service_that_is_younger_than_the_line() -> None:
     """The pods have long been ready, but their Service came only after the gate had given up."""
     snapshot = gave_up("orders:80", "name-not-found")

@@ -45,11 +45,11 @@ def waiting(cluster: Cluster, container: Container) -> list[Step]:
         and _shows_all(container)
         and explained == set(map(described, targets))
     ):
-        # Each target leads to another workload, so the log has nothing to add.
-        return dependencies.steps(leads)
-    log = cluster.requests.log(
-        container, spare=bool(leads) and container.must_end, like=_likeness(container)
-    )
+        # Each target leads to another workload. The log can add only an obstacle on the gate's side.
+        log = cluster.requests.log(container, spare="obstacles")
+    else:
+        spare = "targets" if leads and container.must_end else ""
+        log = cluster.requests.log(container, spare=spare, like=_likeness(container))
     if lines := gate_log.read(log):
         # A dependency that was ready may be down again. The gate notices this only when it is about to open.
         leads = follow(cluster, container, nodes, lines) or (leads if container.must_end else [])

@@ -210,7 +210,7 @@ class Problems(Explainer):
             elif (delay := number(container.spec, "readinessProbe", "initialDelaySeconds")) > runs:
                 sentence += f", and its readiness probe begins only after {duration(delay)}"
             quotes = container.quoted(
-                last_words(self._cluster.requests.log(container, spare=True))[-1:]
+                last_words(self._cluster.requests.log(container, spare="quotes"))[-1:]
             )
             words = f"is starting{which}{'; its log ends with' if quotes else ''}"
             return self._step(
@@ -242,7 +242,7 @@ class Problems(Explainer):
     def busy(self, container: Container) -> Step:
         """Explain that an init container or a job is still at work, or that it will probably never end."""
         quotes = container.quoted(
-            last_words(self._cluster.requests.log(container, spare=True))[-1:]
+            last_words(self._cluster.requests.log(container, spare="quotes"))[-1:]
         )
         runs = self._cluster.since(container.running_since)
         what = f"the init container {container.name} of" if container.is_init else "the job"

@@ -29,7 +29,8 @@ if TYPE_CHECKING:
 # kubectl spends most of its time on printing objects, and half of that on pods. So two of them share the work.
 KINDS = ("pods", "deployments,statefulsets,daemonsets,jobs,services,persistentvolumeclaims")
 AT_ONCE = 8
-# Each log costs a run of kubectl. The search reads logs that it can do without only if there are at most this many.
+# Each log costs a run of kubectl. The search reads logs that it can do without only if at most this many have
+# the same purpose.
 SPARE_LOGS = 8
 # A log can name any number of namespaces.
 MOST_NAMESPACES = 20
@@ -47,7 +48,7 @@ class Requests:
         self._reads_logs = logs
         self._lacks_log = False
         self._wanted: dict[Request, None] = {}
-        self._spare: dict[Request, None] = {}
+        self._spare: dict[str, dict[Request, None]] = {}
         self._alike: dict[str, Request] = {}
         replies = self._run([_get(kinds, namespace) for kinds in KINDS])
         if error := next((reply.error for reply in replies if reply.error), ""):
@@ -60,7 +61,8 @@ class Requests:
 
     def fetch(self) -> bool:
         """Make the requests that the search has noted. Return False if there are none."""
-        spare = self._spare if len(self._spare) <= SPARE_LOGS else {}
+        few = (logs for logs in self._spare.values() if len(logs) <= SPARE_LOGS)
+        spare = {request: None for logs in few for request in logs}
         wanted = [request for request in self._wanted | spare if request not in self._replies]
         self._replies.update(zip(wanted, self._run(wanted), strict=True))
         return bool(wanted)
@@ -69,8 +71,8 @@ class Requests:
         with ThreadPoolExecutor(AT_ONCE) as pool:
             return list(pool.map(self._kubectl.run, requests))
 
-    def _ask(self, request: Request, *, spare: bool = False) -> Reply:
-        (self._spare if spare else self._wanted)[request] = None
+    def _ask(self, request: Request, *, spare: str = "") -> Reply:
+        (self._spare.setdefault(spare, {}) if spare else self._wanted)[request] = None
         return self._replies.get(request, _LATER)
 
     def can_read(self, namespace: str) -> bool:
@@ -104,13 +106,14 @@ class Requests:
         container: Container,
         *,
         previous: bool = False,
-        spare: bool = False,
+        spare: str = "",
         like: str = "",
         since: float = 0,
     ) -> str:
         """Return the end of a container's log, or "" if it is unknown.
 
-        A `spare` log is one that the search can do without. Containers with the same text in `like` share one log.
+        If the search can do without the log, `spare` names its purpose.
+        Containers with the same text in `like` share one log.
         With `since`, the log contains only the lines from this time on.
         """
         if not self._reads_logs:

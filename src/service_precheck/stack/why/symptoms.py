@@ -176,7 +176,7 @@ class Symptoms:
             return Cause(STARTING, sentence, (), command)
         quotes: tuple[str, ...] = ()
         if server:
-            lines = server.quoted(last_words(self._cluster.requests.log(server, spare=True)))
+            lines = server.quoted(last_words(self._cluster.requests.log(server, spare="quotes")))
             # Lines that differ only in their time appear once.
             errors = {error: line for line in lines for error in errors_in([line])}
             quotes = tuple(f"{owner.name} logs: {line}" for line in errors.values())
