@@ -769,6 +769,26 @@ def test_a_missing_permission_in_each_state_of_a_job(stack: str, count: int) -> 
     assert (kinds.count("permission"), len(kinds)) == (1, count)
 
 
+@pytest.mark.parametrize("cause", ["auth-refused", "tls-untrusted", "connect-timeout", "local"])
+def test_a_gate_that_cannot_use_the_api_server(cause: str) -> None:
+    """A running Job does not hide that the gate cannot read it, and is not blamed for this."""
+    snapshot = with_gate_line("84", f"kube://job/migrate: no [{cause}]")
+    answer = "shop is not up: it cannot read job/migrate from the API server."
+    assert first_line(snapshot, "shop") == answer
+
+
+@pytest.mark.parametrize(
+    ("cause", "count"),
+    [("local", 2), ("mesh", 2), ("refused", 1), ("auth-refused", 1), ("forbidden", 1)],
+)
+def test_an_obstacle_besides_a_broken_server(cause: str, count: int) -> None:
+    """A problem in the gate's pod is a second cause. The answer of a server that is not ready is not."""
+    snapshot = waiting_for_api(f"api:80: no [{cause}]")
+    snapshot.objects.remove(snapshot.one("Pod", "api"))
+    snapshot.one("Deployment", "api")["spec"]["replicas"] = 0
+    assert len(snapshot.answer("web").findings) == count
+
+
 def test_many_gates_do_not_displace_a_quote() -> None:
     """If many gates wait for a slow workload, `why` reads the log of this workload, but none of theirs."""
     snapshot = Snapshot.of("84")

@@ -18,7 +18,7 @@ from .answer import STARTING, Cause, Step, Subject
 from .lookups import NO_NAME
 from .pods import time_of
 from .quotes import without_values
-from .symptoms import WRONG_ANSWERS, Symptoms, described
+from .symptoms import WRONG_ANSWERS, Symptoms, described, is_on_gates_side
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -161,8 +161,7 @@ class Dependencies:
         # A Service needs only one of its workloads, but a selector needs all of its objects.
         is_choice = len(found) > 1 and (target.scheme.name != "kube" or "service" in target.path)
         leads = [Lead(name, one, (), name * is_choice) for one in found]
-        # A gate without permission would wait even if its object were ready.
-        if line and (not leads or line.cause == "forbidden"):
+        if line and (not leads or is_on_gates_side(target, line.cause)):
             symptom = self._symptoms.explain(target, line.cause, line.text)
             assert symptom is not None
             leads.append(self._lead(name, symptom, line))

@@ -62,6 +62,8 @@ _MEANINGS = {
     "no-such-database": "does not have the database",
     "missing-object": "does not exist",
     "failed": "has failed",
+    "local": "cannot be checked from the gate's container",
+    "mesh": "cannot be reached without the proxy of the service mesh",
 }
 # If a server reports `missing-object`, the server itself exists.
 _LACKS = "lacks something that the gate asks for"
@@ -81,6 +83,15 @@ _OF_CLIENT = ("", "ambiguous-name", "local", "mesh", "wildcard", *NO_NAME)
 _NO_CONNECTION = ("", "connect-timeout", "refused", "unreachable")
 # With these causes, a gate has read the objects of a `kube:` target.
 _OF_OBJECTS = ("failed", "missing-object", "not-ready", "too-few")
+
+
+def is_on_gates_side(target: Target, cause: str) -> bool:
+    """Return True if a cause would keep the gate waiting even if the dependency were ready."""
+    if target.scheme.name == "kube":
+        # The gate connects to the API server, whatever the state of the objects.
+        return cause not in (*_OF_OBJECTS, "lost")
+    # A server that is not ready may still be setting up its accounts and its certificate.
+    return cause in ("local", "mesh")
 
 
 class Symptoms:
@@ -426,6 +437,9 @@ class Symptoms:
             command = cluster.command("", "get crd")
             sentence = f"the cluster does not have the kind {spec.kind}"
             return Cause("missing", sentence, (), command, "then install its operator")
+        if is_on_gates_side(target, cause):
+            sentence = f"{cluster.called(self._waiter)} cannot read {name} from the API server"
+            return Cause("dependency", sentence, (self._waiter,), f"precheck causes {cause}")
         if cause == "missing-object" and spec.name:
             return missing(cluster, one, self._waiter)
         if cause == "missing-object":
