@@ -19,7 +19,7 @@ def test_the_message_contains_the_translation(command: str, right: str) -> None:
     """If somebody gives the gate the old command, the message shows what the page shows."""
     with pytest.raises(OperatorError) as caught:
         understand(shlex.split(command), {})
-    shown = str(caught.value).partition(". Use exec:// only")[0].partition("; write ")[2]
+    shown = str(caught.value).partition(" (use exec:// only")[0].partition("; write ")[2]
     shown = shown.removesuffix(" (in an init container, leave out the time limit)")
     assert shlex.split(shown) == shlex.split(right)
 

@@ -260,13 +260,13 @@ def caveat(command: str, right: str) -> str:
     """Return the words that follow a target with a program, a masked value or another pitfall."""
     for host in ("localhost", "127.0.0.1"):
         if host in right:
-            advice = f". From another container, write the service's name instead of {host}"
-            advice += ", and remove #unix-socket" * ("#unix-socket=PATH" in right)
+            advice = f" (from another container, write the service's name instead of {host}"
+            advice += ", and remove #unix-socket" * ("#unix-socket=PATH" in right) + ")"
             if "#unix-socket=/" in right:
-                advice = ". From another container, mount the socket's folder"
+                advice = " (from another container, mount the socket's folder)"
             return caveat(command, right.replace(host, "")) + advice
     if right.startswith("mongodb://") and "#role=" not in right:
-        return ". This target waits until a replica set is initiated; before rs.initiate(), write only HOST:PORT"
+        return " (this target waits until a replica set is initiated; before rs.initiate(), write only HOST:PORT)"
     if "--timeout " in right or "#timeout=" in right:
         rest = right.replace("--timeout ", "").replace("#timeout=", "")
         return caveat(command, rest) + " (in an init container, leave out the time limit)"
@@ -286,7 +286,7 @@ def caveat(command: str, right: str) -> str:
         )
     if "***" in right:
         return ", with your own value in place of ***"
-    text = ". Use exec:// only for a program that just checks, because the gate kills each attempt at its time limit"
+    text = " (use exec:// only for a program that just checks, because the gate kills each attempt at its time limit)"
     return text * right.startswith("exec://")
 
 
@@ -1003,7 +1003,7 @@ def test_the_warning_about_exec_is_a_sentence_of_its_own() -> None:
     message = told(
         'sh -c "until python manage.py migrate --check; do sleep 5; done && celery beat"'
     )
-    assert "with -- COMMAND. Use exec:// only for a program that just checks" in message
+    assert "with -- COMMAND (use exec:// only for a program that just checks" in message
 
 
 @pytest.mark.parametrize("text", ["ruok", "srvr"])

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from . import Option
 
 _PAGE = "see 'What you have, what you write' in the documentation (docs/arriving.md)"
-_ONLY_CHECKS = ". Use exec:// only for a program that just checks, because the gate kills each attempt at its time limit"
+_ONLY_CHECKS = " (use exec:// only for a program that just checks, because the gate kills each attempt at its time limit)"
 # Commands that differ from their translations, and the remarks about this.
 _REMARKS = {
     r"\bruok\W*\|": (
@@ -43,7 +43,7 @@ _REMARKS = {
         "to check the login, add #user= and #password-env=)"
     ),
 }
-_INITIATED = ". This target waits until a replica set is initiated; before rs.initiate(), write only HOST:PORT"
+_INITIATED = " (this target waits until a replica set is initiated; before rs.initiate(), write only HOST:PORT)"
 _TIME_LIMIT = " (in an init container, leave out the time limit)"
 _LOOPBACK = re.compile(
     r"(?!exec:)(?:not\()?(?:\w+://(?:[^/#]*@)?)?(localhost|127\.[\d.]+|\[::1\])(?![\w.$-])"
@@ -220,10 +220,10 @@ def _mistake(
     if local := next(filter(None, map(_LOOPBACK.match, translation)), None):
         if re.search("#unix-socket=(?!PATH)", local.string):
             # The command names the socket, so the service may have no port.
-            after += ". From another container, mount the socket's folder"
+            after += " (from another container, mount the socket's folder)"
         else:
-            after += f". From another container, write the service's name instead of {local[1]}"
-            after += ", and remove #unix-socket" * ("#unix-socket=" in local.string)
+            after += f" (from another container, write the service's name instead of {local[1]}"
+            after += ", and remove #unix-socket" * ("#unix-socket=" in local.string) + ")"
     # An option and its value are two arguments.
     words = (word for one in translation for word in (one.split() if one[:2] == "--" else [one]))
     right = suggestion(*words) + after if translation else _PAGE
