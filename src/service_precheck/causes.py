@@ -227,7 +227,8 @@ CAUSES = {
     ),
     "no-such-database": Advice(
         "The service accepts the login, but the database does not exist.",
-        "Wait for the job that creates it, or check its name, including upper and lower case.",
+        "Wait for the job that creates it, or check its name, including upper and lower case. "
+        "If it existed before, find out who has dropped it.",
     ),
     "missing-object": Advice(
         "An object in the target does not exist, such as a file, a page, a record, a topic or a table. In HTTP, these "

@@ -317,6 +317,7 @@ def test_min_days_requires_a_remaining_validity(
     assert verdict.seen == (
         f"the certificate of {server.address} is valid for 10 more days, but #min-days= requires 11"
     )
+    assert verdict.hint == "the certificates of its issuers count, too"
 
 
 def test_insecure_accepts_any_certificate(enter: Enter, authority: Authority, ask: Ask) -> None:

@@ -235,6 +235,7 @@ class TlsClient:
             raise blocked(
                 "tls-expired",
                 f"the certificate of {self._peer} {state}, but #min-days= requires {required}",
+                "" if self._settings.insecure else "the certificates of its issuers count, too",
             )
         sent = self._ssl_object.get_unverified_chain() or ()
         chain = tuple(each.public_bytes(_ssl.ENCODING_DER) for each in sent)

@@ -108,7 +108,7 @@ def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> Not
     elif code == "3D000" and "subdirectory" in error.fields.get("D", ""):
         hint = "unless somebody has just dropped this database, check the server's volume"
     elif code == "57014":
-        hint = "use a faster query, or a longer #attempt-timeout="
+        hint = "unless the query waits for a lock, use a faster one, or a longer #attempt-timeout="
     seen = f"{error.peer} returned {error}"
     if of_query and _may_quote_a_row(error):
         other = "an object does not exist" if cause == "missing-object" else "the query failed"

@@ -41,8 +41,8 @@ LONGEST_KEPT = 60.0
 # A working server may reply with one of these causes to a user that it does not know.
 UNKNOWN_USER = ("auth-refused", "forbidden", "no-such-database", "tls-client-cert")
 SILENT = (
-    "the server may be frozen or overloaded, or may wait for a lock; with a pooler such as pgbouncer, "
-    "check the server behind it, and whether the pool is full or paused"
+    "the server may be frozen or overloaded, may wait for a lock, or may not be PostgreSQL; "
+    "with a pooler such as pgbouncer, check the server behind it, and whether the pool is full or paused"
 )
 
 

@@ -137,7 +137,9 @@ def _check_table(spec: Spec, peer: str, columns: list[str | None]) -> str:
     has_schema = any("." in unquoted for unquoted in spec.table.split('"')[::2])
     if not name:
         where = "this database" if has_schema else "the search path"
-        raise blocked("missing-object", f"{peer} has no table {table} in {where}")
+        has_capitals = any(part != part.lower() for part in spec.table.split('"')[::2])
+        hint = "if the name has capital letters, put it in double quotes" if has_capitals else ""
+        raise blocked("missing-object", f"{peer} has no table {table} in {where}", hint)
     # An administrator may have another search path, so the commands in the hints need the schema.
     full_name = table if has_schema else f"<schema>.{table}"
     fill_in = "" if has_schema else " (replace <schema> with its schema, such as public)"

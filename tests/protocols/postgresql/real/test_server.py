@@ -205,6 +205,7 @@ def test_table_in_a_forbidden_schema(schema: str, path: str, server: PostgreSQL,
         assert verdict.hint == f"run GRANT USAGE ON SCHEMA {schema} TO app"
         verdict = ask(f"{place}#table={name}#options=-c search_path=public")
         assert verdict.seen.endswith(f"has no table {name} in the search path")
+        assert ("double quotes" in verdict.hint) is (name == "OLD")
     assert ask(f"{place}#table=public.old").seen.endswith("in this database")
     server.sql(f"DROP SCHEMA {schema} CASCADE", database="shop")
 
