@@ -490,7 +490,10 @@ def test_refused_login_at_an_advertised_broker(options: str, cause: str | None, 
 def test_hints_for_tls_at_an_advertised_broker(authority: Authority, ask: Ask) -> None:
     """The hint fits the cause. It never suggests TLS options that would not help with this broker."""
     others = {
-        "tls-expired": (Broker(tls=TLS(authority.issue(days=4))), ""),
+        "tls-expired": (
+            Broker(tls=TLS(authority.issue(days=4))),
+            "the certificates of its issuers",
+        ),
         "tls-name": (
             Broker(tls=TLS(authority.issue("other"))),
             "issue a certificate with the SAN 127.0.0.1",
@@ -511,7 +514,7 @@ def test_hints_for_tls_at_an_advertised_broker(authority: Authority, ask: Ask) -
             verdict = ask(f"kafka://{first.address}#ca={authority.file}#min-days=30", 1)
             assert "advertises broker 2" in verdict.seen
             assert verdict.cause == cause
-            assert verdict.hint.startswith(hint) if hint else not verdict.hint
+            assert verdict.hint.startswith(hint)
 
 
 def test_long_replies(ask: Ask) -> None:
