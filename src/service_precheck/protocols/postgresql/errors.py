@@ -121,7 +121,7 @@ def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> Not
 
 
 def _is_about_a_file(error: ServerError) -> bool:
-    """Return True if the operating system has refused the server, and not the server our user."""
+    """Return True if the operating system has denied the server access to a file."""
     return error.code == "42501" and error.fields.get("M", "").startswith("could not ")
 
 

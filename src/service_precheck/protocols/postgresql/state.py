@@ -134,10 +134,11 @@ def _check_table(spec: Spec, peer: str, columns: list[str | None]) -> str:
         seen = f"{peer} has the table {table} in the schema {schema}, but {user} may not use the schema"
         hint = f"run GRANT USAGE ON SCHEMA {_identifier(schema)} TO {_identifier(user)}"
         raise blocked("forbidden", seen, hint)
-    has_schema = any("." in unquoted for unquoted in spec.table.split('"')[::2])
+    unquoted = "".join(spec.table.split('"')[::2])
+    has_schema = "." in unquoted
     if not name:
         where = "this database" if has_schema else "the search path"
-        has_capitals = any(part != part.lower() for part in spec.table.split('"')[::2])
+        has_capitals = unquoted != unquoted.lower()
         hint = "if the name has capital letters, put it in double quotes" if has_capitals else ""
         raise blocked("missing-object", f"{peer} has no table {table} in {where}", hint)
     # An administrator may have another search path, so the commands in the hints need the schema.
