@@ -23,6 +23,9 @@ SENTENCES = {
     "db is doubtful (last up 0:01), but this replica still serves requests.": (
         one("db", DOUBTFUL),
     ),
+    "a and db are doubtful (the first was last up 0:01), but this replica still serves requests.": (
+        (one("db", DOUBTFUL, 2), one("a", DOUBTFUL))
+    ),
     "No news about db (since 0:01), but this replica still serves requests.": (one("db", UNKNOWN),),
     "The optional cache is down (since 0:03), but this replica still serves requests.": (
         WEB,

@@ -208,8 +208,11 @@ def _beginning(worst: list[Dependency]) -> str:
     times = [since for one in worst if one.condition != UP and (since := _since(one)) is not None]
     if not times:
         return ""
-    word = "last up" if worst[0].condition == DOUBTFUL else "since"
-    return f" ({'the first ' if len(times) > 1 else ''}{word} {_time(min(times))})"
+    if worst[0].condition == DOUBTFUL:
+        words = "the first was last up" if len(times) > 1 else "last up"
+    else:
+        words = "the first since" if len(times) > 1 else "since"
+    return f" ({words} {_time(min(times))})"
 
 
 def _consequence(health: Health, good: bool) -> str:
