@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 
 Metadata = tuple[tuple[str, str], ...]
 
-CANCELLED, UNKNOWN, INVALID_ARGUMENT, DEADLINE_EXCEEDED, NOT_FOUND = 1, 2, 3, 4, 5
-PERMISSION_DENIED, RESOURCE_EXHAUSTED, FAILED_PRECONDITION = 7, 8, 9
+UNKNOWN, INVALID_ARGUMENT, NOT_FOUND = 2, 3, 5
+PERMISSION_DENIED, RESOURCE_EXHAUSTED = 7, 8
 UNIMPLEMENTED, UNAVAILABLE, UNAUTHENTICATED = 12, 14, 16
 # The name and the cause of each gRPC status, in the order of their numbers. A probe may replace the cause
 # with a more precise one.

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from ..targets import Option
 
-GATE, TOOLBOX = "service-precheck", "precheck"
+GATE = "service-precheck"
 # In the table, this word means any file name. Shells complete file names themselves.
 FILES = "@files"
 HELP = """usage: precheck completion bash|zsh
