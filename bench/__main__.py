@@ -1,6 +1,6 @@
 """`python -m bench [--quick] [--only NAME]...`: measure, print the results, and write them after a full run.
 
-A full run takes about 28 minutes. It writes every sample to `docs/benchmarks/results.json`,
+A full run takes about 25 minutes. It writes every sample to `docs/benchmarks/results.json`,
 the tables to `results.md`, and pictures. It needs root to create network namespaces.
 """
 
