@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import threading
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from typing import Any
@@ -153,16 +152,10 @@ def test_galera_alone(ask: Ask, node: MariaDB, gate: Callable[..., Gate]) -> Non
     """
     login = f"mysql://app:geheim-17@{node.place}"
     sql: dict[str, Any] = {"host": node.host, "port": node.port}
-
-    def leave() -> None:
-        with contextlib.suppress(pymysql.MySQLError):
-            node.sql(f"SET GLOBAL wsrep_cluster_address = 'gcomm://127.0.0.1:{free_port()}'")
-
-    leaving = threading.Thread(target=leave)
-    leaving.start()
-    # While the node leaves its cluster, it closes its connections.
-    until(lambda: "has the cluster status Disconnected" in ask(of_galera(node)).seen)
-    assert ask(of_galera(node)).cause == "no-quorum"
+    # The node closes its connections while it leaves, even after it reports Disconnected. This statement
+    # returns only after that, when the node has stopped looking for the new cluster.
+    node.sql(f"SET GLOBAL wsrep_cluster_address = 'gcomm://127.0.0.1:{free_port()}'")
+    not_ready(ask(of_galera(node)), "no-quorum", "has the cluster status Disconnected")
     assert ask(primary(node)).cause == "no-quorum"
     # Without `galera`, the target is ready, because `SELECT 1` works.
     assert ask(login).ready
@@ -175,7 +168,6 @@ def test_galera_alone(ask: Ask, node: MariaDB, gate: Callable[..., Gate]) -> Non
     not_ready(ask(f"{login}/shop#table=orders"), "not-ready", "1047: WSREP", "#galera")
     waiting = gate(of_galera(node))
     waiting.wait_output("cluster status")
-    leaving.join()
     node.sql("SET GLOBAL wsrep_cluster_address = 'gcomm://'")
     assert waiting.wait().status == 0
     assert inserts(node, 2)
