@@ -29,7 +29,6 @@ from tests.bed.process import SOURCE, Gate
 from tests.bed.sockets import Server as Occupant
 from tests.bed.sockets import answer
 from tests.monitor.running import until
-from tests.protocols.redis.server import Redis
 
 TARGET = "file:///etc/hostname#name=db"
 
@@ -220,19 +219,6 @@ def test_two_dependencies_with_one_name() -> None:
         assert health["db"] is False
     finally:
         health.close()
-
-
-@pytest.mark.parametrize("login", [":{}@{}", "{1}#password-env=PASSWORD"])
-def test_other_password(monkeypatch: pytest.MonkeyPatch, enter: Enter, login: str) -> None:
-    """A monitor with a wrong password does not use the results of one with the right password."""
-    redis = enter(Redis("--requirepass", "right-one"))
-    monkeypatch.setattr("service_precheck.monitor.FIRST_READ", 30)
-    with ExitStack() as stack:
-        for password, status in (("right-one", "pass"), ("wrong-one", "fail")):
-            monkeypatch.setenv("PASSWORD", password)
-            health = Monitor(f"redis://{login.format(password, redis.place)}")
-            stack.callback(health.close)
-            assert health.status() == status
 
 
 def test_serve_twice() -> None:

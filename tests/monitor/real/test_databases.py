@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator
-from contextlib import closing
+from contextlib import ExitStack, closing
 from http.client import HTTPConnection
 from pathlib import Path
 from typing import Self
@@ -12,6 +12,7 @@ from typing import Self
 import pytest
 
 from service_precheck import Monitor, State
+from tests.bed.fixtures import Enter
 from tests.bed.ports import free_port
 from tests.bed.sockets import Server
 from tests.monitor.replicas import Replica
@@ -169,3 +170,16 @@ def test_demoted(database: PostgreSQL, tmp_path: Path) -> None:
                 assert state.cause == "read-only"
                 promote()
                 until(lambda name=name: health[name] is True)  # type: ignore[misc]
+
+
+@pytest.mark.parametrize("login", [":{}@{}", "{1}#password-env=PASSWORD"])
+def test_other_password(monkeypatch: pytest.MonkeyPatch, enter: Enter, login: str) -> None:
+    """A monitor with a wrong password does not use the results of one with the right password."""
+    redis = enter(Redis("--requirepass", "right-one"))
+    monkeypatch.setattr("service_precheck.monitor.FIRST_READ", 30)
+    with ExitStack() as stack:
+        for password, status in (("right-one", "pass"), ("wrong-one", "fail")):
+            monkeypatch.setenv("PASSWORD", password)
+            health = Monitor(f"redis://{login.format(password, redis.place)}")
+            stack.callback(health.close)
+            assert health.status() == status
