@@ -50,12 +50,14 @@ from typing import IO, TYPE_CHECKING, Protocol, Self
 
 import pytest
 
-from tools.servers import cache
+from tools.servers import cache, debian
 
 if TYPE_CHECKING:
     from types import TracebackType
 
 SOURCE = Path(__file__).parents[2] / "src"
+# The folders whose tests `make test` leaves out.
+OTHER_SUITES = {"cluster", "image", "real"}
 # Measuring the coverage of child processes needs the module `site`, which the gate itself does not
 # load.
 LEAN = [] if "COVERAGE_PROCESS_CONFIG" in os.environ else ["-IS"]
@@ -119,8 +121,15 @@ class Wrapper(Protocol):
 def need(program: str, package: str) -> str:
     """Return the path of a program. If it is missing, skip the test and name its Debian package.
 
-    For a program that is not from Debian, use `need_cached`.
+    Fail if a main test needs a package that `make test` does not install, even if this machine has it. For a
+    program that is not from Debian, use `need_cached`.
     """
+    file = Path(os.environ.get("PYTEST_CURRENT_TEST", "").partition("::")[0])
+    if file.name and OTHER_SUITES.isdisjoint(file.parts) and package not in debian.BASE:
+        pytest.fail(
+            f"`make test` does not install {package}; move this test to a folder named real,"
+            " or add the package to BASE in tools/servers/debian.py"
+        )
     path = shutil.which(program, path=f"{os.environ.get('PATH', '')}:/usr/sbin:/sbin")
     if path is None:
         pytest.skip(f"needs {program} (Debian package {package})")

@@ -16,7 +16,7 @@ import pytest
 
 from tests.bed.daemon import Daemon
 from tests.bed.limits import PID1, Cgroup
-from tests.bed.process import Gate, need_cached
+from tests.bed.process import Gate, need, need_cached
 from tools.servers import link
 
 PYTHON = [sys.executable, "-I", "-S", "-c"]
@@ -30,6 +30,14 @@ def test_a_cached_program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> No
         need_cached("server")
     link("server", Path(sys.executable))
     assert Path(need_cached("server")).samefile(sys.executable)
+
+
+def test_a_package_of_another_suite(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A main test cannot use a program that only happens to be installed. A service test can."""
+    with pytest.raises(pytest.fail.Exception, match="does not install redis-server; move"):
+        need("sh", "redis-server")
+    monkeypatch.setenv("PYTEST_CURRENT_TEST", "tests/monitor/real/test_a.py::test_a (call)")
+    assert Path(need("sh", "redis-server")).name == "sh"
 
 
 def test_output_and_exit_status() -> None:

@@ -25,6 +25,7 @@ BASE = (
     "iputils-ping",
     "knot",
     "knot-dnsutils",
+    "libc-bin",
     "memcached",
     "netcat-openbsd",
     "nftables",
