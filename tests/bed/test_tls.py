@@ -94,5 +94,5 @@ def test_stopping_during_a_handshake(authority: Authority) -> None:
     with Server(tls=TLS(authority.issue())) as server:
         client = socket.create_connection((server.host, server.port), timeout=30)
         server.wait_connections(1)
-    client.close()
-    assert server.connections[0].ended.is_set()
+    with client:
+        assert server.connections[0].ended.is_set()

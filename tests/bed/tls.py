@@ -197,6 +197,9 @@ class TLS:
                 connection.socket, server_side=True, do_handshake_on_connect=False
             )
             connection.socket = channel
+            # `wrap_socket` detaches the old socket, so a server that has just stopped may have missed it.
+            if connection.wait(0):
+                return False
             channel.do_handshake()
         except OSError as error:
             self.failures.append(error)
