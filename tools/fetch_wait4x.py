@@ -7,61 +7,23 @@ package lists.
 
 from __future__ import annotations
 
-import platform
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
-from tools.servers import cache
-
-SOURCES = Path("/etc/apt")
-
-
-def field(paragraph: str, name: str) -> list[str]:
-    for line in paragraph.splitlines():
-        key, colon, value = line.partition(":")
-        if colon and key.lower() == name.lower():
-            return value.split()
-    return []
-
-
-def unstable_sources(codename: str) -> str:
-    """Return an apt source for Debian's unstable suite, at the mirror that this machine uses.
-
-    `codename` is the machine's own release. The result is in the deb822 format.
-    """
-    for file in sorted(SOURCES.glob("sources.list.d/*.sources")):
-        for paragraph in file.read_text().split("\n\n"):
-            suites, components = field(paragraph, "Suites"), field(paragraph, "Components")
-            if codename in suites and "main" in components:
-                lines = ["Types: deb", "Suites: sid", "Components: main"]
-                lines += [f"URIs: {' '.join(field(paragraph, 'URIs'))}"]
-                if keyring := field(paragraph, "Signed-By"):
-                    lines += [f"Signed-By: {' '.join(keyring)}"]
-                return "\n".join(lines) + "\n"
-    for file in [SOURCES / "sources.list", *sorted(SOURCES.glob("sources.list.d/*.list"))]:
-        for line in file.read_text().splitlines() if file.exists() else []:
-            words = line.split()
-            if words[:1] == ["deb"] and codename in words and "main" in words:
-                uri = words[words.index(codename) - 1]
-                return f"Types: deb\nSuites: sid\nComponents: main\nURIs: {uri}\n"
-    sys.exit(f"this machine has no apt source for Debian {codename}")
-
-
-def codename() -> str:
-    release = platform.freedesktop_os_release()
-    if release["ID"] != "debian" or "VERSION_CODENAME" not in release:
-        sys.exit("this machine does not run a release of Debian, so it cannot install wait4x")
-    return release["VERSION_CODENAME"]
+from tools.servers import apt, cache
 
 
 def fetch(folder: Path) -> Path:
+    source = apt.unstable_source()
+    if source is None:
+        sys.exit("this machine has no apt source for Debian, so it cannot download wait4x")
     with tempfile.TemporaryDirectory() as scratch:
         Path(scratch, "lists/partial").mkdir(parents=True)
         Path(scratch, "archives/partial").mkdir(parents=True)
         Path(scratch, "status").touch()
-        Path(scratch, "sid.sources").write_text(unstable_sources(codename()))
+        Path(scratch, "sid.sources").write_text(source)
         options = {
             "Dir::State": scratch,
             "Dir::State::lists": f"{scratch}/lists",
@@ -74,9 +36,9 @@ def fetch(folder: Path) -> Path:
             "Acquire::Languages": "none",
             "APT::Sandbox::User": "",
         }
-        apt = ["apt-get", "-qq", *(f"-o{name}={value}" for name, value in options.items())]
-        subprocess.run([*apt, "update"], check=True)
-        subprocess.run([*apt, "download", "wait4x"], cwd=scratch, check=True)
+        command = ["apt-get", "-qq", *(f"-o{name}={value}" for name, value in options.items())]
+        subprocess.run([*command, "update"], check=True)
+        subprocess.run([*command, "download", "wait4x"], cwd=scratch, check=True)
         (package,) = Path(scratch).glob("wait4x_*.deb")
         version = package.name.split("_")[1]
         target = folder / version.replace("%3a", ":")

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from tools.cluster import BIN
-from tools.servers import cache
+from tools.servers import apt, cache
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -28,7 +28,6 @@ REGISTRY = "service-precheck.test"
 FOLDER = cache() / "cluster-images"
 BUSYBOX = Path("/bin/busybox")
 PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
-SOURCES = Path("/etc/apt/sources.list.d/debian.sources")
 SUITE = "bookworm"
 # No program reads these files.
 LEFT_OUT = ("/usr/share/doc/*", "/usr/share/locale/*")
@@ -104,7 +103,7 @@ def archive(name: str, files: Mapping[str, tuple[bytes, int]], command: Sequence
 
 def can_bootstrap() -> bool:
     """Return whether this machine can run `bootstrap`: it needs root, Debian and mmdebstrap."""
-    return os.geteuid() == 0 and SOURCES.exists() and shutil.which("mmdebstrap") is not None
+    return os.geteuid() == 0 and bool(apt.sources_file() and shutil.which("mmdebstrap"))
 
 
 def bootstrap(packages: Sequence[str], commands: Sequence[str] = ()) -> bytes:
@@ -125,7 +124,7 @@ def bootstrap(packages: Sequence[str], commands: Sequence[str] = ()) -> bytes:
                 '--aptopt=Acquire::Check-Valid-Until "false"',
                 *(f"--dpkgopt=path-exclude={pattern}" for pattern in LEFT_OUT),
                 *(f'--customize-hook=chroot "$1" sh -c {shlex.quote(each)}' for each in commands),
-                *(SUITE, str(root), str(SOURCES)),
+                *(SUITE, str(root), str(apt.sources_file())),
             ],
             stdin=subprocess.DEVNULL,
             check=True,

@@ -8,10 +8,9 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from tools.servers import cache
+from tools.servers import apt, cache
 
 PACKAGES = ("mysql-server", "valkey-server")
-SOURCES = Path("/etc/apt/sources.list.d/debian.sources")
 
 
 def folder() -> Path:
@@ -26,16 +25,15 @@ def install() -> None:
     """
     if folder().exists():
         return
-    if os.geteuid() != 0 or not SOURCES.exists() or not shutil.which("mmdebstrap"):
+    source = apt.unstable_source()
+    if os.geteuid() != 0 or source is None or not shutil.which("mmdebstrap"):
         print("not installed, because this needs root, Debian and mmdebstrap:", *PACKAGES)
         return
     print("installing from Debian's unstable suite (takes a minute):", *PACKAGES, flush=True)
     cache().mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=cache()) as work:
-        first, *_ = SOURCES.read_text().split("\n\n")
-        lines = ("Suites: sid" if x.startswith("Suites:") else x for x in first.splitlines())
         sources = Path(work, "sid.sources")
-        sources.write_text("\n".join(lines) + "\n")
+        sources.write_text(source)
         root = Path(work, "root")
         subprocess.run(
             [
