@@ -324,6 +324,24 @@ def test_a_look_up_that_takes_all_the_time_is_reported() -> None:
     assert seen.seen.endswith("left no time to connect")
 
 
+def test_a_connection_at_the_deadline(enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
+    """An accepted connection counts, even if the gate gets no CPU time until after the deadline.
+
+    MySQL would count a dropped connection against the gate's address.
+    """
+    server, limits, start = enter(Server(hang)), attempt(), net.start_connecting
+
+    def start_slowly(address: str, port: int) -> net.Socket:
+        sock = start(address, port)
+        server.wait_connections(1)
+        limits.deadline = net.monotonic()
+        return sock
+
+    monkeypatch.setattr(net, "start_connecting", start_slowly)
+    with stream.connect(server.host, server.port, limits) as connection:
+        assert connection.peer == server.address
+
+
 def test_a_deadline_in_a_month_works(enter: Enter, connect: Connect) -> None:
     """A deadline may be a month away, although poll(2) waits for at most 24 days."""
     server = enter(Server(say(b"hello")))

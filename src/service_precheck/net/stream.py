@@ -682,7 +682,7 @@ def _first(
                 except OSError as error:
                     failures.append(_failure(peer, error.errno or 0))
                     next_start = now
-                continue
+                    continue
             if not pending:
                 break
             until = min(attempt.deadline, next_start) if untried else attempt.deadline
