@@ -105,6 +105,8 @@ class ZooKeeper(Daemon):
             "tickTime": 500,
             "initLimit": 20,
             "syncLimit": 10,
+            # Each session is a write, and other tests keep the disk busy.
+            "forceSync": "no",
             "dataDir": self.folder,
             "clientPort": self.port,
             "clientPortAddress": host,

@@ -18,6 +18,7 @@ from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.stream import Shared
 from tests.bed.asking import Ask, probe
 from tests.bed.facts import check_version
+from tests.bed.fixtures import Enter
 from tests.bed.names import ScriptedDNS
 from tests.bed.opening import opened
 from tests.bed.process import Gate
@@ -515,11 +516,13 @@ def test_a_thousand_probes(alone: ZooKeeper, ask: Ask) -> None:
     assert "\nConnections: 1\n" in alone.word("srvr")
 
 
-def test_shared_sessions_leave_no_trace(ensemble: Ensemble, ask: Ask) -> None:
+def test_shared_sessions_leave_no_trace(enter: Enter, ask: Ask) -> None:
     """To compare voters, the probe uses one session on several servers.
 
     This leaves no warning, session or connection behind.
     """
+    # ZooKeeper 3.8.0 can overlook a commit until the next request arrives, and this test makes many commits.
+    ensemble = enter(Ensemble(3, observers=1, settings=EVERY_WORD, jars=later_release()))
     # The first session after an election always causes a warning, so open one before the test.
     assert works(ensemble.where)
     for server in ensemble.servers:
