@@ -16,6 +16,7 @@ import pymysql
 import pytest
 
 from service_precheck.protocols.mysql import tls as mysql_tls
+from service_precheck.protocols.mysql.client import MAX_RESULT, Client
 from tests.bed.asking import Ask
 from tests.bed.tls import Authority, Certificate
 from tests.protocols.mysql.mariadb import MariaDB
@@ -177,20 +178,23 @@ def test_sha2_through_a_unix_socket(ask: Ask, mysql: MySQL) -> None:
     assert ask(f"mysql://app:{IN_URL}@local#unix-socket={mysql.socket}").ready
 
 
-def test_a_cached_login(ask: Ask, mysql: MySQL) -> None:
+def test_a_cached_login(ask: Ask, mysql: MySQL, monkeypatch: pytest.MonkeyPatch) -> None:
     """The server caches logins with `caching_sha2_password`.
 
     The second login therefore needs neither the server's RSA key nor TLS.
     """
-    query = "SELECT variable_value FROM performance_schema.global_status WHERE variable_name = "
-    query += "'Caching_sha2_password_rsa_public_key'"
-    assert mysql.sql(query)[0][0].startswith("-----BEGIN PUBLIC KEY-----")
-    sent = mysql.status("Bytes_sent")["Bytes_sent"]
-    assert ask(f"mysql://app:{IN_URL}@{mysql.place}#tls=off").ready
-    first = int(mysql.status("Bytes_sent")["Bytes_sent"]) - int(sent)
-    sent = mysql.status("Bytes_sent")["Bytes_sent"]
-    assert ask(f"mysql://app:{IN_URL}@{mysql.place}#tls=off").ready
-    assert int(mysql.status("Bytes_sent")["Bytes_sent"]) - int(sent) < first - 400
+    packets: list[bytes] = []
+    receive = Client.receive
+
+    def record(client: Client, limit: int = MAX_RESULT) -> bytes:
+        packets.append(receive(client, limit))
+        return packets[-1]
+
+    monkeypatch.setattr(Client, "receive", record)
+    for needs_key in (True, False):
+        packets.clear()
+        assert ask(f"mysql://app:{IN_URL}@{mysql.place}#tls=off").ready
+        assert any(b"BEGIN PUBLIC KEY" in packet for packet in packets) == needs_key
 
 
 def test_a_password_longer_than_the_key(ask: Ask, mysql: MySQL) -> None:
