@@ -39,7 +39,7 @@ demo: ## watch a gate wait for services that start one after another (15 seconds
 	from service_precheck.toolbox import main; sys.exit(main())' demo $(ARGS)
 
 .PHONY: test
-test: .venv/dev.stamp servers ## run the main tests (five minutes; as root on Debian, this installs the servers that they need)
+test: .venv/dev.stamp servers ## run the main tests (ten minutes on two cores; as root on Debian, this installs the servers that they need)
 	$(PYTEST) -n $(WORKERS) --ignore=tests/image --ignore=tests/cluster --ignore-glob='*/real' $(ARGS)
 
 .PHONY: macos-test
