@@ -144,4 +144,4 @@ def test_suggestions_are_on_their_page() -> None:
         with pytest.raises(OperatorError) as caught:
             grammar.parse(f"{host}://{host}")
         (mistake,) = caught.value.mistakes
-        assert mistake.right.removesuffix(" to check only the port") == suggestion(target)
+        assert re.split(r" to check only| \(this", mistake.right)[0] == suggestion(target)

@@ -383,6 +383,36 @@ def test_a_service_without_a_scheme(text: str, right: str) -> None:
     assert "hidden" not in message
 
 
+@pytest.mark.parametrize(
+    ("text", "omitted"),
+    [
+        ("ldap://app:hidden@dir/dc=shop", "the login or the base DN"),
+        ("ldaps://dir", "the protocol inside TLS"),
+        ("clickhouse://app:hidden@db:8123/shop", "the login or the database"),
+        ("nats://hidden@a:4222,b:4222", "the login or the port that clients use"),
+        ("smtp+tls://app:hidden@mail:587", "the login or TLS"),
+        ("jdbc:sqlserver://db;databaseName=shop;password=hidden", "the login or the database"),
+        ("jdbc:oracle:thin:app/hidden@db:1521:shop", "the login or the database"),
+        ("jdbc:oracle:thin:@//db:1521/shop", "the database"),
+        ("Server=db;Database=shop;Encrypt=true;Password=hidden", "the login, the database or TLS"),
+        ("Host=db;Database=shop", "the database"),
+        ("stomp://app:hidden@queue:61613/orders", "the login or the path"),
+        ("ftp://app:hidden@files", "the login"),
+        ("app:hidden@db:1433", "the login"),
+        ("tcp://app:hidden@db:1433/shop", "the login"),
+        ("wss://api/chat", "the WebSocket handshake"),
+        ("memcached://cache", ""),
+        ("mssql://db:1433/", ""),
+        ("pg://app:hidden@db/shop", ""),
+    ],
+)
+def test_a_suggestion_names_what_it_leaves_out(text: str, omitted: str) -> None:
+    """If the suggested target checks less than the input, the message names the difference."""
+    (message,) = told(text)
+    assert message.partition("(this does not check ")[2].partition(")")[0] == omitted
+    assert "hidden" not in message
+
+
 def test_a_password_in_the_names_of_schemes() -> None:
     """A mask in a list that is always the same would reveal the password."""
     (message,) = told("nosuch://postgres:postgres@db/x")

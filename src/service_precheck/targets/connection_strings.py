@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from ..errors import suggestion
 from .drivers import with_port
-from .services import suggest
+from .services import caveat, features, suggest
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -56,4 +56,6 @@ def _explain_dotnet(text: str, front: str, findings: Findings) -> None:
     logins = ("uid", "user", "username", "user id")
     user = next((fields[name] for name in logins if name in fields), "")
     login = f"{user}@{where}/{fields.get('database', '')}#password-env=VARIABLE"
-    findings.add(text, wrong, suggestion(f"{scheme}://{login if user else where}"))
+    omitted = [feature for feature in features(front, scheme) if not user or feature == "TLS"]
+    target = f"{scheme}://{login if user else where}"
+    findings.add(text, wrong, suggestion(target) + caveat(*omitted))

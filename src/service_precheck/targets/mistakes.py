@@ -12,7 +12,18 @@ from ..net import is_address, is_name
 from . import IN_PATH, quoted, schemes
 from .groups import GROUPS
 from .security import LOGIN
-from .services import ONLY_PORT, RENAMED, SPECIAL, WITHOUT_SCHEME, program, suggest, usual_scheme
+from .services import (
+    NOT_IMPLIED,
+    ONLY_PORT,
+    RENAMED,
+    SPECIAL,
+    WITHOUT_SCHEME,
+    caveat,
+    features,
+    program,
+    suggest,
+    usual_scheme,
+)
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -204,6 +215,7 @@ class Explainer:
         swapped = next((one for one in names if sorted(one) == sorted(plain)), "")
         known = RENAMED.get(plain) or swapped or closest(plain, names, 0.78)
         known = schemes.ALIASES.get(known, known)
+        only_port = ONLY_PORT + caveat(*features(self._text, service))
         if plain in SPECIAL:
             self._add(wrong, SPECIAL[plain])
         elif service in WITHOUT_SCHEME:
@@ -214,12 +226,13 @@ class Explainer:
             self._add(wrong, suggestion(right))
         elif known:
             self._assume(known)
-            self._add(wrong, f"use {known}://", f"{known}://{rest}")
+            after = caveat(NOT_IMPLIED.get(plain, ""))
+            self._add(wrong, f"use {known}://{after}", f"{known}://{rest}", after)
         elif port:
-            self._add(wrong, "write HOST:PORT to check only the port", f"{host}:{port}", ONLY_PORT)
+            self._add(wrong, f"write HOST:PORT{only_port}", f"{host}:{port}", only_port)
         else:
             listed = ", ".join(schemes.names())
-            self._add(wrong, f"write HOST:PORT{ONLY_PORT}, or use one of {listed}")
+            self._add(wrong, f"write HOST:PORT{only_port}, or use one of {listed}")
 
     def _has_more(self) -> bool:
         """Explain a target with something around it that does not belong there. Return True if there is any."""
@@ -403,8 +416,10 @@ class Explainer:
             service = next((value for name, _, value in pairs if name == "service"), "")
         has_service = self._scheme is not None and self._scheme.option("service") is not None
         option = f"#service={service}" if service and has_service and "/" not in service else ""
+        right = suggestion(f"{self._prefix}{where or 'HOST'}{option}")
         self._add(
-            f"{owner} takes no {what}", suggestion(f"{self._prefix}{where or 'HOST'}{option}")
+            f"{owner} takes no {what}",
+            right + caveat("the login" if "@" in self._text.partition("#")[0] else ""),
         )
 
     def several_hosts(self, where: str) -> None:

@@ -5,6 +5,8 @@ The gate loads this module only when a target is wrong.
 
 from __future__ import annotations
 
+import re
+
 from ..errors import suggestion
 from . import quoted, schemes
 
@@ -63,6 +65,7 @@ WITHOUT_SCHEME = {
     ),
     "mqtts": ("tls://{}", 8883),
     "mssql": ("{}", 1433),
+    "mysqlx": ("{}", 33060),
     "nats": ("http://{}:8222/healthz", 0),
     "neo4j": ("http://{}:7474/", 0),
     "neo4j+s": ("tls://{}", 7687),
@@ -73,6 +76,30 @@ WITHOUT_SCHEME = {
     "sqlserver": ("{}", 1433),
     "ssh": ("tcp://{}#expect=SSH", 22),
     "vault": ("http://{}/v1/sys/health", 8200),
+}
+# What the path of a URL names, by its scheme.
+_PATHS = {
+    **dict.fromkeys(("bolt", "clickhouse", "cockroachdb", "db2", "firebird"), "the database"),
+    **dict.fromkeys(
+        ("mssql", "mysqlx", "neo4j", "oracle", "redshift", "sqlserver"), "the database"
+    ),
+    **dict.fromkeys(("ldap", "ldaps"), "the base DN"),
+    **dict.fromkeys(("mqtt", "mqtts"), "the topic"),
+}
+# What a URL or a connection string can ask for, and how it does so.
+_FEATURES = {
+    "the login": r"^sasl|[^:]@|\b(?:user(?: ?id|name)?|uid|password|pwd|token) *=",
+    "the database": r"\b(?:database(?:name)?|db(?:name)?|initial catalog|service_name) *=",
+    "TLS": r"^\w+[+_](?:s|ssc|ssl|(?:start)?tls):|^(?:clickhouse|couchbase|ftp|imap|pop3|stomp)s:"
+    r"|\b(?:encrypt|secure|ssl(?:mode)?|(?:start)?tls) *= *(?:1|true|yes|require|strict|verify)",
+}
+# What our scheme in `RENAMED` checks only with further options, or never.
+NOT_IMPLIED = {
+    "redis-cluster": "the state of the cluster, unless you add #cluster",
+    "sasl_plaintext": "the login, unless the target has one",
+    "ssl": "a login, or the protocol inside TLS",
+    "ws": "the WebSocket handshake",
+    "wss": "the WebSocket handshake",
 }
 # Schemes for which we cannot build a target from the URL.
 SPECIAL = {
@@ -110,9 +137,34 @@ def suggest(text: str, wrong: str, service: str, authority: str, findings: Findi
         targets.append(form.format(f"{host or 'HOST'}:{port}" if usual else host or "HOST"))
     example, first, *others = targets
     corrected = f"any({', '.join((first, *others))})" if others else first
-    after = "" if "://" in form else ONLY_PORT
+    omitted = features(text, service)
+    if form.startswith("tls://"):
+        omitted = [*(feature for feature in omitted if feature != "TLS"), "the protocol inside TLS"]
+    if not usual and f"//{where}/" not in first:
+        omitted.append("the port that clients use")
+    after = ("" if "://" in form else ONLY_PORT) + caveat(*omitted)
     # The correction contains only the hosts, so a login in the target does not hide it.
     findings.add(text, wrong, suggestion(example) + after, suggestion(corrected) + after, of=where)
+
+
+def features(text: str, service: str) -> list[str]:
+    """Return what a URL or a connection string asks for besides a host and a port.
+
+    The result contains only fixed phrases, such as "the login", and never a part of the text.
+    """
+    found = [name for name, sign in _FEATURES.items() if re.search(sign, text, re.IGNORECASE)]
+    address = text.rpartition("@")[2].split("//", 1)[-1]
+    # Oracle's older URLs have the form HOST:PORT:DATABASE.
+    if re.match(r"[^/?#;]*/[^?#;]|[\w.-]+:\d+:\w", address):
+        found.append(_PATHS.get(service.partition("+")[0], "the path"))
+    return list(dict.fromkeys(found))
+
+
+def caveat(*omitted: str) -> str:
+    """Return the remark after a suggested target that leaves out these checks, or ""."""
+    *first, last = omitted or [""]
+    listed = f"{', '.join(first)} or {last}" if first else last
+    return listed and f" (this does not check {listed})"
 
 
 def usual_scheme(port: str) -> str:
