@@ -304,9 +304,20 @@ class Verdict(Frozen):
         only a part of it. Such a verdict never makes `not(...)` ready.
     age: how many seconds before the probe another target's probe learned this; 0 if the probe itself did.
     shortage: True if the probe could not run, because this process lacks descriptors, sockets, memory or processes.
+    urgent: True if the user may have to change the target. The log then shows the hint at once.
     """
 
-    __slots__ = ("age", "cause", "final", "hint", "inconclusive", "retry_after", "seen", "shortage")
+    __slots__ = (
+        "age",
+        "cause",
+        "final",
+        "hint",
+        "inconclusive",
+        "retry_after",
+        "seen",
+        "shortage",
+        "urgent",
+    )
     cause: str | None
     seen: str
     hint: str
@@ -315,6 +326,7 @@ class Verdict(Frozen):
     inconclusive: bool
     age: float
     shortage: bool
+    urgent: bool
 
     def __init__(
         self,
@@ -326,6 +338,7 @@ class Verdict(Frozen):
         inconclusive: bool = False,
         age: float = 0.0,
         shortage: bool = False,
+        urgent: bool = False,
     ) -> None:
         if cause is not None and cause not in CAUSES:
             raise ValueError(f"no such cause: {cause}")
@@ -338,12 +351,18 @@ class Verdict(Frozen):
             inconclusive=inconclusive,
             age=age,
             shortage=shortage,
+            urgent=urgent,
         )
 
     @property
     def ready(self) -> bool:
         """True if the dependency is ready."""
         return self.cause is None
+
+    @property
+    def urgent_hint(self) -> str:
+        """The hint if the verdict is urgent, or else ""."""
+        return self.hint if self.urgent else ""
 
     def replace(self, **changes: object) -> Verdict:
         """Return a copy with some fields changed."""

@@ -227,6 +227,11 @@ class Namespace:
         return "\n".join(parts)
 
 
+def new(kind: str, name: str, version: str = "v1", **fields: object) -> Object:
+    """Return a Kubernetes object. `fields` are its other fields, such as `spec`."""
+    return {"apiVersion": version, "kind": kind, "metadata": {"name": name}, **fields}
+
+
 def normalized(log: str) -> list[str]:
     """Return the lines of a gate's log without the parts that differ between runs, such as times."""
     replacements = {

@@ -5,19 +5,21 @@
 | `cluster`   | a running `Cluster`                                                    |
 | `services`  | the image with MariaDB, ZooKeeper and etcd, imported into all nodes    |
 | `namespace` | a new `Namespace`, deleted after the test                              |
+| `custom`    | a function that installs a custom kind                                 |
 
 With `PRECHECK_CLUSTER=keep`, the tests use the cluster that is already running, and do not stop it.
 """
 
 from __future__ import annotations
 
+import json
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import pytest
 
 import tools.cluster.services
-from tests.cluster.bed import Cluster, Namespace
+from tests.cluster.bed import Cluster, Namespace, Object, new, until
 from tools.cluster import __main__ as run
 
 
@@ -53,3 +55,46 @@ def namespace(cluster: Cluster, request: pytest.FixtureRequest) -> Iterator[Name
     made.create()
     yield made
     made.delete()
+
+
+@pytest.fixture
+def custom(cluster: Cluster, namespace: Namespace) -> Iterator[Callable[[str, str], Object]]:
+    """Return a function that installs a custom kind and returns an object of this kind.
+
+    The kind belongs to an API group that only this test uses.
+    """
+    group = f"{namespace.name}.example.org"
+    schema = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
+    installed = []
+
+    def install(kind: str, version: str) -> Object:
+        names = {"plural": f"{kind}s", "singular": kind, "kind": kind.title()}
+        definition_of_version = {
+            "name": version,
+            "served": True,
+            "storage": True,
+            "schema": {"openAPIV3Schema": schema},
+            "subresources": {"status": {}},
+        }
+        definition = new(
+            "CustomResourceDefinition",
+            f"{kind}s.{group}",
+            "apiextensions.k8s.io/v1",
+            spec={
+                "group": group,
+                "scope": "Namespaced",
+                "names": names | {"shortNames": [kind[0] * 2]},
+                "versions": [definition_of_version],
+            },
+        )
+        installed.append(f"{kind}s.{group}")
+        cluster.kubectl("apply", "-f", "-", stdin=json.dumps(definition))
+        # `kubectl wait` fails at once if a new definition has no conditions yet.
+        # The condition Established gets this reason when it becomes true.
+        read = ("get", f"crd/{kind}s.{group}", "--output=jsonpath={.status.conditions}")
+        until(lambda: "InitialNamesAccepted" in cluster.kubectl(*read), namespace.problems)
+        return new(kind.title(), "one", f"{group}/{version}", spec={"size": 1})
+
+    yield install
+    for each in installed:
+        cluster.kubectl("delete", "crd", each, "--wait=false", check=False)

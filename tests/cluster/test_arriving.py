@@ -30,13 +30,12 @@ from tests.bed.arriving import (
 )
 from tests.bed.process import GATE
 from tests.bed.sockets import Server, hang
-from tests.cluster.bed import Cluster, Namespace, Object, until
+from tests.cluster.bed import Cluster, Namespace, Object, new, until
 from tests.cluster.test_kube import (
     UNREADY,
     Account,
     job,
     make_ready,
-    new,
     rights,
     running,
     serving,

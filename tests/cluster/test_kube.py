@@ -14,7 +14,7 @@ import shlex
 import subprocess
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
 from pathlib import Path
@@ -24,7 +24,7 @@ import pytest
 import yaml
 
 from tests.bed.process import GATE, TOOLBOX, Gate
-from tests.cluster.bed import Cluster, Namespace, Object, until
+from tests.cluster.bed import Cluster, Namespace, Object, new, until
 from tests.cluster.test_basics import BUSYBOX, OURS
 from tests.kubernetes.test_selector import INVALID_SELECTORS, SELECTORS
 from tests.protocols.kube.documented import TRANSLATIONS
@@ -41,11 +41,6 @@ UNREADY = {
     "command": ["/bin/sh", "-c", "sleep infinity"],
     "readinessProbe": {"exec": {"command": ["/bin/cat", "/ready"]}, "periodSeconds": 1},
 }
-
-
-def new(kind: str, name: str, version: str = "v1", **fields: object) -> Object:
-    """Return a Kubernetes object. `fields` are its other fields, such as `spec`."""
-    return {"apiVersion": version, "kind": kind, "metadata": {"name": name}, **fields}
 
 
 def template(app: str, container: Object, **spec: object) -> Object:
@@ -594,49 +589,6 @@ def test_token_rotation_costs_one_request(account: Account) -> None:
     assert account.requests() == {("list", "configmaps", 200): 1, ("watch", "configmaps", 200): 1}
 
 
-@pytest.fixture
-def custom(cluster: Cluster, namespace: Namespace) -> Iterator[Callable[[str, str], Object]]:
-    """Return a function that installs a custom kind and returns an object of this kind.
-
-    The kind belongs to an API group that only this test uses.
-    """
-    group = f"{namespace.name}.example.org"
-    schema = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
-    installed = []
-
-    def install(kind: str, version: str) -> Object:
-        names = {"plural": f"{kind}s", "singular": kind, "kind": kind.title()}
-        definition_of_version = {
-            "name": version,
-            "served": True,
-            "storage": True,
-            "schema": {"openAPIV3Schema": schema},
-            "subresources": {"status": {}},
-        }
-        definition = new(
-            "CustomResourceDefinition",
-            f"{kind}s.{group}",
-            "apiextensions.k8s.io/v1",
-            spec={
-                "group": group,
-                "scope": "Namespaced",
-                "names": names | {"shortNames": [kind[0] * 2]},
-                "versions": [definition_of_version],
-            },
-        )
-        installed.append(f"{kind}s.{group}")
-        cluster.kubectl("apply", "-f", "-", stdin=json.dumps(definition))
-        # `kubectl wait` fails at once if a new definition has no conditions yet.
-        # The condition Established gets this reason when it becomes true.
-        read = ("get", f"crd/{kind}s.{group}", "--output=jsonpath={.status.conditions}")
-        until(lambda: "InitialNamesAccepted" in cluster.kubectl(*read), namespace.problems)
-        return new(kind.title(), "one", f"{group}/{version}", spec={"size": 1})
-
-    yield install
-    for each in installed:
-        cluster.kubectl("delete", "crd", each, "--wait=false", check=False)
-
-
 def test_kind_without_the_preferred_version(
     account: Account, custom: Callable[[str, str], Object]
 ) -> None:
@@ -700,7 +652,7 @@ def test_kind_is_installed_later(
             "the new condition",
         )
         status("True", 0)
-        assert "has not processed yet" in observer.check(f"kube://gadget.{group}/one")[1]
+        assert "has not processed the latest" in observer.check(f"kube://gadget.{group}/one")[1]
         assert gate.running()
         status("True", 1)
         assert gate.wait(20).status == 0

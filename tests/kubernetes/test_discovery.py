@@ -59,7 +59,7 @@ def test_kind_is_found_in_any_version_of_its_group(api: ApiServer, config: Path,
 
     def check(kind: str) -> tuple[str | None, list[str]]:
         api.requests.clear()
-        cause = ask(f"kube://{kind}/a#kubeconfig={config}").cause
+        cause = ask(f"kube://{kind}/a#exists#kubeconfig={config}").cause
         return cause, [path.partition("?")[0].removeprefix("/apis/") for path in api.requests]
 
     group = ["example.org", "example.org/v1"]

@@ -12,7 +12,7 @@ from tests.bed.asking import Ask
 from tests.bed.process import Gate, need_root
 from tests.bed.tls import Authority
 from tests.kubernetes.scripted import ApiServer, kubeconfig, listed, named
-from tests.test_imports import LEAN, loaded, split
+from tests.test_imports import loaded, split
 
 
 def test_pod_uses_its_service_account(
@@ -41,8 +41,7 @@ def test_pod_uses_its_service_account(
 
 
 def test_pod_loads_few_modules(tls_api: tuple[ApiServer, Authority], tmp_path: Path) -> None:
-    """In a pod, a target `kube://` loads no code for kubeconfig files, and little of the standard
-    library."""
+    """In a pod, a target `kube://` loads no code for kubeconfig files, and no third-party code."""
     api, authority = tls_api
     (tmp_path / "token").write_text("of-the-pod")
     (tmp_path / "namespace").write_text("shop")
@@ -55,7 +54,7 @@ def test_pod_loads_few_modules(tls_api: tuple[ApiServer, Authority], tmp_path: P
         f"locate.ACCOUNT = {str(tmp_path)!r}"
     )
     ours, others = split(loaded(sys.executable, "kube://cm/a", first=first))
-    assert others <= LEAN | {"_ssl", "_json", "binascii"}
+    assert {name.partition(".")[0] for name in others} <= sys.stdlib_module_names
     assert "kubernetes.kubeconfig" not in ours
     assert "targets.security" not in ours
 

@@ -10,7 +10,6 @@ from service_precheck.kubernetes.kinds import Kind, built_in, names
 from service_precheck.model import Verdict
 from tests.kubernetes.objects import (
     ANY_OBJECT,
-    READY,
     READY_OBJECTS,
     Changes,
     Object,
@@ -18,7 +17,7 @@ from tests.kubernetes.objects import (
     condition,
 )
 
-CUSTOM = Kind("gadget", "gadgets", "example.org", "v1", has_status=True)
+CUSTOM = Kind("gadget", "gadgets", "example.org", "v1")
 
 NEWER: Changes = {"metadata.generation": 3}
 
@@ -243,64 +242,6 @@ def test_outdated_condition_does_not_count(
     }
     status, _ = rules.condition(thing, "Available")
     assert status == ("True" if counts else rules.OUTDATED)
-
-
-@pytest.mark.parametrize(
-    ("body", "cause"),
-    [
-        ({"metadata": {"generation": 2}, "status": {"observedGeneration": 1}}, "not-ready"),
-        ({"status": {"conditions": [READY]}}, None),
-        ({"status": {"conditions": [READY | {"status": "False"}]}}, "not-ready"),
-        (
-            {"status": {"conditions": [READY, {"type": "Reconciling", "status": "True"}]}},
-            "not-ready",
-        ),
-        ({"status": {"conditions": [{"type": "Stalled", "status": "True"}]}}, "failed"),
-        (
-            {
-                "metadata": {"generation": 2},
-                "status": {"conditions": [READY | {"observedGeneration": 1}]},
-            },
-            "not-ready",
-        ),
-        ({"metadata": {"generation": 1}, "status": {"observedGeneration": 2}}, "not-ready"),
-        # Like kstatus, use these conditions whatever their generation is.
-        *(
-            (
-                {
-                    "metadata": {"generation": 2},
-                    "status": {"conditions": [condition(name, observedGeneration=1)]},
-                },
-                cause,
-            )
-            for name, cause in (("Reconciling", "not-ready"), ("Stalled", "failed"))
-        ),
-        ({"metadata": {"generation": 2}, "status": {"conditions": [READY]}}, None),
-        ({"status": {"conditions": [READY | {"status": "Unknown"}]}}, "not-ready"),
-        ({"status": {"phase": "x"}}, None),
-        ({"status": {"conditions": None}}, None),
-        ({"status": {"conditions": []}}, None),
-        ({"status": {}}, "not-ready"),
-        ({"status": {"conditions": [READY | {"status": False}]}}, "not-ready"),
-        ({"status": {"conditions": [{"type": "Ready"}]}}, "not-ready"),
-        ({"status": {"conditions": [{"type": "Stalled", "status": True}]}}, "not-ready"),
-        ({"status": {"conditions": {"Ready": "False"}}}, "not-ready"),
-        ({"status": {"conditions": ["Ready"]}}, "not-ready"),
-        ({}, "not-ready"),
-    ],
-)
-def test_custom_resource_is_judged(body: Object, cause: str | None) -> None:
-    """A custom resource is ready by the rules of kstatus. In addition, it must have a status."""
-    verdict = rules.judge(CUSTOM, body)
-    assert verdict.cause == cause
-    assert not verdict.final
-
-
-def test_status_must_be_an_object() -> None:
-    """A kind without the subresource `status` needs no status. But a malformed status is not ready."""
-    kind = Kind("gadget", "gadgets", "example.org", "v1")
-    assert rules.judge(kind, {}).ready
-    assert not rules.judge(kind, {"status": "broken"}).ready
 
 
 @settings(max_examples=300, deadline=None)

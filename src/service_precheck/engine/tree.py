@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 
 # See `Tree.news`.
 RECENT = 30.0
+# A cause, and the hint of an urgent verdict. A change of either is news.
+Reason = tuple[str | None, str]
 
 
 class Leaf:
@@ -91,8 +93,8 @@ class Leaf:
         self.expired = False
         self.value: bool | None = None
         self.parent: Branch | None = None
-        self.reported: tuple[bool, bool, str | None] | None = None
-        self.causes: dict[str | None, float] = {}
+        self.reported: tuple[bool, bool, Reason] | None = None
+        self.causes: dict[Reason, float] = {}
 
         self.verdict: Verdict | None = None
         self.attempts = self.successes = self.refusals = 0
@@ -219,8 +221,8 @@ class Branch:
         self.deadline = begun + timeout if isinstance(timeout, float) else None
         self.expired = False
         self.parent: Branch | None = None
-        self.reported: tuple[bool, bool, str | None] | None = None
-        self.causes: dict[str | None, float] = {}
+        self.reported: tuple[bool, bool, Reason] | None = None
+        self.causes: dict[Reason, float] = {}
         # The number of members with each value. Counting a thousand members for each verdict would cost more
         # than the probes.
         self.counts: dict[bool | None, int] = {True: 0, False: 0, None: len(members)}
@@ -365,7 +367,8 @@ class Tree:
             if changed.wanted:
                 # Creating the text about a group takes long, so compare only these three values.
                 ready, failed = changed.value is True, self.has_failed(changed)
-                cause = changed.cause()
+                verdict = changed.verdict if isinstance(changed, Leaf) else None
+                cause = changed.cause(), verdict.urgent_hint if verdict else ""
                 before, changed.reported = changed.reported, (ready, failed, cause)
                 if before is None or before[:2] != (ready, failed):
                     changed.causes.clear()

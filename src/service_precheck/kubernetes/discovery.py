@@ -109,14 +109,12 @@ def _versions(group: Json) -> list[str]:
 def _find(name: str, group: str, version: str, listed: Json) -> Kind | None:
     """Return the kind called `name` if a version's list of resources contains it, else None."""
     resources = parts(listed, "resources")
-    plurals = {text(one, "name") for one in resources}
     for one in resources:
         plural = text(one, "name")
         if "/" not in plural and plural and name in _names(one):
             singular = text(one, "singularName") or text(one, "kind").lower()
-            has_status = plural + "/status" in plurals
             namespaced = one.get("namespaced") is True
-            return Kind(printable(singular, 63), plural, group, version, namespaced, has_status)
+            return Kind(printable(singular, 63), plural, group, version, namespaced)
     return None
 
 

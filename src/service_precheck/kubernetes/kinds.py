@@ -12,17 +12,15 @@ from ..model import Frozen, percent_encoded
 class Kind(Frozen):
     """A kind of Kubernetes object, such as `deployment`.
 
-    Messages show `name`. Paths and RBAC rules contain `plural`. `has_status` is true if the API server
-    reports a status for objects of this kind.
+    Messages show `name`. Paths and RBAC rules contain `plural`.
     """
 
-    __slots__ = ("group", "has_status", "name", "namespaced", "plural", "version")
+    __slots__ = ("group", "name", "namespaced", "plural", "version")
     name: str
     plural: str
     group: str
     version: str
     namespaced: bool
-    has_status: bool
 
     def __init__(
         self,
@@ -31,7 +29,6 @@ class Kind(Frozen):
         group: str,
         version: str,
         namespaced: bool = True,
-        has_status: bool = False,
     ) -> None:
         self._set(
             name=name,
@@ -39,7 +36,6 @@ class Kind(Frozen):
             group=group,
             version=version,
             namespaced=namespaced,
-            has_status=has_status,
         )
 
     def path(self, namespace: str) -> str:

@@ -28,3 +28,17 @@ def number(value: object, *names: str, default: int = 0) -> int:
     """Return the integer at the path `names`, or `default` if there is none."""
     found = part(value, *names[:-1]).get(names[-1])
     return found if isinstance(found, int) else default
+
+
+def values_at(value: object, path: str) -> list[object]:
+    """Return the values at a path such as `spec.racks.*.members`, with None for a missing field.
+
+    A `*` means every item of a list or a map.
+    """
+    if not path:
+        return [value]
+    name, _, rest = path.partition(".")
+    if name != "*":
+        return values_at(part(value).get(name), rest)
+    items = value if isinstance(value, list) else part(value).values()
+    return [found for item in items for found in values_at(item, rest)]

@@ -20,8 +20,10 @@ rolled out, with 3 of 3 ...".
 from __future__ import annotations
 
 from ..model import Verdict, printable, ready, seconds
+from . import custom_resources
 from .kinds import built_in
 from .objects import number, part, parts, text
+from .status import MAX_REASON_LENGTH, conditions
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -30,13 +32,22 @@ if TYPE_CHECKING:
     from .kinds import Kind
     from .objects import Json
 
-LONGEST = 200
 # `condition` returns this status if a condition describes an older version of the object.
 OUTDATED = "outdated"
 # It returns this status if the status of a condition is missing or is not a string.
 MALFORMED = "malformed"
 # These controllers keep their pods running. Such a pod succeeds only if something stops it, such as an eviction.
 _KEEP_RUNNING = ("DaemonSet", "ReplicaSet", "ReplicationController", "StatefulSet")
+# In these groups, an object without a status is mere configuration, such as a PriorityClass.
+_BUILT_IN_GROUPS = (
+    "admissionregistration.k8s.io",
+    "coordination.k8s.io",
+    "networking.k8s.io",
+    "node.k8s.io",
+    "resource.k8s.io",
+    "scheduling.k8s.io",
+    "storage.k8s.io",
+)
 
 
 def has_rule(kind: Kind) -> bool:
@@ -51,9 +62,9 @@ def has_rule(kind: Kind) -> bool:
 def judge(kind: Kind, thing: Json) -> Verdict:
     """Return the verdict on an object. Only a job that has ended has a final verdict."""
     known = built_in(f"{kind.plural}.{kind.group}")
-    if known is None:
-        return _custom(thing, kind.has_status)
-    rule = _RULES.get(known.name)
+    if known is None and (kind.group not in _BUILT_IN_GROUPS or "status" in thing):
+        return custom_resources.judge(kind, thing)
+    rule = _RULES.get(kind.name)
     return rule(thing) if rule else ready("exists")
 
 
@@ -63,28 +74,18 @@ def is_past_deadline(deployment: Json) -> bool:
     return status == "False" and reason.startswith("ProgressDeadlineExceeded")
 
 
-def condition(thing: Json, name: str, *, outdated: bool = False) -> tuple[str, str]:
-    """Return the status of a condition and its reason, both empty if the object has no such condition.
+def condition(thing: Json, name: str) -> tuple[str, str]:
+    """Return the status of a condition and its "Reason: message", or two empty texts.
 
-    The reason has the form "Reason: message". Like `kubectl wait`, check that the condition describes the
-    newest generation of the object. The field `observedGeneration` contains the generation that a condition
-    describes. If the condition lacks this field, use the same field of the whole status. If both are missing,
-    treat the condition as current. If the condition describes an older generation, return the status
-    `OUTDATED`, unless `outdated` is true.
+    The status is `OUTDATED` or `MALFORMED` if the condition does not count.
     """
-    for each in parts(thing, "status", "conditions"):
-        if text(each, "type").lower() == name.lower():
-            whole = part(thing, "status").get("observedGeneration")
-            seen = each.get("observedGeneration", whole)
-            newest = number(thing, "metadata", "generation")
-            if isinstance(seen, int) and seen < newest and not outdated:
+    for found in conditions(thing):
+        if found.type.lower() == name.lower():
+            if found.is_outdated:
                 return OUTDATED, "the condition describes an older version of the object"
-            if not text(each, "status"):
+            if not found.status:
                 return MALFORMED, 'the status of the condition must be a string such as "True"'
-            reason = [text(each, "reason"), text(each, "message")]
-            return printable(text(each, "status"), 40), printable(
-                ": ".join(filter(None, reason)), LONGEST
-            )
+            return printable(found.status, 40), found.explanation
     return "", ""
 
 
@@ -99,46 +100,6 @@ def _behind(thing: Json) -> Verdict | None:
     return None
 
 
-def _custom(thing: Json, has_status: bool) -> Verdict:
-    """Return the verdict on an object whose kind does not come with Kubernetes.
-
-    The rules are those of kstatus, with one exception. If objects of this kind have a status but this object
-    has none, no controller has processed the object yet. So it is not ready. kstatus treats such an object as
-    ready.
-    """
-    seen = part(thing, "status").get("observedGeneration")
-    if isinstance(seen, int) and seen != number(thing, "metadata", "generation"):
-        return _not("has changes that its controller has not processed yet")
-    if _is_malformed(thing.get("status")):
-        hint = "use #jsonpath= to compare a field of the status"
-        return Verdict("not-ready", "has a status that does not have the usual form", hint)
-    if has_status and not part(thing, "status"):
-        return _not("has no status yet")
-    for name, words, cause in (
-        ("Reconciling", "is being reconciled", "not-ready"),
-        ("Stalled", "is stalled", "failed"),
-    ):
-        status, reason = condition(thing, name, outdated=True)
-        if status == "True":
-            return Verdict(cause, f"{words}{reason and f' ({reason})'}")
-        if status == MALFORMED:
-            return _not(f"has a malformed condition {name} ({reason})")
-    status, reason = condition(thing, "Ready")
-    if status == "True":
-        return ready(f"is ready{reason and f' ({reason})'}")
-    if status:
-        return _not(f"is not ready{reason and f' ({reason})'}")
-    return ready("exists, and its status reports no problem")
-
-
-def _is_malformed(status: object) -> bool:
-    """Return True if a status is not an object, or if its conditions are not a list of objects."""
-    if not isinstance(status, dict):
-        return status is not None
-    found = status.get("conditions")
-    return found is not None and found != parts(status, "conditions")
-
-
 def _pod(thing: Json) -> Verdict:
     phase = text(thing, "status", "phase")
     if phase == "Succeeded":
@@ -148,7 +109,7 @@ def _pod(thing: Json) -> Verdict:
         return ready("has succeeded")
     if phase == "Failed":
         why = text(thing, "status", "message") or text(thing, "status", "reason")
-        return _not(f"has failed{why and f': {printable(why, LONGEST)}'}")
+        return _not(f"has failed{why and f': {printable(why, MAX_REASON_LENGTH)}'}")
     status, reason = condition(thing, "Ready")
     if status == "True":
         return ready("is ready")
@@ -285,7 +246,7 @@ def _volume(thing: Json) -> Verdict:
 
 def _addresses(found: list[str], reason: str = "") -> Verdict:
     if found:
-        return ready(f"has the address {printable(', '.join(found[:3]), LONGEST)}")
+        return ready(f"has the address {printable(', '.join(found[:3]), MAX_REASON_LENGTH)}")
     return _not(f"has no address yet{reason and f' ({reason})'}")
 
 

@@ -46,8 +46,8 @@ class Plain:
         self._descriptor = descriptor
         self._quiet = quiet
         self._gate: Gate | None = None
-        # The time at which each hint was written, by the name of the dependency and the cause.
-        self._hinted: dict[tuple[str, str | None], float] = {}
+        # The time at which each hint was written, by the dependency, the cause and the urgent hint.
+        self._hinted: dict[tuple[str, str | None, str], float] = {}
         # The last reason in the log for each target, and when it was written.
         self._explained: dict[str, tuple[str, float]] = {}
         self.verbose = verbose and not quiet
@@ -67,7 +67,7 @@ class Plain:
         # for a group or an expired time limit.
         if not self.verbose or state.members or state.failed:
             self._explain(f"{word(state)}: {line(state, brief=True)}", [state])
-        if state.cause in ("forbidden", "local", "ambiguous-name"):
+        if _urgent_hint(state) or state.cause in ("forbidden", "local", "ambiguous-name"):
             # Waiting rarely removes these causes, so show the hint at once. Other causes are normal at the
             # start.
             self._lines(*self._hints([state]))
@@ -141,7 +141,7 @@ class Plain:
         hints = []
         for state in states:
             hint = "" if state.verdict is None else state.verdict.hint
-            about = (state.name, state.cause)
+            about = (state.name, state.cause, _urgent_hint(state))
             if hint and self._hinted.get(about, -1.0) < since:
                 self._hinted[about] = net.monotonic()
                 owner = f" for {name(state)}" if len(states) > 1 else ""
@@ -161,6 +161,10 @@ class Plain:
             else "during the last check"
         )
         self._lines(f"{ended_by(number)} after {seconds(self._gate.waited())}, {rest}")
+
+
+def _urgent_hint(state: State) -> str:
+    return state.verdict.urgent_hint if state.verdict else ""
 
 
 def _seen(state: State) -> str:

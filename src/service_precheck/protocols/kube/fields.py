@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from ...kubernetes.objects import part
-from ...kubernetes.rules import LONGEST, condition
+from ...kubernetes.rules import condition
+from ...kubernetes.status import MAX_REASON_LENGTH, contents, options_for
 from ...model import Verdict, printable, ready
 from ...net.json_rules import Rule, shown
 from ...targets.values import JSON, Wrong
@@ -53,7 +54,9 @@ def compare_fields(
         value = value or "True"
         status, reason = condition(thing, name)
         if not status:
-            return Verdict("not-ready", f"exists, but has no condition {name}")
+            seen = f"exists, but has no condition {name}; {contents(thing)}"
+            hint = f"if it never gets this condition, write {options_for(thing)}"
+            return Verdict("not-ready", seen, hint, urgent=bool(part(thing, "status")))
         if status.lower() != value.lower():
             actual = f"{status}{reason and f' ({reason})'}"
             return Verdict("not-ready", f"exists, but {name} is {actual}, not {value}")
@@ -81,7 +84,9 @@ def compare_keys(thing: Json, keys: tuple[str, ...]) -> Verdict:
     missing = [key for key in keys if key not in known]
     if missing:
         return Verdict("missing-object", f"exists, but has no key {printable(missing[0], 100)}")
-    return ready(f"has the key{'s' * (len(keys) > 1)} {printable(', '.join(keys), LONGEST)}")
+    return ready(
+        f"has the key{'s' * (len(keys) > 1)} {printable(', '.join(keys), MAX_REASON_LENGTH)}"
+    )
 
 
 def _split(text: str) -> tuple[str, str, str]:

@@ -136,9 +136,6 @@ class View:
                 return verdict.replace(final=False)
             hint = "add #failed=wait to wait for a new job with the same name"
             return verdict.replace(hint=hint)
-        if self._kind.has_status and not part(thing, "status"):
-            hint = "use #exists if its controller never sets a status"
-            return verdict.replace(hint=hint)
         return verdict
 
     def _is_owned(self, thing: Json) -> bool:
@@ -197,9 +194,12 @@ class View:
             return final.replace(seen=f"among {self.what}, {'; '.join(reasons)}")
         must = "must be" if self._goal == "are ready" else "must"
         needed = f", but {least} {must}" if len(good) < least else ""
-        own = self._own_pod()
-        hint = f"{own} is the gate's own pod, so exclude it by its labels" if own in bad else ""
-        return Verdict("too-few", "; ".join((f"{counted}{needed}", *reasons)), hint)
+        summary = "; ".join((f"{counted}{needed}", *reasons))
+        if (own := self._own_pod()) and own in bad:
+            hint = f"{own} is the gate's own pod, so exclude it by its labels"
+            return Verdict("too-few", summary, hint)
+        hint = next((verdict.hint for verdict in bad.values() if verdict.urgent), "")
+        return Verdict("too-few", summary, hint, urgent=bool(hint))
 
     def _own_pod(self) -> str:
         """Return the name of the gate's own pod if the target may select it, else ""."""

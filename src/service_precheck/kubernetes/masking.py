@@ -1,0 +1,169 @@
+"""Mask the secrets in text from a cluster: logs, events and the messages of controllers.
+
+Nobody knows which secrets such a text contains. So this masks everything that looks like one.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+
+from ..model import CAUSES
+
+# Longer lines are cut before the search, so that no line takes long.
+MAX_LINE_LENGTH = 2000
+# A word that announces a secret.
+LABEL = (
+    r"(?:pass(?:word|wd|phrase|(?![a-z]))|pwd|token(?!izer\b)|secret"
+    r"|key(?!cloak|error|space|word|(?<=valkey):\d)|credential)"
+)
+# The name of a variable or a field whose value is a secret.
+SECRET_NAME = re.compile(rf"{LABEL}(?!\w*_(?:file|path|name)$)", re.IGNORECASE)
+_VALUE = r"""(?P<value>\\".*?(?:\\"|$)|"(?:\\.|[^"\\])*"?|'[^']*'?|\S+)"""
+# In each of these patterns, the secret follows group 1.
+_SECRETS = tuple(
+    re.compile(pattern, re.IGNORECASE)
+    for pattern in (
+        # The login in a URL. Its password may contain `@`, `/` and spaces.
+        r"(://)\S*(?=@)",
+        r"(://)[^\s/:@]*:(?!\d+\b)[^@]*(?=@)",
+        # The same in `user:password@db`, but not in an image's `name:tag@sha256`.
+        r"((?<![^\s\"'=])[\w.-]+:)(?!//)\S+(?=@(?!sha256)\w)",
+        r"(\b(?:bearer|authorization\W{1,4}(?:basic|bearer|digest|token)|identified by) )\S+",
+        r"(\bauthorization[\"']?[:=] ?)(?!basic |bearer |digest |token )\S+",
+        r"(\b(?:mysql|mariadb)\b.{0,200}? -p|\bredis-cli\b.{0,200}? -a | (?:-u|--user) \S+?:)\S+",
+        rf"(<\w*{LABEL}\w*>)[^<]+",
+        # A JSON Web Token, and a line of a key in PEM format.
+        r"(\b)eyJ[\w-]{8,}\.[\w.-]+",
+        r"(^|KEY-----).{0,2}[a-z0-9+/]{40,}.*",
+    )
+)
+# Any value in the query of a URL may be a secret, whatever its name is.
+_QUERY = re.compile(r'([?&][^\s?&=]+=)[^\s&"]+')
+# `password=x`, `"apiKey": "x"`, `password => x`, `('password', 'x')`
+_ASSIGNED = re.compile(
+    rf"""(?P<name>{LABEL}[\w.-]{{0,40}})\\?["']?\]?\s*(?P<sign>[-=:]?[=:>]+|(?<=["']),)\s*{_VALUE}""",
+    re.IGNORECASE,
+)
+# The gate's advice names an option with a placeholder, or with no value: `add #password-file=PATH`.
+_ADVICE = re.compile(
+    r"#(?:[\w-]+-(?:file|env)|(?:cert-)?key)=(?:(?:PATH|NAME|VARIABLE)(?![^\s#,;)])|\s)"
+)
+# Go puts a colon between an action and its error: `load signing key: Get "http://vault": ...`.
+_WRAPPED = re.compile(
+    r'(?:Get|Head|Post|Put|Patch|Delete) \\?"https?://|dial (?:tcp|udp)\b|(?:open|read|stat) /'
+    r"|context (?:deadline|canceled)|(?i:(?:access|permission) denied|(?:failed|unable) to |timed out"
+    r"|(?:could|does) not |(?:file )?not (?:found|set)\b|no (?:such|valid) |40[13] [FU]|connection re|rpc error)"
+    r'|[a-z.]+ \\?"[\w.-]+\\?" (?:not found|is forbidden)'
+)
+# The name of a volume may contain any word: `failed for volume "smtp-credentials" : ...`.
+_VOLUME_NAME = re.compile(r'\bfor volume \\?"[\w.-]+$')
+# `secret "db" not found`
+_MISSING_SECRET = re.compile(
+    r'[Ss]ecrets? \\?"?[a-z0-9./-]+\\?"? (?:not found|does not exist|is forbidden)'
+)
+# `password x`, `the token is x`, `password for user app: x`
+_FOLLOWING = re.compile(
+    rf"(?P<name>{LABEL}s?)\s+(?:(?:is|was|set to|for(?: \S+?){{1,2}}(?=:)):?\s+)?+{_VALUE}",
+    re.IGNORECASE,
+)
+# After "password" or "token" and a space, these words continue a sentence. Other words may be the value.
+_PROSE = re.compile(
+    r"[=:(]|\W$|-\w|(?:and|are|at|authentication|cannot|does|empty|env\w*|error|exchange|expired|failed|file|for|found"
+    r"|from|has|in|incorrect|invalid|is|may|mismatch|missing|must|not|of|on|or|pair|provided|rejected|required|set"
+    r"|by|cache|endpoint|provider|refresh|request|service|store|validation|verification"
+    r"|should|supplied|to|too|value|variable|was|will|with|wrong)\W*$",
+    re.IGNORECASE,
+)
+# In a command, these options often take a password. A number after `-w` is a time limit.
+_OPTION = re.compile(
+    rf"""((?<![^\s"'])(?:-[aPp]|-w(?! ?\d\d?\b)|-u(?= ?\S+:)|--auth=?) ?)(?:{_VALUE})\S*"""
+)
+
+
+def masked(line: str, known: Iterable[str] = ()) -> str:
+    """Return a line of a log with `***` in place of the `known` secrets, and of all that looks like a secret."""
+    for secret in known:
+        line = line.replace(secret, "***")
+    return _FOLLOWING.sub(_following, without_values(line))
+
+
+def masked_message(message: str) -> str:
+    """Return a controller's message without secrets. A name after "secret" or "key" stays."""
+
+    def mask(found: re.Match[str]) -> str:
+        return (
+            found[0] if found["name"].lower().startswith(("key", "secret")) else _following(found)
+        )
+
+    return _FOLLOWING.sub(mask, without_values(message))
+
+
+def without_values(line: str) -> str:
+    """Return a text without the logins and query values in its URLs, and without values such as that in `password=x`.
+
+    This is enough for the messages of Kubernetes. In these, a name follows the word "secret" or "key".
+    """
+    if len(line) > MAX_LINE_LENGTH:
+        # The cut must not leave the start of a URL's password behind.
+        line = (
+            re.sub(r"://(?:[^\s/:@]*:(?!\d+\b)[^@]*|[^\s\"]*)$", "://", line[:MAX_LINE_LENGTH])
+            + "..."
+        )
+    for pattern in _SECRETS:
+        line = pattern.sub(r"\1***", line)
+    return _QUERY.sub(r"\1***", _ASSIGNED.sub(_assigned, line))
+
+
+def command_line(words: Iterable[str]) -> str:
+    """Return a command in one line, without the values of options that may be passwords. It still needs `masked`."""
+    line = " ".join(f'"{word}"' if " " in word else word for word in words)
+    return _OPTION.sub(r"\1***", re.sub(r"\s*\n\s*", " ", line))
+
+
+def _assigned(found: re.Match[str]) -> str:
+    name, value = found["name"], found["value"]
+    word = re.split(r"[\s\"'?&;,]", found.string[: found.end("name")])[-1]
+    # `/etc/tls/tls.key: permission denied`, `token-service:80`, and MySQL's `(using password: YES)`
+    is_address = "/" in word or (re.match(r"\d+\b", value) and "-" in word)
+    is_error = _WRAPPED.match(found.string, found.start("value")) or _VOLUME_NAME.search(
+        found.string, max(0, found.start() - 300), found.end("name")
+    )
+    is_prose = re.match(r"(YES|NO)\)", value) or (found["sign"] == ":" and is_error)
+    # PostgreSQL's detail follows the name of a constraint: `"users_email_key": Key (email)`, or `duplicate key`.
+    is_detail = re.fullmatch(r'key(\\?")?: Key', found[0]) and found.string.startswith(
+        " (", found.end()
+    )
+    is_duplicate = (
+        re.fullmatch(r'key(\\?")?: duplicate', found[0])
+        and found.string.startswith(" key", found.end())
+        and re.search(r"\b(?:index|constraint) \S+$", found.string[: found.end("name")])
+    )
+    option = re.search(r"#[\w-]+$", word)
+    is_advice = option and _ADVICE.match(found.string, found.end("name") - len(option[0]))
+    is_harmless = (
+        (found["sign"] == ":" and is_address) or is_prose or is_detail or is_duplicate or is_advice
+    )
+    if is_harmless or not SECRET_NAME.search(name):
+        return (
+            found[0][: found.start("value") - found.start()]
+            + _ASSIGNED.sub(_assigned, value[:200])
+            + value[200:]
+        )
+    return _without_value(found)
+
+
+def _following(found: re.Match[str]) -> str:
+    value = found["value"]
+    # Most keys in messages are those of tables and settings, so only a value with a digit counts.
+    is_name = found["name"].lower().startswith("key") and not re.search(r"\d|[A-Za-z]{20}", value)
+    is_name |= bool(_MISSING_SECRET.match(found.string, found.start()))
+    # The gate and the monitor end a line with its cause: `refused the credentials [auth-refused]`.
+    is_cause = found.end() == len(found.string) and value in (f"[{one}]" for one in CAUSES)
+    if is_name or is_cause or _PROSE.match(value):
+        return found[0]
+    return _without_value(found)
+
+
+def _without_value(found: re.Match[str]) -> str:
+    return f"{found.string[found.start() : found.start('value')]}***"
