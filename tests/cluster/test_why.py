@@ -130,7 +130,7 @@ class Running:
         objects: list[Object] = []
         for name in (self.namespace.name, self.elsewhere):
             objects += json.loads(
-                kubectl("get", ",".join((*KINDS, "events")), "-n", name, "-o=json")
+                kubectl("get", ",".join((*KINDS, "events", "ingresses")), "-n", name, "-o=json")
             )["items"]
         now = round(time.time())
         for pod in (one for one in objects if one["kind"] == "Pod"):
@@ -235,11 +235,14 @@ def test_it_only_reads(cluster: Cluster, stacks: dict[str, Running]) -> None:
     requests = {
         (event["verb"], event["objectRef"]["resource"])
         for event in cluster.audit()
-        if event["user"].get("username", "").endswith(":viewer") and "objectRef" in event
+        if re.search(r":(viewer|why)-[\w-]+:viewer$", event["user"].get("username", ""))
+        and "objectRef" in event
     }
     assert requests == {
         ("get", "pods"),
-        *(("list", kind) for kind in (*",".join(KINDS).split(","), "events")),
+        *(("list", kind) for kind in (*",".join(KINDS).split(","), "events", "ingresses")),
+        ("list", "cronjobs"),
+        ("list", "replicasets"),
     }
 
 

@@ -107,12 +107,16 @@ class Snapshot:
                 if key in self.logs
                 else Reply(error="Error from server (BadRequest): no such log")
             )
-        kinds = [kind.name for word in words[1].split(",") if (kind := built_in(word))]
+        kinds = {word.partition(".")[0] for word in words[1].split(",")}
+        kinds |= {kind.name for word in kinds if (kind := built_in(word))}
         items = [
             one
             for one in self.objects
-            if one["kind"].lower() in kinds
-            and ("--all-namespaces" in options or one["metadata"]["namespace"] == namespace)
+            if kinds & {one["kind"].lower() + ending for ending in ("", "s", "es")}
+            and (
+                "--all-namespaces" in options
+                or one["metadata"].get("namespace") in (namespace, None)
+            )
             and _has_field(one, options.get("--field-selector", ""))
             and _has_labels(one, options.get("--selector", ""))
         ]

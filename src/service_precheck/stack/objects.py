@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from ..kubernetes.kinds import built_in
+from dataclasses import dataclass
+
+from ..kubernetes.kinds import Kind, built_in
 from ..kubernetes.objects import number, part, parts, text
 from ..kubernetes.rules import judge
 from ..model import Frozen
@@ -29,6 +31,33 @@ HOOK = "helm.sh/hook"
 MOST_NAMES = 1000
 # The API groups of Kubernetes itself. Other groups belong to operators, which may create further objects.
 _OWN_GROUPS = ("", "apps", "autoscaling", "batch", "extensions", "policy")
+
+
+@dataclass(frozen=True)
+class Reference:
+    """The name of an object. `kind` is in lower case. `group` is "" for the core API group."""
+
+    group: str
+    kind: str
+    namespace: str
+    name: str
+
+    @classmethod
+    def of(cls, typed: Json, namespace: str, name: str) -> Reference:
+        """Return a reference with the `apiVersion` and the `kind` in `typed`."""
+        group = text(typed, "apiVersion").rpartition("/")[0]
+        return cls(group, text(typed, "kind").lower(), namespace, name)
+
+    @property
+    def full_kind(self) -> str:
+        """The kind as kubectl accepts it: `cluster.postgresql.cnpg.io`."""
+        return f"{self.kind}.{self.group}".removesuffix(".")
+
+    def means(self, other: Reference) -> bool:
+        """Return True if both name the same object. This one may be plural, or lack a group."""
+        spellings = (other.kind, f"{other.kind}s", f"{other.kind}es", f"{other.kind[:-1]}ies")
+        is_kind = self.kind in spellings and self.group in ("", other.group)
+        return is_kind and (self.namespace, self.name) == (other.namespace, other.name)
 
 
 class Object(Frozen):
@@ -62,6 +91,24 @@ class Object(Frozen):
     def annotations(self) -> Json:
         """The annotations of the object."""
         return part(self.thing, "metadata", "annotations")
+
+    @property
+    def reference(self) -> Reference:
+        """The reference to this object."""
+        return Reference.of(self.thing, self.namespace, self.name)
+
+    @property
+    def owners(self) -> list[Reference]:
+        """The objects in `ownerReferences`."""
+        owners = parts(self.thing, "metadata", "ownerReferences")
+        return [Reference.of(owner, self.namespace, text(owner, "name")) for owner in owners]
+
+    @property
+    def verdict(self) -> Verdict:
+        """The verdict of a `kube:` target on the object. Only one in a cluster can be ready."""
+        reference = self.reference
+        custom = Kind(reference.kind, "", reference.group, "")
+        return judge(built_in(reference.full_kind) or custom, self.thing)
 
 
 class Workload(Object):
@@ -126,13 +173,6 @@ class Workload(Object):
             return ()
         first = number(self.thing, "spec", "ordinals", "start")
         return tuple(f"{self.name}-{first + place}" for place in range(self.replicas))
-
-    @property
-    def verdict(self) -> Verdict:
-        """The verdict of a `kube:` target on the workload. Only a workload in a cluster can be ready."""
-        kind = built_in(self.kind)
-        assert kind is not None
-        return judge(kind, self.thing)
 
     def condition(self, name: str) -> Json:
         """Return one of the conditions in the workload's status, or an empty object."""
@@ -200,6 +240,48 @@ class Service(Object):
         return same and all(
             labels.get(name) == value or name in given for name, value in self.selector.items()
         )
+
+
+@dataclass(frozen=True)
+class Backend:
+    """The Service and the port to which an Ingress sends a `route`, such as `shop.example/api`."""
+
+    route: str
+    service: str
+    port: int | str
+
+
+class Ingress(Object):
+    """An Ingress."""
+
+    __slots__ = ()
+
+    @property
+    def class_name(self) -> str:
+        """The name of the IngressClass, or ""."""
+        return text(self.thing, "spec", "ingressClassName")
+
+    @property
+    def has_address(self) -> bool:
+        """True if a controller has reported where it serves the Ingress."""
+        return bool(parts(self.thing, "status", "loadBalancer", "ingress"))
+
+    @property
+    def backends(self) -> list[Backend]:
+        """The backends that are Services."""
+        routes = [
+            (text(rule, "host") + (text(path, "path") or "/"), part(path, "backend", "service"))
+            for rule in parts(self.thing, "spec", "rules")
+            for path in parts(rule, "http", "paths")
+        ]
+        routes.append(("unmatched requests", part(self.thing, "spec", "defaultBackend", "service")))
+        found = []
+        for route, service in routes:
+            port = text(service, "port", "name") or number(service, "port", "number")
+            # With this port, AWS's controller takes the name for an action in an annotation.
+            if service and port != "use-annotation":
+                found.append(Backend(route, text(service, "name"), port))
+        return found
 
 
 class Stack:

@@ -427,11 +427,12 @@ def test_a_monitor_whose_login_fails(
 def test_a_ready_workload_with_broken_neighbours() -> None:
     """A ready workload may need a broken one, so a note names the causes. The verdict does not change."""
     snapshot = Snapshot.of("48")
-    assert snapshot.text("orders") == "orders is up.\n"
+    assert snapshot.answer("orders").notes == ()
     snapshot.objects += [
         one for one in Snapshot.of("09").objects if "search" in one["metadata"]["name"]
     ]
-    assert snapshot.text("orders").startswith("orders is up.\n\nBroken in this namespace: search ")
+    assert first_line(snapshot, "orders") == "orders is up."
+    assert "\n\nBroken in this namespace: search " in snapshot.text("orders")
     assert snapshot.answer("orders").verdict == "up"
 
 

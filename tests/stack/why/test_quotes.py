@@ -6,7 +6,8 @@ import time
 
 import pytest
 
-from service_precheck.stack.why.quotes import last_words, masked
+from service_precheck.kubernetes.masking import masked
+from service_precheck.stack.why.quotes import last_words
 
 
 @pytest.mark.parametrize(
@@ -54,6 +55,11 @@ from service_precheck.stack.why.quotes import last_words, masked
         "CREATE USER app IDENTIFIED BY 'hunter2'",
         "MIIEvQIBADANBgkqhkiG9w0BAQEFAASChunter2BKcwggSjAgEAAoIBAQC7",
         "invalid token hunter2",
+        'invalid secret "hunter2"',
+        'secret "db-password": hunter2',
+        'volume "smtp-credentials" : password=hunter2',
+        "VALKEY_AUTH=hunter2",
+        'service "db-password": hunter2',
         "the server refused the credentials [hunter2]",
         "add #password-file=hunter2",
         "add #password-file=PATH#password=hunter2",
@@ -99,6 +105,16 @@ def test_secrets_are_masked(line: str) -> None:
         "WRONGPASS invalid username-password pair or user is disabled.",
         "SECRET_KEY environment variable is not set",
         "cannot reach keycloak:8080",
+        "cannot reach valkey:6379",
+        'SetUp failed for volume "smtp-credentials" : secret "mailer-login" not found',
+        'SetUp failed for volume "api-keys" : hostPath type check failed',
+        "failed to load credentials: permission denied",
+        "failed to sync secret cache: timed out waiting for the condition",
+        "unknown keyspace: orders",
+        "token refresh failed",
+        "Secret db does not exist",
+        "failed to get token: 401 Unauthorized",
+        "Unexpected token < in JSON",
         "add #password-file=PATH, and #user=NAME if the server has users (ACL)",
         "to check both, add #user=NAME#password-env=VARIABLE",
         "log in with #user= and #password-file= (Basic), or with #token-file= (Bearer)",

@@ -217,7 +217,7 @@ def test_a_hundred_workloads(stack: str, name: str, logs: int) -> None:
     snapshot = Snapshot.of(stack)
     many(snapshot, name, 98)
     text = snapshot.text()
-    assert [request.split()[0] for request in snapshot.requests] == ["get", "get", *["logs"] * logs]
+    assert [request.split()[0] for request in snapshot.requests] == ["get"] * 3 + ["logs"] * logs
     assert " of 100 workloads are not up, for one reason: " in text
     assert all(f"copy{number}" in text for number in range(98))
     assert len(text.splitlines()) < 30
@@ -366,6 +366,7 @@ def test_a_job_that_makes_progress() -> None:
     """A job with many completions may have some failures on its way."""
     snapshot = Snapshot.of("84")
     snapshot.one("Job", "migrate")["status"].update(failed=2, succeeded=900)
+    assert "has already failed 2 times" in snapshot.text("shop")
     assert snapshot.answer("shop").verdict == "starting"
 
 

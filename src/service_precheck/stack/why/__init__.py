@@ -12,6 +12,8 @@ The search starts at a workload, and follows each wait to the next workload, unt
 | `gates`, `programs` | what a container waits for right now |
 | `dependencies` | how to follow one target or group |
 | `services`, `kube_targets` | what the objects of the cluster show to be in the way of a target |
+| `routes` | why traffic cannot pass a Service or an Ingress |
+| `operators` | whether an operator's object is ready, and which workloads it owns |
 | `symptoms` | what is in the way if the objects show nothing |
 | `obstacles` | why a pod's containers cannot start, in the words of the scheduler and the kubelet |
 | `problems` | why containers that have started crash, or are not ready |
@@ -21,7 +23,7 @@ The search starts at a workload, and follows each wait to the next workload, unt
 | `kubectl` | how to run kubectl |
 | `pods` | the states of pods and containers, and events |
 | `gate_log` | how to read the log of a gate |
-| `quotes` | which lines of a log matter, and how to mask their secrets |
+| `quotes` | which lines of a log matter |
 | `answer` | the result: causes, and the steps that lead to them |
 | `show` | the result as text, JSON or a diagram |
 """

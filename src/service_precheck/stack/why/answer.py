@@ -4,19 +4,17 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from ..objects import Object
-from .quotes import without_values
+from ...kubernetes.masking import without_values
+from ..objects import Object, Workload
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from ..objects import Workload
-
 UP, STARTING, BROKEN = "up", "starting", "broken"
 # The kinds of causes, and what they mean. The documentation shows this table.
 KINDS = {
-    "missing": "An object does not exist, such as a Secret, a key in it, a claim, a Service or a Job",
+    "missing": "An object does not exist, such as a Secret, a key in it, a claim, a Service, an ingress class or a Job",
     "storage": "A claim is not bound, or a volume cannot be mounted",
     "scheduling": "No node fits the pod",
     "rejected": "Kubernetes refuses to create the pod, for example because of a quota",
@@ -26,7 +24,7 @@ KINDS = {
     "probe": "A readiness, liveness or startup probe fails",
     "outdated": "A StatefulSet or DaemonSet has a new template or serviceName, but does not replace a pod that is broken or gives the wrong answer",
     "node": "The node is lost, or the pod is stuck in Terminating",
-    "job": "A Job has failed, or keeps running after one of its containers has finished",
+    "job": "A Job or one of its attempts has failed, or it keeps running after one of its containers has finished",
     "off": "The workload is scaled to zero, suspended or paused",
     "selector": "A selector matches no pod",
     "port": "The Service does not have the port, or nothing listens behind it",
@@ -36,7 +34,7 @@ KINDS = {
     "target": "The gate rejects its arguments",
     "cycle": "Workloads wait for each other, or one waits for itself",
     "back-off": "The dependency is ready now, but the kubelet has not restarted the container yet",
-    "dependency": "The pods are ready, but the gate or the monitor cannot use them, for example because a login fails",
+    "dependency": "The pods are ready, but the gate or the monitor cannot use them, for example because a login fails; or an operator's object is not ready",
     "outside": "The host is outside the cluster, or in a namespace that you may not read",
     "unknown": "A pod is stuck, and neither its log nor the cluster shows why",
     STARTING: "Nothing is broken, it only takes time",
@@ -49,6 +47,11 @@ class Subject:
 
     workload: Workload
     pod: str = ""
+
+    @classmethod
+    def of(cls, resource: Object) -> Subject:
+        """Return a subject in which a Service or another object takes the place of a workload."""
+        return cls(Workload(resource.thing, resource.namespace))
 
     @property
     def name(self) -> str:
@@ -69,7 +72,7 @@ class Cause:
     command: the next step: a command that only reads. A command that changes something belongs in the advice.
     advice: the words after this command.
     evidence: what shows that two workloads fail for the same thing, although their sentences name each of them.
-    quotes: the errors in the log of a ready server, without secrets. Such a server has no step of its own.
+    quotes: the log or the status of an object that has no step of its own, without secrets.
     """
 
     kind: str
@@ -126,6 +129,7 @@ class Answer:
     ready_pods: how many pods of each of these are ready all the same, for example during a rollout.
     findings: the causes, the one with the most workloads first.
     notes: sentences about what the search could not see, and about other causes that may matter.
+    checked: what the search has examined, such as "the selectors of 2 services".
     """
 
     namespace: str
@@ -135,6 +139,7 @@ class Answer:
     ready_pods: tuple[int, ...]
     findings: tuple[Finding, ...]
     notes: tuple[str, ...]
+    checked: tuple[str, ...]
 
     @property
     def verdict(self) -> str:
@@ -158,6 +163,11 @@ def listed(names: Iterable[object], word: str = "and") -> str:
     """Return `a`, `a and b`, or `a, b and c`."""
     *first, last = [*map(str, names)] or [""]
     return f"{', '.join(first)} {word} {last}" if first else last
+
+
+def times(count: int) -> str:
+    """Return `once`, or a text such as `3 times`."""
+    return "once" if count <= 1 else f"{count} times"
 
 
 def duration(seconds: float) -> str:

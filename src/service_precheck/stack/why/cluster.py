@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from typing import TypeVar
+
 from ...errors import for_shell
 from ...kubernetes.objects import number, part, text
 from ...net import is_address
 from ..names import Place, place_of
-from ..objects import Stack, Workload, classified
-from ..waits import waits
+from ..objects import Ingress, Object, Stack, Workload, classified
+from ..waits import meant_by, waits
 from .answer import Subject, duration
 from .pods import Event, Pod, controller_of
 from .requests import Requests
@@ -15,7 +18,7 @@ from .requests import Requests
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from ...kubernetes.objects import Json
-    from ..objects import Object, Service
+    from ..objects import Service
     from ..waits import Wait
     from .answer import Cause
     from .kubectl import Kubectl
@@ -23,6 +26,8 @@ if TYPE_CHECKING:
 
 # A host name that ends with one of these labels is not in a namespace.
 _DOMAINS = ("", "com", "example", "internal", "invalid", "io", "local", "net", "org")
+
+Result = TypeVar("Result")
 
 
 class Cluster:
@@ -35,14 +40,9 @@ class Cluster:
         self.home = self.requests.home
         self._options = kubectl.options
         self._default = "" if namespace else self.home
+        # Comparing names is slow, and later rounds add only other namespaces.
+        self._meant: dict[Service, Workload | None] = {}
         self._index()
-
-    def fetch(self) -> bool:
-        """Request what the search has lacked. Return False if it has lacked nothing."""
-        if not self.requests.fetch():
-            return False
-        self._index()
-        return True
 
     def _index(self) -> None:
         things = self.requests.objects()
@@ -60,10 +60,45 @@ class Cluster:
             for name, value in one.labels.items():
                 self._with_label.setdefault((one.namespace, name, value), []).append(one)
         self._matches: dict[Service, list[Workload]] = {}
+        self._resources: dict[tuple[str, str], dict[str, list[Object]]] = {}
         self._addresses = {
             text(one.thing, "spec", "clusterIP"): Place(one.name, one.namespace)
             for one in self.stack.services.values()
         }
+
+    @property
+    def ingresses(self) -> list[Ingress]:
+        """The Ingresses in the namespace of the question."""
+        return [Ingress(item) for item in self.requests.find("ingresses", self.home) or ()]
+
+    @property
+    def home_services(self) -> list[Service]:
+        """The Services with a selector in the namespace of the question."""
+        selecting = (service for service in self.stack.services.values() if not service.is_external)
+        return [service for service in selecting if service.namespace == self.home]
+
+    def resources(self, kind: str, namespace: str, name: str) -> list[Object]:
+        """Return the readable objects with a name. `kind` is any spelling that kubectl accepts."""
+        if (kind, namespace) not in self._resources:
+            by_name = self._resources[kind, namespace] = {}
+            for item in self.requests.find(kind, namespace) or ():
+                resource = Object(item, namespace)
+                by_name.setdefault(resource.name, []).append(resource)
+        return self._resources[kind, namespace].get(name, [])
+
+    def meant_by(self, service: Service) -> Workload | None:
+        """Return the workload that a Service without pods is probably for, or None."""
+        if service not in self._meant:
+            self._meant[service] = meant_by(service, self.stack)
+        return self._meant[service]
+
+    def settled(self, search: Callable[[], Result]) -> Result:
+        """Repeat a search until it lacks no reply of kubectl, and return its last result."""
+        result = search()
+        while self.requests.fetch():
+            self._index()
+            result = search()
+        return result
 
     def place(self, host: str, namespace: str) -> Place | None:
         """Return the Service or pod that a host name or an address means in a namespace, or None."""

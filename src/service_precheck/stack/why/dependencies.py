@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
+from ...kubernetes.masking import without_values
 from ...kubernetes.objects import number, parts
 from ...net import is_address
 from ...protocols.kube.options import Spec
@@ -17,7 +18,6 @@ from . import kube_targets, services
 from .answer import STARTING, Cause, Step, Subject
 from .lookups import NO_NAME
 from .pods import time_of
-from .quotes import without_values
 from .symptoms import WRONG_ANSWERS, Symptoms, described, is_on_gates_side
 
 TYPE_CHECKING = False
@@ -38,6 +38,10 @@ _DIAGNOSES = ("lookup", "policy", "port")
 def is_diagnosis(found: Subject | Cause) -> bool:
     """Return True if the cluster itself shows why a connection to a ready Service fails."""
     return isinstance(found, Cause) and found.kind in _DIAGNOSES
+
+
+def _quotes(found: Subject | Cause) -> tuple[str, ...]:
+    return found.quotes if isinstance(found, Cause) else ()
 
 
 @dataclass(frozen=True)
@@ -160,7 +164,7 @@ class Dependencies:
         found = self._blockers(target, line)
         # A Service needs only one of its workloads, but a selector needs all of its objects.
         is_choice = len(found) > 1 and (target.scheme.name != "kube" or "service" in target.path)
-        leads = [Lead(name, one, (), name * is_choice) for one in found]
+        leads = [Lead(name, to, _quotes(to), name * is_choice) for to in found]
         if line and (not leads or is_on_gates_side(target, line.cause)):
             symptom = self._symptoms.explain(target, line.cause, line.text)
             assert symptom is not None
@@ -174,7 +178,7 @@ class Dependencies:
         # In a line about Kubernetes, a name follows the word "secret".
         words = line.text.removeprefix(f"{line.name}: ").removesuffix(f" [{line.cause}]")
         (words,) = [words] if line.name.startswith("kube:") else self._container.quoted([words])
-        quotes = (f"{words} [{line.cause}]", *(to.quotes if isinstance(to, Cause) else ()))
+        quotes = (f"{words} [{line.cause}]", *_quotes(to))
         return Lead(name, to, quotes if is_news else (), cause=line.cause)
 
     def _blockers(self, target: Target, line: Line | None) -> list[Subject | Cause]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import re
 
+from ...kubernetes.masking import without_values
 from ...kubernetes.objects import number, text
 from ...targets import Target
 from ...targets.groups import leaves
@@ -19,7 +20,6 @@ from . import gate_log
 from .answer import STARTING, Cause, Step, Subject
 from .dependencies import Dependencies, Lead
 from .problems import Problems
-from .quotes import without_values
 from .symptoms import described
 
 TYPE_CHECKING = False

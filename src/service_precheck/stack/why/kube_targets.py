@@ -8,7 +8,7 @@ from ...kubernetes.rules import judge
 from ...protocols.kube.options import ENDPOINTS, RULES
 from ..names import Place
 from ..objects import Workload
-from . import services
+from . import operators, services
 from .obstacles import unbound
 from .pods import time_of
 
@@ -28,9 +28,11 @@ def blockers(
 ) -> list[Subject | Cause]:
     """Return what is in the way of a target. `waits` is True if the gate has reported that it is not ready.
 
-    For other kinds than those that the search reads anyway, the list is empty. The gate's log explains these.
+    For built-in kinds that the search does not read, the list is empty. The log explains these.
     """
     namespace = spec.namespace or waiter.namespace
+    if _is_custom(spec):
+        return operators.target_blockers(cluster, spec, namespace)
     if not (kind := _visible_kind(cluster, spec, namespace)):
         return []
     rule = spec.judged_by(kind)
@@ -57,6 +59,8 @@ def blockers(
 def has_recovered(cluster: Cluster, spec: Spec, waiter: Workload, last_attempt: float) -> bool:
     """Return True if the objects of a target without blockers show that the gate's line about them is out of date."""
     namespace = spec.namespace or waiter.namespace
+    if _is_custom(spec):
+        return operators.has_enough(spec, operators.target_verdicts(cluster, spec, namespace))
     if spec.same_node or not (kind := _visible_kind(cluster, spec, namespace)):
         return False
     rule, objects = spec.judged_by(kind), _objects(cluster, spec, kind, namespace)
@@ -72,6 +76,11 @@ def has_recovered(cluster: Cluster, spec: Spec, waiter: Workload, last_attempt: 
         times = [time_of(one.thing, "metadata", "creationTimestamp") for one in objects]
         count = len(times) if min(times, default=0) > last_attempt else 0
     return count >= (spec.least or 1)
+
+
+def _is_custom(spec: Spec) -> bool:
+    """Return True if a target depends on the status of custom resources in one namespace."""
+    return not (built_in(spec.kind) or spec.exists or spec.absent or spec.all_namespaces)
 
 
 def _visible_kind(cluster: Cluster, spec: Spec, namespace: str) -> Kind | None:

@@ -5,7 +5,9 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 
+from ..objects import Workload
 from .answer import STARTING, Cause, listed
+from .pods import controller_of
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -51,12 +53,17 @@ def _shared(cluster: Cluster, group: dict[Step, Cause]) -> Cause:
     others = {group[step]: step.subject.workload for step in steps if group[step] != first}
     if others and first.kind != STARTING:
         sentence += f", and the same goes for {_few([*map(cluster.called, others.values())])}"
-    workloads = list(dict.fromkeys(str(step.subject.workload) for step in steps))
-    advice = re.sub(
-        rf"(?<= in ){re.escape(workloads[0])}(?![\w.-])", _few(workloads), first.advice, count=1
-    )
+    sources = list(dict.fromkeys(_source(step.subject.workload) for step in steps))
+    mention = rf"(?<= in ){re.escape(str(steps[0].subject.workload))}(?![\w.-])"
+    advice = re.sub(mention, lambda _: _few(sources), first.advice, count=1)
     objects = tuple(dict.fromkeys(one for cause in group.values() for one in cause.objects))
     return replace(first, sentence=sentence, advice=advice, objects=objects)
+
+
+def _source(workload: Workload) -> str:
+    """Return the object to edit. An operator or a CronJob would undo a change to its workload."""
+    kind, name = controller_of(workload.thing)
+    return str(workload) if kind in ("", "Node") else f"{kind.lower()}/{name}"
 
 
 def _few(names: list[str]) -> str:

@@ -79,6 +79,8 @@ def rejected(cluster: Cluster, subject: Subject, message: str, time: float) -> S
             if quota[1] == "exceeded"
             else "requires requests or limits"
         )
+        if short := re.findall(r"([\w./-]+)=", message.partition("limited: ")[2]):
+            wrong += f" ({listed(short)})"
         command = cluster.command(workload.namespace, f"describe resourcequota {one.name}")
         advice = f"then change the quota, or the resources of {workload}"
         objects = (one if quota[1] == "exceeded" else workload,)
@@ -149,10 +151,7 @@ def unbound(
     quotes = (message,) if message else ()
     if found := re.search(r'storageclass\S* "([^"]+)" not found', message):
         command = cluster.command("", "get storageclass")
-        where = (
-            immutable(user, "it and its claims") if user.kind == "StatefulSet" else immutable(claim)
-        )
-        advice = f"then create it, or correct storageClassName in {where}"
+        advice = f"then create it, or correct storageClassName in {_origin(cluster, claim)}"
         return Cause(
             "storage", f'there is no storage class "{found[1]}"', (claim,), command, advice
         ), quotes
@@ -161,7 +160,7 @@ def unbound(
         command = cluster.command("", f"get pv {found[1]}")
         advice = (
             "if it is Released and its data belongs to this claim, remove its claimRef; "
-            f"otherwise correct volumeName in {immutable(claim)}"
+            f"otherwise correct volumeName in {_origin(cluster, claim)}"
         )
         return Cause("storage", sentence, (claim,), command, advice), quotes
     command = cluster.command(claim.namespace, f"describe pvc {claim.name}")
@@ -181,6 +180,18 @@ def unbound(
         )
     sentence = f"the claim {cluster.called(claim)} has no volume"
     return Cause("storage", sentence, (claim,), command, advice), quotes
+
+
+def _origin(cluster: Cluster, claim: Object) -> str:
+    """Return the object whose manifest contains the spec of a claim, for advice to change it."""
+    for workload in cluster.stack.workloads:
+        templates = parts(workload.thing, "spec", "volumeClaimTemplates")
+        stems = (f"{text(template, 'metadata', 'name')}-{workload.name}" for template in templates)
+        if workload.namespace == claim.namespace and claim.name.rpartition("-")[0] in stems:
+            return immutable(workload, "it and its claims")
+    # A pod owns the claim of its ephemeral volume.
+    owners = (pod for pod in cluster.pods if pod.reference in claim.owners)
+    return next((str(cluster.subject(pod).workload) for pod in owners), immutable(claim))
 
 
 class Obstacles(Explainer):
@@ -211,16 +222,8 @@ class Obstacles(Explainer):
     def _no_node(self, message: str) -> Cause:
         spec = self._pod.pod
         # The scheduler lists the reasons of all nodes. A shortage is the cause on those that passed its other checks.
-        if short := re.search(r"Insufficient ([\w./-]*\w)", message):
-            requests = (
-                text(one.spec, "resources", "requests", short[1]) for one in self._pod.containers
-            )
-            amount = " + ".join(filter(None, requests))
-            which = "suitable node" if "node(s)" in message else "node"
-            sentence = f"no {which} has enough {short[1]} for {self._name}"
-            sentence += amount and f", which requests {amount}"
-            advice = f"then lower the request in {self._workload}, or add a node"
-            return self._cause("scheduling", sentence, advice, evidence=(message, amount))
+        if "Insufficient " in message or "Too many pods" in message:
+            return self._shortage(message)
         labels = as_selector(part(spec, "nodeSelector"))
         if labels and "affinity/selector" in message and not _AFTER_LABELS.search(message):
             return replace(self._unlabelled(labels, message), evidence=(message, labels))
@@ -246,6 +249,25 @@ class Obstacles(Explainer):
                 )
             return self._cause("scheduling", sentence, advice, command)
         return self._cause("scheduling", f"no node fits {self._name}")
+
+    def _shortage(self, message: str) -> Cause:
+        """Return the cause that names every resource that the scheduler's message calls short."""
+        resources = list(dict.fromkeys(re.findall(r"Insufficient ([\w./-]*\w)", message)))
+        requests = [part(item.spec, "resources", "requests") for item in self._pod.containers]
+        amounts = [
+            amount if len(resources) == 1 else f"{amount} {name}"
+            for name in resources
+            if (amount := " + ".join(text(own, name) for own in requests if name in own))
+        ]
+        which = "suitable node" if "node(s)" in message else "node"
+        short = [*resources, "free pod slots"] if "Too many pods" in message else resources
+        sentence = f"no {which} has enough {listed(short)} for {self._name}"
+        sentence += f", which requests {listed(amounts)}" if amounts else ""
+        advice = "then add a node"
+        if resources:
+            plural = "s" * (len(resources) > 1)
+            advice = f"then lower the request{plural} in {self._workload}, or add a node"
+        return self._cause("scheduling", sentence, advice, evidence=(message, *amounts))
 
     def _unlabelled(self, labels: str, message: str) -> Cause:
         # The scheduler checks cordons and taints before labels, so such a node may have the right labels.

@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
 
+from ...kubernetes.masking import SECRET_NAME, masked
 from ...kubernetes.objects import Json, number, part, parts, text
 from ..containers import command
-from ..objects import Workload
+from ..objects import HOOK, Workload
 from ..waits import LOOKS_UP, is_gate
-from .quotes import SECRET_NAME, masked
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 
 # A container that ran for longer than this before it ended is not in a crash loop.
 LONG_RUN = 3600
+# The kubelet forgets a container's back-off after it has run for this long.
+STABLE_SECONDS = 600
 # A node may need this many seconds to learn about a new endpoint.
 SPREAD = 10
 
@@ -45,6 +47,16 @@ def controller_of(thing: Json) -> tuple[str, str]:
         if owner.get("controller"):
             return text(owner, "kind"), text(owner, "name")
     return "", ""
+
+
+def should_be_up(workload: Workload) -> bool:
+    """Return False for a workload that matters only if something waits for it."""
+    return not (
+        workload.is_off
+        or controller_of(workload.thing)[0] == "CronJob"
+        or "test" in str(workload.annotations.get(HOOK, ""))
+        or (isinstance(workload, Pod) and not workload.is_active)
+    )
 
 
 @dataclass(frozen=True)
@@ -276,13 +288,18 @@ class Container:
             return False
         if not self.running_since:
             return text(self.waiting, "reason") in ("", "CrashLoopBackOff", "RunContainerError")
-        # Without a readiness probe, a container is ready from its start until its next crash.
-        if self.is_ready and (self.restarts < 2 or "readinessProbe" in self.spec):
+        # A container can be ready between two crashes, but one crash is not a loop.
+        if self.is_ready and self.restarts < 2:
             return False
         lasted = time_of(self.end, "finishedAt") - time_of(self.end, "startedAt")
         # The reason is `Unknown` after a restart of the node.
         is_loop = lasted < LONG_RUN and text(self.end, "reason") != "Unknown"
-        return is_loop and now - self.running_since < lasted + 5
+        needed = lasted + 5
+        if self.is_ready:
+            # The runs of a loop differ in length, so only a much longer run shows a recovery.
+            average = (self.running_since - self.pod.created) / self.restarts
+            needed = min(2 * max(lasted, average) + 10, STABLE_SECONDS * (self.restarts - 1))
+        return is_loop and now - self.running_since < needed
 
     def quoted(self, lines: Iterable[str]) -> tuple[str, ...]:
         """Return lines that the container has printed, without secrets."""

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 
+from ...kubernetes.masking import command_line
 from ...kubernetes.objects import number, part, parts, text
 from .. import containers
-from .answer import STARTING, Cause, Step, duration, listed, named
+from .answer import STARTING, Cause, Step, duration, listed, named, times
 from .explainer import ASK_AGAIN, STUCK, Explainer
 from .pods import time_of
-from .quotes import command_line, errors_in, last_words
+from .quotes import errors_in, last_words
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -26,6 +27,7 @@ _SERVES = re.compile(
     r"(?i)\b(?:listening|listens|serving \w+) (?:on|at)\b|\bready (?:for|to \w+) (?:\w+ )?(?:connections|requests)"
     r"|\b(?:proxy|agent|sidecar) is ready\W*$"
 )
+_REFUSED_PORT = re.compile(r":(\d{1,5}): connect: connection refused")
 _SIGNALS = {137: "SIGKILL", 139: "SIGSEGV", 143: "SIGTERM"}
 # The runtime logs `exec PATH: ERROR` if it has found the command's file, but the kernel cannot run it.
 _EXEC_ERRORS = {
@@ -60,7 +62,9 @@ class Problems(Explainer):
                 advice = f"{self._workload} sets a limit of {new}, which this pod does not have; {ASK_AGAIN}"
             elif not new and self._has_default_limit(container):
                 advice = f"the limit is the default of a LimitRange; set a higher one in {self._workload}"
-            return self._step(f"was OOMKilled{which}", self._cause("crash", sentence, advice))
+            quotes = container.quoted(last_words(self.last_log(container))[-1:])
+            words = f"was OOMKilled{which}{'; its last words' if quotes else ''}"
+            return self._step(words, self._cause("crash", sentence, advice), *quotes)
         if reason in WITHOUT_WORDS:
             message = text(container.end, "message").rpartition("process: ")[2]
             message = message.removeprefix("error during container init: ").removesuffix(
@@ -85,7 +89,12 @@ class Problems(Explainer):
                 )
                 allowed = duration(_allowed(container, probe))
                 advice = f"if it needs more than {allowed} to start, set a startup probe with more time in {self._workload}"
-                words = f"was restarted {_times(container.restarts)}{which}"
+                if mismatch := self._wrong_probe_port(message):
+                    sentence += f" ({mismatch})"
+                    advice = f"then correct the port of the {probe} probe in {self._workload}"
+                elif container.is_ready and "readinessProbe" in container.spec:
+                    advice = f"if the application works, correct the probe in {self._workload}"
+                words = f"was restarted {times(container.restarts)}{which}"
                 cause = self._cause("probe", sentence, advice, logs)
                 last = (f"its log: {line}" for line in quotes[-1:])
                 return self._step(words, cause, message, _probe_command(container, probe), *last)
@@ -108,6 +117,13 @@ class Problems(Explainer):
         )
         cause = self._cause("crash", sentence, advice, logs, evidence)
         return self._step(words, cause, *quotes, *self._addresses(quotes))
+
+    def _wrong_probe_port(self, message: str) -> str:
+        """Return a clause if a probe has failed on a port that the pod does not have, or ""."""
+        refused, ports = _REFUSED_PORT.search(message), self._pod.ports()
+        if not refused or not ports or int(refused[1]) in ports:
+            return ""
+        return f"the probe uses port {refused[1]}, but the pod declares only {listed(ports)}"
 
     def _template_limit(self, container: Container) -> str:
         """Return the memory limit that the workload's template sets for a container, or ""."""
@@ -219,7 +235,7 @@ class Problems(Explainer):
         spec = part(container.spec, f"{probe}Probe")
         asks = re.split("[?;]", text(spec, "httpGet", "path"))[0]
         sentence = f"the {probe} probe of {self._name} fails{asks and f' at {asks}'}"
-        if refused := re.search(r":(\d+): connect: connection refused", message):
+        if refused := _REFUSED_PORT.search(message):
             sentence = (
                 f"{self._name} runs, but its {probe} probe finds nothing on port {refused[1]}"
             )
@@ -395,7 +411,3 @@ def _allowed(container: Container, probe: str) -> int:
         spec, "failureThreshold", default=3
     )
     return number(spec, "initialDelaySeconds") + attempts
-
-
-def _times(count: int) -> str:
-    return "once" if count <= 1 else f"{count} times"

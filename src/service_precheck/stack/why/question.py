@@ -3,40 +3,35 @@
 from __future__ import annotations
 
 from ...errors import Mistake, OperatorError, closest
+from ...kubernetes.discovery import split_kind
 from ...kubernetes.kinds import built_in
-from ..objects import HOOK
-from .pods import Pod, controller_of
+from ..objects import Object, Reference, Workload
+from . import operators
+from .cluster import Cluster
+from .pods import controller_of, should_be_up
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ..objects import Service, Workload
-    from .cluster import Cluster
-
-
-def everything(cluster: Cluster) -> list[Workload]:
-    """Return the workloads of the namespace that should be up. Raises OperatorError if there are none."""
-    if not (found := active(cluster)):
-        raise _none(cluster, "there are no active workloads", "choose another with -n NAMESPACE")
-    return found
+# Several workloads or pods; or one Service, Ingress or object of an operator.
+Topic = list[Workload] | Object
+_KINDS = ("", "daemonset", "deployment", "ingress", "job", "pod", "service", "statefulset")
 
 
 def active(cluster: Cluster) -> list[Workload]:
     """Return the workloads of the namespace that should be up, if any."""
-    return [
-        one
-        for one in cluster.stack.workloads
-        if not one.is_off
-        and controller_of(one.thing)[0] != "CronJob"
-        and "test" not in str(one.annotations.get(HOOK, ""))
-        and not (isinstance(one, Pod) and not one.is_active)
-    ]
+    return list(filter(should_be_up, cluster.stack.workloads))
 
 
-def asked(cluster: Cluster, question: str) -> list[Workload] | Service:
-    """Return the workloads, the pod or the Service with this `NAME` or `KIND/NAME`. Raises OperatorError."""
+def empty_namespace(cluster: Cluster) -> OperatorError:
+    """Return the error for a namespace in which there is nothing to explain."""
+    return _none(cluster, "there are no active workloads", "choose another with -n NAMESPACE")
+
+
+def asked(cluster: Cluster, question: str) -> Topic:
+    """Return the objects that `NAME` or `KIND/NAME` means. Raises OperatorError."""
     word, _, name = question.rpartition("/")
     known = built_in(word)
     kind = known.name if known else word.lower().partition(".")[0]
+    if word and not known and (topic := _custom(cluster, word.lower(), name)):
+        return topic
     workloads = cluster.stack.workloads
 
     def fits(other_kind: str, other_name: str) -> bool:
@@ -57,15 +52,34 @@ def asked(cluster: Cluster, question: str) -> list[Workload] | Service:
                 cluster, f"the service {name} selects no pods", "name a workload that waits for it"
             )
         return service
+    for ingress in cluster.ingresses:
+        if fits("Ingress", ingress.name):
+            return ingress
     meant = {one.name: one for one in workloads}.get(closest(name, (one.name for one in workloads)))
     right = (
         f"did you mean {meant}?" if meant else "leave out the name to explain the whole namespace"
     )
-    has_pods = kind in ("", "daemonset", "deployment", "job", "pod", "service", "statefulset")
-    wrong = (
-        f"there is no {kind or 'workload'} {name}" if has_pods else f"no pods belong to {question}"
-    )
+    wrong = f"no pods belong to {question}"
+    if kind in _KINDS:
+        wrong = f"there is no {kind or 'workload'} {name}"
+    if kind == "ingress" and cluster.requests.find("ingresses", cluster.home) is None:
+        wrong, right = "kubectl cannot list the ingresses", "check that you have the role view"
     raise _none(cluster, wrong, right)
+
+
+def _custom(cluster: Cluster, word: str, name: str) -> Topic:
+    """Return an operator's object, or its workloads if its own status shows no fault."""
+    kind, _, group = split_kind(word)
+    found = cluster.settled(lambda: cluster.resources(word, cluster.home, name))
+    reference = found[0].reference if found else Reference(group, kind, cluster.home, name)
+    owned = cluster.settled(lambda: operators.owned_by(cluster, reference))
+    if found:
+        return owned if owned and operators.verdict_on(found[0]).ready else found[0]
+    is_unreadable = cluster.requests.find(word, cluster.home) is None
+    if is_unreadable and owned and all(map(cluster.is_up, owned)):
+        wrong = f"the pods of {word}/{name} are up, but kubectl cannot read its status"
+        raise _none(cluster, wrong, f"check that kubectl get {word} works")
+    return owned
 
 
 def _none(cluster: Cluster, wrong: str, right: str) -> OperatorError:

@@ -4,19 +4,21 @@ The search never waits for kubectl. If it needs something that nobody has reques
 this module notes the request. `fetch` then makes all these requests at once, and the search starts again. So a search
 needs only a few rounds, however many workloads there are.
 
-Nothing requests Secrets or ConfigMaps. The built-in role `view` allows all other requests.
+Nothing requests Secrets or ConfigMaps. The built-in role `view` allows all other requests, except
+those for ingress classes and for some custom kinds.
 """
 
 from __future__ import annotations
 
+import re
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
 
 from ...errors import Mistake, OperatorError
-from ...kubernetes.kinds import is_namespace
+from ...kubernetes.kinds import built_in, is_namespace
+from ...kubernetes.masking import without_values
 from ...kubernetes.objects import text
 from .kubectl import Reply
-from .quotes import without_values
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -34,6 +36,7 @@ AT_ONCE = 8
 SPARE_LOGS = 8
 # A log can name any number of namespaces.
 MOST_NAMESPACES = 20
+_KIND = re.compile(r"[a-z][a-z0-9-]*(\.[a-z0-9-]+)*")
 _LATER = Reply(error="not requested yet")
 
 Request = tuple[str, ...]
@@ -50,14 +53,16 @@ class Requests:
         self._wanted: dict[Request, None] = {}
         self._spare: dict[str, dict[Request, None]] = {}
         self._alike: dict[str, Request] = {}
-        replies = self._run([_get(kinds, namespace) for kinds in KINDS])
-        if error := next((reply.error for reply in replies if reply.error), ""):
+        self._optional: dict[str, None] = {}
+        first = (*KINDS, "ingresses")
+        replies = self._run([_get(kinds, namespace) for kinds in first])
+        if error := next((reply.error for reply in replies[: len(KINDS)] if reply.error), ""):
             right = "check that kubectl get pods works, and that you have the role view"
             raise OperatorError((Mistake("", f"kubectl failed: {without_values(error)}", right),))
         names = (text(one, "metadata", "namespace") for reply in replies for one in reply.items)
         self.home = namespace or next(names, "")
         self._namespaces = {self.home: [_get(kinds, self.home) for kinds in KINDS]}
-        self._replies = dict(zip(self._namespaces[self.home], replies, strict=True))
+        self._replies = dict(zip((_get(kinds, self.home) for kinds in first), replies, strict=True))
 
     def fetch(self) -> bool:
         """Make the requests that the search has noted. Return False if there are none."""
@@ -101,6 +106,18 @@ class Requests:
         """Return the objects of another kind. The list is empty if they are unknown."""
         return self._ask(_get(kind, namespace, *options)).items
 
+    def find(self, kind: str, namespace: str, *options: str) -> list[Json] | None:
+        """Return the objects of a kind that the user may be unable to read, or None if unknown.
+
+        `kind` may be any text. This never requests a kind of the core group, such as Secrets.
+        """
+        known = built_in(kind)
+        if not _KIND.fullmatch(kind) or (known and not known.group):
+            return None
+        self._optional[kind] = None
+        reply = self._ask(_get(kind, namespace, *options))
+        return None if reply.error else reply.items
+
     def log(
         self,
         container: Container,
@@ -134,7 +151,7 @@ class Requests:
         """Yield a sentence for each kind of information that the search has lacked."""
         if self._lacks_log:
             yield "Without --no-logs, this answer may be more precise."
-        for word in ("logs", "events"):
+        for word in ("logs", "events", *self._optional):
             replies = [reply for request, reply in self._replies.items() if word in request[:2]]
             if any(reply.is_forbidden for reply in replies):
                 yield f"You may not read {word}, so this answer may be incomplete."

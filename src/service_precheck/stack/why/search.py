@@ -6,14 +6,13 @@ import re
 from collections import Counter
 from dataclasses import replace
 
-from ..names import Place
-from ..objects import Service, Workload
-from . import services
-from .answer import STARTING, Answer, Cause, Finding, Step, Subject, immutable
+from ..objects import Ingress, Object, Service, Workload
+from . import operators, routes
+from .answer import STARTING, Answer, Cause, Finding, Step, Subject, immutable, times
 from .cycles import cycles
 from .merging import merged
-from .pods import Pod
-from .question import active, asked, everything
+from .pods import STABLE_SECONDS, Pod
+from .question import Topic, active, asked, empty_namespace
 from .workloads import steps
 
 TYPE_CHECKING = False
@@ -23,20 +22,28 @@ if TYPE_CHECKING:
 Steps = dict[Subject, list[Step]]
 # The note about other causes names at most this many.
 MOST_OTHERS = 3
+# The singular, the plural and the examined aspects of each kind of object.
+_CHECKS = {
+    Workload: ("workload", "workloads", "status, restarts"),
+    Service: ("service", "services", "selector"),
+    Ingress: ("ingress", "ingresses", "backends"),
+    Object: ("custom resource", "custom resources", "status"),
+}
 
 
 def why(cluster: Cluster, question: str) -> Answer:
     """Explain `KIND/NAME`, `NAME`, or the whole namespace if the question is "". Raises OperatorError."""
-    found = asked(cluster, question) if question else everything(cluster)
+    found = asked(cluster, question) if question else active(cluster)
     name = question.rpartition("/")[2]
-    # In an answer, a Service takes the place of a workload.
-    workloads = [Workload(found.thing)] if isinstance(found, Service) else found
-    known = _search(cluster, found, name)
-    down = [
-        one
-        for one in workloads
-        if (known if one.kind == "Service" else not cluster.is_up(one, name))
-    ]
+    known = _search(cluster, found, name) if question else _search_namespace(cluster)
+    if isinstance(found, list):
+        workloads = found
+        down = [workload for workload in found if not cluster.is_up(workload, name)]
+    else:
+        workloads = [Subject.of(found).workload]
+        down = workloads if known else []
+    if not workloads and not known:
+        raise empty_namespace(cluster)
     pods = ([] if one.kind == "Job" else cluster.pods_of(one) for one in down)
     ready = tuple(sum(pod.is_ready(cluster.now) for pod in own) for own in pods)
     findings = _findings(cluster, known) if known or not question else _of_clients(cluster, found)
@@ -48,7 +55,45 @@ def why(cluster: Cluster, question: str) -> Answer:
         notes = (*_other_causes(cluster, findings), *notes)
     if any(one.cause.kind == "unknown" for one in findings):
         notes = (*_switched_off(cluster, findings), *notes)
-    return Answer(cluster.home, name, tuple(workloads), tuple(down), ready, tuple(findings), notes)
+    examined: list[Object] = [*found] if isinstance(found, list) else [found]
+    examined += _fronts(cluster, workloads) if question else cluster.home_services
+    examined += [] if question else cluster.ingresses
+    if not findings:
+        ingresses = [resource for resource in examined if isinstance(resource, Ingress)]
+        notes = (*_recent_restarts(cluster, workloads), *routes.notes(cluster, ingresses), *notes)
+    return Answer(
+        namespace=cluster.home,
+        name=name,
+        workloads=tuple(workloads),
+        down=tuple(down),
+        ready_pods=ready,
+        findings=tuple(findings),
+        notes=notes,
+        checked=_checked(examined),
+    )
+
+
+def _checked(examined: list[Object]) -> tuple[str, ...]:
+    """Return a phrase for each kind of object that the search has examined."""
+    counts = Counter(Workload if isinstance(item, Pod) else type(item) for item in set(examined))
+    return tuple(
+        f"{counts[kind]} {singular if counts[kind] == 1 else plural} ({aspects})"
+        for kind, (singular, plural, aspects) in _CHECKS.items()
+        if counts[kind]
+    )
+
+
+def _recent_restarts(cluster: Cluster, workloads: list[Workload]) -> list[str]:
+    """Return one sentence about the containers that have recovered only recently, if any."""
+    sentences = [
+        f"{pod.name} ({times(container.restarts)}, last {cluster.since(started)} ago)"
+        for workload in workloads
+        for pod in cluster.current_pods(workload)
+        for container in pod.containers
+        if container.restarts
+        and (started := container.running_since) > cluster.now - STABLE_SECONDS
+    ]
+    return _note("Restarted recently", sentences)
 
 
 def _is_unexplained(cause: Cause) -> bool:
@@ -61,7 +106,7 @@ def _other_causes(cluster: Cluster, findings: list[Finding]) -> list[str]:
     explained = {workload for one in findings for workload in one.workloads}
     others = [
         one.cause
-        for one in _findings(cluster, _search(cluster, active(cluster)))
+        for one in _findings(cluster, _search_namespace(cluster))
         if one.cause.kind != STARTING and explained.isdisjoint(one.workloads)
     ]
     sentences = [one.sentence for one in sorted(others, key=_is_unexplained)]
@@ -88,65 +133,70 @@ def _note(title: str, sentences: list[str]) -> list[str]:
     return [f"{title}: {'; '.join(sentences)}."] if sentences else []
 
 
-def _search(cluster: Cluster, found: list[Workload] | Service, name: str = "") -> Steps:
-    """Return all steps from the subjects in question. Repeat the search until it lacks nothing."""
-    known = _walk(cluster, _first_steps(cluster, found, name))
-    while cluster.fetch():
-        known = _walk(cluster, _first_steps(cluster, found, name))
+def _search(cluster: Cluster, found: Topic, name: str = "") -> Steps:
+    """Return all steps from the subjects in question."""
+    return cluster.settled(lambda: _walk(cluster, _first_steps(cluster, found, name)))
+
+
+def _search_namespace(cluster: Cluster) -> Steps:
+    """Return the steps from all workloads, and from the Services and Ingresses with mistakes."""
+    known = _search(cluster, active(cluster))
+    causes = {step.to for own in known.values() for step in own}
+    for step in cluster.settled(lambda: routes.faults(cluster)):
+        # A Service needs no step of its own if one of its clients leads to the same cause.
+        if step.subject.workload.kind == "Ingress" or step.to not in causes:
+            known.setdefault(step.subject, []).append(step)
+            causes.add(step.to)
     return known
 
 
-def _of_clients(cluster: Cluster, found: list[Workload] | Service) -> list[Finding]:
+def _of_clients(cluster: Cluster, found: Topic) -> list[Finding]:
     """Return what keeps others from using workloads that are up, or a Service that leads to a ready pod."""
     if isinstance(found, Service):
         servers, fronts = cluster.behind(found), [found]
-    else:
+    elif isinstance(found, list):
         servers = [cluster.subject(x).workload if isinstance(x, Pod) else x for x in found]
         servers = [one for one in servers if one.kind != "Job"]
-        fronts = [x for x in cluster.stack.services.values() if _is_front(cluster, x, servers)]
+        fronts = _fronts(cluster, servers)
+    else:
+        return []
     if not (up := [one for one in servers if cluster.is_up(one)]):
         return []
 
+    has_working_front = not all(routes.service_steps(cluster, service) for service in fronts)
+
     def is_about_them(finding: Finding) -> bool:
         cause = finding.cause
+        if has_working_front and all(subject.kind == "Service" for subject in finding.workloads):
+            # Nobody waits for this Service. It may be a minor one, unless it has their name.
+            return finding.workloads[0].name in (server.name for server in up)
         if any(one in (*up, *fronts) for one in (*cause.objects, *finding.workloads)):
+            return True
+        backends = {
+            step.target for step in finding.steps if step.subject.workload.kind == "Ingress"
+        }
+        if any(service.name in backends for service in fronts):
             return True
         names = {(one.namespace, one.name) for one in cause.objects if one.kind == "Service"}
         return cause.kind == "missing" and any((one.namespace, one.name) in names for one in up)
 
-    findings = _findings(cluster, _search(cluster, active(cluster)))
-    if own := list(filter(is_about_them, findings)):
-        return own
-    # Nobody waits, so a broken port may be unused. It counts only if no other port works.
-    if fronts and all(all(_blockers(cluster, one)) for one in fronts):
-        return _findings(cluster, _search(cluster, fronts[0]))
-    return []
+    return list(filter(is_about_them, _findings(cluster, _search_namespace(cluster))))
 
 
-def _is_front(cluster: Cluster, service: Service, workloads: list[Workload]) -> bool:
-    """Return True if a Service leads to one of the workloads, or has its name and leads to nobody."""
-    if behind := cluster.behind(service):
-        return any(one in behind for one in workloads)
-    return any((one.namespace, one.name) == (service.namespace, service.name) for one in workloads)
+def _fronts(cluster: Cluster, workloads: list[Workload]) -> list[Service]:
+    """Return the Services that lead to the workloads, or lead to nobody and are meant for them."""
+    return [
+        service
+        for service in cluster.home_services
+        if set(workloads).intersection(cluster.behind(service) or [cluster.meant_by(service)])
+    ]
 
 
-def _blockers(cluster: Cluster, service: Service) -> list[list[Subject | Cause]]:
-    """Return what is in the way of each port of a Service."""
-    place, waiter = Place(service.name, service.namespace), Workload(service.thing)
-    ports = service.ports or (services.ANY_PORT,)
-    return [services.blockers(cluster, place, port, waiter) for port in ports]
-
-
-def _first_steps(cluster: Cluster, found: list[Workload] | Service, name: str) -> Steps:
+def _first_steps(cluster: Cluster, found: Topic, name: str) -> Steps:
     """Return the steps of the subjects in question that are not up."""
-    if isinstance(found, Service):
-        subject = Subject(Workload(found.thing))
-        blockers = (one for own in _blockers(cluster, found) for one in own)
-        own = [
-            Step(subject, "leads to no ready pod", one, choice="pods")
-            for one in dict.fromkeys(blockers)
-        ]
-        return {subject: own} if own else {}
+    if not isinstance(found, list):
+        own = _resource_steps(cluster, found)
+        return {Subject.of(found): own} if own else {}
     first: Steps = {}
     for workload in (one for one in found if not cluster.is_up(one, name)):
         subjects = cluster.subjects(workload)
@@ -155,6 +205,16 @@ def _first_steps(cluster: Cluster, found: list[Workload] | Service, name: str) -
             subjects = [Subject(subjects[0].workload, workload.name)]
         first |= {subject: _steps(cluster, subject) for subject in subjects}
     return first
+
+
+def _resource_steps(cluster: Cluster, resource: Object) -> list[Step]:
+    match resource:
+        case Service():
+            return routes.service_steps(cluster, resource)
+        case Ingress():
+            return routes.ingress_steps(cluster, resource)
+        case _:
+            return operators.steps(cluster, resource)
 
 
 def _steps(cluster: Cluster, subject: Subject) -> list[Step]:

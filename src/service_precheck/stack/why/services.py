@@ -14,7 +14,7 @@ from ...kubernetes.objects import number, part, parts, text
 from ..containers import command as command_of
 from ..names import place_of
 from ..objects import as_selector
-from ..waits import containers, meant_by
+from ..waits import containers
 from .answer import Cause, Subject, immutable, listed, named
 
 TYPE_CHECKING = False
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from .pods import Pod
 
 # Each round of the search asks again, and comparing names is slow.
-_similar_names = cache(similar)
+_cached_similar = cache(similar)
 # In place of a port: the waiter needs only the name of a Service, or any port of it.
 NAME, ANY_PORT = 0, -1
 
@@ -76,7 +76,7 @@ def no_object(cluster: Cluster, kind: str, namespace: str, name: str, waiter: Wo
     """Return the cause that a Service, a workload or a claim does not exist. `kind` is in lower case."""
     sentence = f"there is no {kind} {cluster.called(named(kind, namespace, name))}"
     advice = f"then create it, or correct the wait {_source(cluster, waiter, name)}"
-    if near := _similar(cluster, kind, namespace, name):
+    if near := similar_names(cluster, kind, namespace, name):
         sentence += f", but there is {near}"
         advice = f"then correct the name {_source(cluster, waiter, name)}"
     elif kind == "job" and (time := cluster.completed(namespace, name)):
@@ -88,10 +88,11 @@ def no_object(cluster: Cluster, kind: str, namespace: str, name: str, waiter: Wo
     return Cause("missing", sentence, (waiter,), cluster.command(namespace, f"get {kind}s"), advice)
 
 
-def _similar(cluster: Cluster, kind: str, namespace: str, name: str) -> str:
+def similar_names(cluster: Cluster, kind: str, namespace: str, name: str) -> str:
+    """Return the names that a misspelt name probably means, joined by "or"; or ""."""
     others = (one for one in (*cluster.stack.objects, *cluster.pods) if one.namespace == namespace)
     names = tuple(one.name for one in others if one.kind.lower() == kind)
-    return " or ".join(_similar_names(name, names))
+    return " or ".join(_cached_similar(name, names))
 
 
 def no_service(cluster: Cluster, place: Place, waiter: Workload) -> Cause:
@@ -103,7 +104,7 @@ def no_service(cluster: Cluster, place: Place, waiter: Workload) -> Cause:
         if one.namespace == namespace and governing and name in one.pods:
             advice = f"then write {name}.{governing} {_source(cluster, waiter, name)}"
             return replace(cause, sentence=f"{name} is a pod, not a service", advice=advice)
-    if _similar(cluster, "service", namespace, name):
+    if similar_names(cluster, "service", namespace, name):
         return cause
     for one in cluster.stack.workloads:
         if (one.namespace, one.name) == (namespace, name) and one != waiter:
@@ -174,7 +175,7 @@ def broken_alias(cluster: Cluster, service: Service) -> Cause | None:
         f"the service {cluster.called(service)} is another name for {host}, which does not exist"
     )
     advice = f"then create it, or correct externalName in {service}"
-    if near := _similar(cluster, "service", place.namespace, place.service):
+    if near := similar_names(cluster, "service", place.namespace, place.service):
         sentence += f" (but there is {near})"
         advice = f"then correct externalName in {service}"
     command = cluster.command(place.namespace, "get services")
@@ -195,7 +196,7 @@ def _no_pods(cluster: Cluster, service: Service) -> Cause:
     selector = as_selector(service.selector)
     sentence = f"the selector {selector} of the service {cluster.called(service)} matches no pod"
     advice = "then create the workload, or correct the selector"
-    if near := meant_by(service, cluster.stack):
+    if near := cluster.meant_by(service):
         sentence += f" (the pods of {near.name} have {near.labels_for(service)})"
         advice = "then correct the selector"
     command = cluster.command(service.namespace, "get pods --show-labels")

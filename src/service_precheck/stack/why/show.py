@@ -25,6 +25,7 @@ MOST_CAUSES, MOST_NAMES = 3, 5
 MOST_ROWS = 12
 LONGEST_QUOTE = 300
 WIDTH = 90
+_ROUTES = ("Ingress", "Service")
 _NUMBERS = ("one", "two", "three", "four", "five", "six", "seven", "eight", "nine")
 
 
@@ -43,10 +44,8 @@ def headline(answer: Answer) -> str:
     reasons = f"{number} reason{'s' * (len(causes) > 1)}"
     if len(causes) > MOST_CAUSES:
         sentences += f"; and {len(causes) - MOST_CAUSES} more below"
-    if not answer.name and len(answer.workloads) > 1:
-        count = len(answer.down) - len(_only_slow(answer))
-        total = f"{len(answer.workloads)} workloads"
-        return f"{count} of {total} {'is' if count == 1 else 'are'} not up, for {reasons}: {sentences}."
+    if not answer.name and (len(answer.workloads) > 1 or _broken_routes(answer)):
+        return f"{_namespace_state(answer)}, for {reasons}: {sentences}."
     # A step with a quote rests on a log, which may mislead.
     cycles = (one for one in answer.findings if one.cause.kind == "cycle")
     is_final = any(not any(step.quotes for step in one.steps) for one in cycles)
@@ -60,6 +59,24 @@ def headline(answer: Answer) -> str:
         return f"{name} {state}, for {reasons}: {sentences}."
     # Avoid "shop is not up: shop ...", but keep "shop and orders wait for each other".
     return f"{name} {state}: {re.sub(rf'^{re.escape(name)} (?!and |in )', 'it ', sentences)}."
+
+
+def _namespace_state(answer: Answer) -> str:
+    """Return the start of the headline about a whole namespace that is broken."""
+    routes = _broken_routes(answer)
+    names = listed(routes) if len(routes) <= MOST_CAUSES else f"{len(routes)} services or ingresses"
+    count = len(answer.down) - len(_only_slow(answer))
+    if not count:
+        return f"Traffic cannot pass {names}"
+    state = f"{count} of {len(answer.workloads)} workloads {'is' if count == 1 else 'are'} not up"
+    if len(answer.workloads) == 1:
+        state = f"{answer.workloads[0].name} is not up"
+    return f"{state}, and traffic cannot pass {names}" if routes else state
+
+
+def _broken_routes(answer: Answer) -> list[Object]:
+    subjects = (subject for finding in answer.findings for subject in finding.workloads)
+    return list(dict.fromkeys(subject for subject in subjects if subject.kind in _ROUTES))
 
 
 def _ready(count: int) -> str:
@@ -83,6 +100,8 @@ def _only_slow(answer: Answer) -> list[Object]:
 def text(answer: Answer) -> Iterator[str]:
     """Yield the lines of the answer for people."""
     yield escaped(headline(answer), 2000)
+    if answer.verdict == UP:
+        yield f"Checked {listed(answer.checked)}."
     for count, finding in enumerate(answer.findings):
         cause = finding.cause
         yield ""
@@ -152,7 +171,9 @@ def _called(answer: Answer, one: Object, name: str = "") -> str:
 
 
 def _name(answer: Answer, subject: Subject) -> str:
-    return _called(answer, subject.workload, subject.name)
+    # A Service or an Ingress often has the name of the workload in the next row.
+    name = str(subject) if subject.workload.kind in _ROUTES else subject.name
+    return _called(answer, subject.workload, name)
 
 
 def as_json(answer: Answer) -> Iterator[str]:
@@ -187,6 +208,7 @@ def as_json(answer: Answer) -> Iterator[str]:
         "not_up": names(answer.down),
         "causes": causes,
         "notes": answer.notes,
+        "checked": answer.checked,
     }
     yield json.dumps(document, indent=2)
 

@@ -9,7 +9,7 @@ from ...targets.groups import leaves
 from ..objects import as_selector
 from ..waits import waits
 from . import gates, monitors, programs
-from .answer import STARTING, Cause, Step
+from .answer import STARTING, Cause, Step, times
 from .obstacles import Obstacles, rejected, unlabelled
 from .pods import controller_of, time_of
 from .problems import WITHOUT_WORDS, Problems
@@ -35,8 +35,18 @@ def steps(cluster: Cluster, subject: Subject) -> list[Step]:
     if workload.is_off:
         return [_off(cluster, subject, workload.is_off)]
     pods = [pod for pod in cluster.pods_of(workload) if subject.pod in ("", pod.name)]
-    if workload.kind == "Job" and (found := _failed_job(cluster, subject, pods)):
+    if workload.kind != "Job":
+        return _present_steps(cluster, subject, pods)
+    if found := _failed_job(cluster, subject, pods):
         return found
+    found = _present_steps(cluster, subject, pods)
+    is_only_slow = all(isinstance(step.to, Cause) and step.to.kind == STARTING for step in found)
+    return (_failed_attempt(cluster, subject, pods) if is_only_slow else []) or found
+
+
+def _present_steps(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[Step]:
+    """Return what is in the way of the pods that a subject has now, or should have."""
+    workload = subject.workload
     # A StatefulSet does not replace a pod before it is gone, and nothing replaces a single pod.
     if not subject.pod and workload.kind != "Pod":
         pods = cluster.current_pods(workload)
@@ -138,7 +148,7 @@ def _failed_job(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[Ste
     ends = (job.condition(name) for name in ("Failed", "FailureTarget"))
     end = next((one for one in ends if text(one, "status") == "True"), {})
     failures = number(job.thing, "status", "failed")
-    # One failure is no reason to worry while the next attempt runs. Neither are more if other pods succeed.
+    # After one failure, or if other pods succeed, the present attempt comes first.
     is_hopeful = failures <= any(pod.is_active for pod in pods) or number(
         job.thing, "status", "succeeded"
     )
@@ -171,6 +181,28 @@ def _failed_job(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[Ste
         # Something else has made the job fail. If it has given up, somebody must also create it again.
         return [*others, failed] if end else others
     return [replace(Problems(cluster, crashed.pod).crash(crashed), to=cause)]
+
+
+def _failed_attempt(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[Step]:
+    """Return how the last failed attempt of a running job has ended, if there is one."""
+    job = subject.workload
+    # The kubelet ends a sidecar with a signal, even after a success.
+    work = [item for pod in pods for item in pod.containers if item.must_end or not item.is_init]
+    failed = [container for container in work if number(container.end, "exitCode")]
+    # With restartPolicy: OnFailure, the attempts are restarts within one pod.
+    count = number(job.thing, "status", "failed") + sum(container.restarts for container in failed)
+    if not count and not failed:
+        return []
+    sentence = f"the job {cluster.called(job)} has already failed {times(count)}, and is retrying"
+    cause = Cause("job", sentence, (job,), cluster.command(job.namespace, f"describe {job}"))
+    if number(job.thing, "status", "succeeded") > 10 * count:
+        # A job with many completions may have rare failures on its way.
+        cause = replace(cause, kind=STARTING, objects=())
+    if not failed:
+        return [Step(subject, "has lost a pod", cause)]
+    step = Problems(cluster, failed[0].pod).crash(failed[0])
+    assert isinstance(step.to, Cause)
+    return [replace(step, to=replace(cause, command=step.to.command, advice=step.to.advice))]
 
 
 def _ready_too_early(cluster: Cluster, pod: Pod) -> list[Step]:

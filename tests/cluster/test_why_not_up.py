@@ -1,0 +1,120 @@
+"""`precheck why` finds faults that ready pods hide. Each test asks at a chosen moment."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+
+import pytest
+
+from tests.cluster.bed import Namespace, Object, new, until
+from tests.cluster.test_basics import BUSYBOX, OURS
+from tests.cluster.test_kube import job, workload
+from tests.cluster.test_why import User
+from tools.cluster import kubeconfig
+
+pytestmark = [pytest.mark.timeout(400)]
+
+PROBE = {"tcpSocket": {"port": 8000}, "periodSeconds": 1}
+
+
+def server(script: str = "true", **fields: object) -> Object:
+    """Return a container that runs a script, and then listens on port 8000."""
+    command = ["sh", "-c", f"{script}; exec httpd -f -p 8000"]
+    return {"name": "main", "image": BUSYBOX, "command": command, "readinessProbe": PROBE, **fields}
+
+
+def why(namespace: Namespace, *words: str, status: int = 1) -> str:
+    """Return the answer that an administrator gets, after checking the exit status."""
+    done = User(namespace.cluster, kubeconfig("admin")).why(*words, "-n", namespace.name)
+    assert done.status == status, done
+    return done.stdout
+
+
+def test_a_pod_that_is_ready_between_restarts(namespace: Namespace) -> None:
+    """A workload that keeps restarting is not up, although its readiness probe passes."""
+    liveness = {**PROBE, "tcpSocket": {"port": 9000}, "initialDelaySeconds": 10}
+    namespace.apply(workload("Deployment", "kiosk", server("echo open", livenessProbe=liveness)))
+    until(lambda: max(namespace.restarts().values(), default=0) >= 2, namespace.problems)
+    namespace.wait_ready()
+    answer = why(namespace)
+    assert "the probe uses port 9000, but the pod declares only 8000" in answer
+    assert "its log: open" in answer
+
+
+@pytest.mark.parametrize("policy", ["Never", "OnFailure"])
+def test_the_second_attempt_of_a_job(namespace: Namespace, policy: str) -> None:
+    """The answer quotes the attempt that has failed."""
+    tally = job("tally", "until [ -e /fail ]; do sleep 1; done; echo error: bad row; exit 3")
+    tally["spec"]["backoffLimit"] = 6
+    tally["spec"]["template"]["spec"]["restartPolicy"] = policy
+    namespace.apply(tally)
+
+    def is_in_attempt(number: int) -> bool:
+        pods = (pod["status"] for pod in namespace.pods())
+        statuses = [status for pod in pods for status in pod.get("containerStatuses", ())]
+        attempts = sum(1 + status["restartCount"] for status in statuses)
+        return attempts == number and any(status["ready"] for status in statuses)
+
+    until(lambda: is_in_attempt(1), namespace.problems)
+    assert "failed" not in why(namespace)
+    namespace.kubectl("exec", "job/tally", "--", "touch", "/fail", check=False)
+    until(lambda: is_in_attempt(2), namespace.problems)
+    answer = why(namespace)
+    assert "the job tally has already failed once" in answer
+    assert "error: bad row" in answer
+
+
+def test_the_class_of_an_ingress(namespace: Namespace) -> None:
+    """A missing class is a fault. The role `view` may not list classes, and the answer says so."""
+    version = "networking.k8s.io/v1"
+    backend = {"service": {"name": "web", "port": {"number": 8000}}}
+    spec = {"ingressClassName": namespace.name, "defaultBackend": backend}
+    namespace.apply(
+        workload("Deployment", "web", server()),
+        new("Service", "web", spec={"selector": {"app": "web"}, "ports": [{"port": 8000}]}),
+        new("Ingress", "front", version, spec=spec),
+    )
+    namespace.wait_ready()
+    assert f'there is no ingress class "{namespace.name}"' in why(namespace)
+    viewer = User.viewer(namespace, everywhere=False)
+    assert "You may not read ingressclasses" in viewer.why("ingress/front").stdout
+    namespace.apply(new("IngressClass", namespace.name, version, spec={"controller": "a.test/b"}))
+    assert "1 ingress" in why(namespace, status=0)
+    namespace.kubectl("delete", "ingressclass", namespace.name)
+
+
+def test_a_wait_for_an_operator(namespace: Namespace, custom: Callable[[str, str], Object]) -> None:
+    """The search goes on at the pods of the object, even for a user who may not read its kind."""
+    (broker,) = namespace.apply(custom("broker", "v1"))
+    kind = f"broker.{broker['apiVersion'].partition('/')[0]}"
+
+    def report(status: str) -> None:
+        members = {"type": "MembersReady", "status": status, "message": "counted by the test"}
+        patch = {"status": {"conditions": [members, {"type": "BrokerAvailable", "status": "True"}]}}
+        options = "--subresource=status", "--type=merge", f"-p={json.dumps(patch)}"
+        namespace.kubectl("patch", kind, "one", *options)
+
+    report("False")
+    owner = {"apiVersion": broker["apiVersion"], "kind": "Broker", "name": "one"}
+    owner |= {"uid": namespace.get(kind, "one")["metadata"]["uid"], "controller": True}
+    members = workload("StatefulSet", "members", server(image="absent", imagePullPolicy="Never"))
+    members["metadata"]["ownerReferences"] = [owner]
+    shop = workload("Deployment", "shop", server())
+    gate: Object = {"name": "precheck", "image": OURS, "args": [f"kube://{kind}/one"]}
+    gate |= {"resources": {"limits": {"memory": "16Mi"}}}
+    shop["spec"]["template"]["spec"]["initContainers"] = [gate]
+    account = f"--serviceaccount={namespace.name}:default"
+    namespace.kubectl("create", "rolebinding", "gate", "--clusterrole=cluster-admin", account)
+    namespace.apply(members, shop)
+
+    until(lambda: "the image absent cannot be pulled" in why(namespace, "shop"), namespace.problems)
+    viewer = User.viewer(namespace, everywhere=False)
+    for answer in (viewer.why("shop").stdout, why(namespace, "broker/one")):
+        assert "correct the image or imagePullSecrets in broker/one" in answer
+
+    namespace.kubectl("delete", "statefulset", "members", "--cascade=foreground")
+    assert "MembersReady is False (counted by the test)" in why(namespace, "shop", "--no-logs")
+    report("True")
+    namespace.wait_ready()
+    assert why(namespace, "broker/one", status=0).startswith("one is up.")
