@@ -160,6 +160,13 @@ def test_no_spelling_requests_a_secret(kind: str) -> None:
     assert not any(request.startswith(("get sec", "get cm")) for request in snapshot.requests)
 
 
+def test_a_ready_object_that_has_scaled_to_zero() -> None:
+    """Its idle workload is not a fault."""
+    snapshot = Snapshot.of("48")
+    own(add_custom(snapshot, "Broker", "bus", phase="Ready"), snapshot.one("Deployment", "spare"))
+    assert snapshot.answer("broker/bus").verdict == "up"
+
+
 def test_a_quota_names_each_shortage() -> None:
     """The first line contains all resources that exceed the quota."""
     snapshot = Snapshot.of("59")

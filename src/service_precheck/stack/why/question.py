@@ -74,7 +74,8 @@ def _custom(cluster: Cluster, word: str, name: str) -> Topic:
     reference = found[0].reference if found else Reference(group, kind, cluster.home, name)
     owned = cluster.settled(lambda: operators.owned_by(cluster, reference))
     if found:
-        return owned if owned and operators.verdict_on(found[0]).ready else found[0]
+        needed = list(filter(should_be_up, owned))
+        return needed if needed and operators.verdict_on(found[0]).ready else found[0]
     is_unreadable = cluster.requests.find(word, cluster.home) is None
     if is_unreadable and owned and all(map(cluster.is_up, owned)):
         wrong = f"the pods of {word}/{name} are up, but kubectl cannot read its status"
