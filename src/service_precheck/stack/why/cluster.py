@@ -144,8 +144,12 @@ class Cluster:
 
     def down_behind(self, service: Service) -> list[Subject | Cause]:
         """Return the subjects behind a Service that are not up."""
-        down = (one for one in self.behind(service) if not self.is_up(one))
-        return [subject for one in down for subject in self.subjects(one)]
+        return self.down_among(self.behind(service))
+
+    def down_among(self, workloads: list[Workload]) -> list[Subject | Cause]:
+        """Return the subjects of those workloads that are not up."""
+        down = (workload for workload in workloads if not self.is_up(workload))
+        return [subject for workload in down for subject in self.subjects(workload)]
 
     def pods_of(self, workload: Workload) -> list[Pod]:
         """Return the pods of a workload, the newest first."""

@@ -56,7 +56,7 @@ def target_blockers(cluster: Cluster, spec: Spec, namespace: str) -> list[Subjec
     verdicts = target_verdicts(cluster, spec, namespace)
     if not verdicts:
         kind, _, group = split_kind(spec.kind)
-        return _down(cluster, Reference(group, kind, namespace, spec.name))
+        return cluster.down_among(owned_by(cluster, Reference(group, kind, namespace, spec.name)))
     if has_enough(spec, verdicts):
         return []
     return [blocker for item in verdicts.items() for blocker in _blockers(cluster, *item)]
@@ -88,12 +88,7 @@ def _blockers(cluster: Cluster, resource: Object, verdict: Verdict) -> list[Subj
     advice = verdict.hint or "then read the log of its operator"
     quotes = (f"it {verdict.seen}",)
     cause = Cause("dependency", sentence, (resource,), command, advice, quotes=quotes)
-    return _down(cluster, resource.reference) or [cause]
-
-
-def _down(cluster: Cluster, owner: Reference) -> list[Subject | Cause]:
-    down = (workload for workload in owned_by(cluster, owner) if not cluster.is_up(workload))
-    return [subject for workload in down for subject in cluster.subjects(workload)]
+    return cluster.down_among(owned_by(cluster, resource.reference)) or [cause]
 
 
 def _ancestors(
