@@ -145,7 +145,8 @@ lock: python ## pin the packages in requirements (ARGS=--upgrade for newer versi
 	for name in dev fuzz airflow; do \
 		.venv-lock/bin/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes \
 			--system-certs --no-emit-index-url --no-emit-find-links --custom-compile-command "make lock" \
-			$(ARGS) --output-file requirements/$$name.txt requirements/$$name.in || exit; \
+			$(ARGS) --output-file requirements/$$name.txt requirements/$$name.in \
+			$$(test $$name != dev || echo pyproject.toml) || exit; \
 	done
 
 .PHONY: clean
