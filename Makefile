@@ -36,7 +36,7 @@ demo: PYTHON ?= $(call find-python,os)
 demo: ## watch a gate wait for services that start one after another (15 seconds)
 	@test -n "$(PYTHON)" || { echo "no Python 3.11 or later found; set PYTHON=/path/to/python" >&2; exit 1; }
 	@"$(PYTHON)" -c 'import sys; sys.path.insert(0, "src"); \
-	from service_precheck.toolbox import main; sys.exit(main())' demo $(ARGS)
+	from service_precheck.cli.precheck import main; sys.exit(main())' demo $(ARGS)
 
 .PHONY: test
 test: .venv/dev.stamp servers ## run the main tests (ten minutes on two cores; as root on Debian, this installs the servers that they need)

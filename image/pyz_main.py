@@ -4,6 +4,8 @@ import os
 import sys
 import zipimport
 
+from service_precheck.cli import precheck
+
 
 class Importer(zipimport.zipimporter):
     """Imports from the archive in half the time: the base class compiles each module twice."""
@@ -25,9 +27,8 @@ def main() -> int:
         return 2
     sys.path_hooks.insert(0, Importer)
     sys.path_importer_cache.pop(sys.path[0], None)
-    from service_precheck import toolbox
 
-    return toolbox.main()
+    return precheck.main()
 
 
 if __name__ == "__main__":

@@ -26,8 +26,8 @@ LIBRARY = "usr/lib/python3.11"
 MODULES = "usr/lib/service-precheck/modules"
 # The demo is not in the image, because it writes files.
 INSTEAD = {
-    "service_precheck.toolbox.demo": Path(__file__).with_name("demo.py"),
-    "service_precheck.toolbox.demo_certificates": None,
+    "service_precheck.cli.demo": Path(__file__).with_name("demo.py"),
+    "service_precheck.cli.demo_certificates": None,
 }
 # Only `wait_async` and a Python application's own checks need asyncio. Both commands in the image work without it.
 UNCALLED = {

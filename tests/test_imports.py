@@ -59,7 +59,7 @@ def report(status):
     leave(status)
 posix._exit = report
 sys.argv[0] = "service-precheck"
-from service_precheck.start import main
+from service_precheck.cli.start import main
 main()
 """
 

@@ -171,9 +171,9 @@ def test_wheel_metadata_matches_the_project(built: Path) -> None:
     assert fields.get_all("Requires-Dist") == [
         f'PyYAML >=6 ; extra == "{extra}"' for extra in ("kubeconfig", "lint")
     ]
-    assert "service-precheck=service_precheck.start:main" in entry_points.replace(" ", "")
+    assert "service-precheck=service_precheck.cli.start:main" in entry_points.replace(" ", "")
     for name in ("precheck", "kubectl-precheck"):
-        assert f"\n{name}=service_precheck.toolbox:main" in entry_points.replace(" ", "")
+        assert f"\n{name}=service_precheck.cli.precheck:main" in entry_points.replace(" ", "")
 
 
 def test_source_archive_is_complete(built: Path) -> None:

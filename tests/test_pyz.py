@@ -15,8 +15,8 @@ import pytest
 import yaml
 
 from image import krew, pyz
-from service_precheck import toolbox
-from service_precheck.cli import VERSION
+from service_precheck.cli import precheck
+from service_precheck.cli.gate import VERSION
 from tests.bed.process import Finished, run
 from tests.bed.sockets import Server, hang
 from tests.test_imports import interpreters
@@ -48,7 +48,7 @@ def test_it_runs_with_every_python(file: Path, version: str) -> None:
         assert bare(file, server.address, python=python).status == 0
 
 
-@pytest.mark.parametrize("verb", toolbox.VERBS)
+@pytest.mark.parametrize("verb", precheck.VERBS)
 def test_it_has_every_verb(file: Path, verb: str) -> None:
     """Each verb loads from the archive."""
     done = bare(file, verb, "--help")

@@ -16,10 +16,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from service_precheck.core.secrets import Secrets, forget_secrets, keep_secret, printable
 from service_precheck.engine.tree import Leaf
-from service_precheck.model import Secrets, forget_secrets, keep_secret, printable
-from service_precheck.targets import Target
 from service_precheck.targets.grammar import parse
+from service_precheck.targets.target import Target
 
 SECRETS = ["p@ss w/rd", 'qu"ote\\back', "Zq7<&>'it", "grüße-an-alle", "100%+/=sure", "plain42"]
 

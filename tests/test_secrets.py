@@ -20,14 +20,17 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck import check, redaction
-from service_precheck.errors import NotReady
-from service_precheck.model import Secrets
+from service_precheck import check
+from service_precheck.core import redaction
+from service_precheck.core.errors import NotReady
+from service_precheck.core.secrets import Secrets
 from service_precheck.net.stream import Attempt, Shared, connect
 from service_precheck.net.tls import Settings
-from service_precheck.targets import VARIABLE, Option, Scheme, schemes
+from service_precheck.targets import schemes
 from service_precheck.targets.grammar import parse
 from service_precheck.targets.security import PASSWORD_OPTIONS
+from service_precheck.targets.target import Option, Scheme
+from service_precheck.targets.values import VARIABLE
 from tests.bed.asking import probe
 from tests.bed.facts import facts_of, path_of
 from tests.bed.pages import Request, ScriptedHTTP, page
@@ -552,7 +555,7 @@ def test_a_traceback() -> None:
     """The traceback of a defect contains no secrets, and no commands for a terminal or a CI system
     (faults 46d, 67, 68)."""
     script = (
-        "import sys; sys.path.insert(0, {!r}); from service_precheck import start; "
+        "import sys; sys.path.insert(0, {!r}); from service_precheck.cli import start; "
         "from service_precheck.protocols.http import probe as http\n"
         "def broken(*arguments): raise RuntimeError('while probing with ' + sys.argv[1] + TEXT)\n"
         "TEXT = '\\x1b[2J\\n::error::no'\n"

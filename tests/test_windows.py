@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck import toolbox
+from service_precheck.cli import precheck as toolbox
 from tests.bed import macos
 from tests.bed.process import GATE, SOURCE, TOOLBOX, run
 from tests.stack.snapshot import install_kubectl

@@ -26,18 +26,22 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from service_precheck import causes, cli
+from service_precheck.cli import check, explain, lint, monitor, rbac, why
+from service_precheck.cli import gate as cli
+from service_precheck.cli.precheck import VERBS
+from service_precheck.core import remedies
 from service_precheck.stack.why.answer import KINDS
-from service_precheck.targets import COMMON, FLAG, schemes, write_duration
+from service_precheck.targets import schemes
 from service_precheck.targets.grammar import GROUP_OPTIONS
 from service_precheck.targets.security import LOGIN_OPTIONS, ON_AUTH_REFUSED, TLS, TLS_OPTIONS
-from service_precheck.toolbox import VERBS, check, explain, lint, monitor, rbac, why
+from service_precheck.targets.target import COMMON
+from service_precheck.targets.values import FLAG, write_duration
 from tests.bed.facts import facts_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from service_precheck.targets import Option, Scheme
+    from service_precheck.targets.target import Option, Scheme
 
 ROOT = Path(__file__).resolve().parent.parent
 DOCS = ROOT / "docs"
@@ -257,6 +261,6 @@ def kinds() -> str:
 
 def all_causes() -> str:
     parts = []
-    for name, advice in causes.CAUSES.items():
+    for name, advice in remedies.ADVICE.items():
         parts.append(f"\n## {name}\n\n{advice.meaning}\n\n**What to do:** {advice.remedy}\n")
     return "".join(parts) + "\n"

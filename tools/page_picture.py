@@ -6,13 +6,14 @@ real one with a history would take hours.
 
 from __future__ import annotations
 
+import os
 import re
 from pathlib import Path
 from unittest import mock
 
-from service_precheck import net
-from service_precheck.engine import State
-from service_precheck.model import Verdict, ready
+from service_precheck.core.causes import Cause
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.engine.state import State
 from service_precheck.monitor.health import DOUBTFUL, DOWN, UP, Change, Dependency, Health
 from service_precheck.monitor.people import STYLE, html
 
@@ -21,8 +22,10 @@ PICTURE = Path(__file__).resolve().parent.parent / "docs" / "monitor.svg"
 WIDTH, HEIGHT = 640, 860
 # 2026-06-21 02:53:07 UTC
 NOW = 1_782_010_387.0
-REFUSED = Verdict("refused", "10.96.0.21:5432 refused the connection")
-SLOW = Verdict("no-reply", "10.96.0.30:25 accepted the connection, but did not reply within 5 s")
+REFUSED = Verdict(Cause.REFUSED, "10.96.0.21:5432 refused the connection")
+SLOW = Verdict(
+    Cause.NO_REPLY, "10.96.0.30:25 accepted the connection, but did not reply within 5 s"
+)
 OTHERS = ("auth", "prices", "stock", "search", "images", "payments", "ledger", "queue", "sessions")
 
 
@@ -60,7 +63,7 @@ def draw() -> str:
     """Return the picture."""
     with (
         mock.patch("time.time", return_value=NOW),
-        mock.patch.object(net.os, "uname", return_value=mock.Mock(nodename="shop-5d8c9f7b6-x2x4q")),
+        mock.patch.object(os, "uname", return_value=mock.Mock(nodename="shop-5d8c9f7b6-x2x4q")),
     ):
         page = "".join(html(outage()))
     page = page[page.index("<h1") : page.index("<script>")].replace(

@@ -26,9 +26,9 @@ from typing import Any
 from bench.cluster import images
 from bench.launch import Failed
 from bench.rivals import GATE, NSLOOKUP, WAIT4X
-from service_precheck.cli import understand
-from service_precheck.targets import Target
+from service_precheck.cli.gate import understand
 from service_precheck.targets.groups import Group, Node, leaves
+from service_precheck.targets.target import Target
 from tools.cluster.images import REGISTRY
 
 NOTHING = "no gates"

@@ -6,13 +6,21 @@ is loaded when it is first used, which keeps the gate's start short.
 
 from __future__ import annotations
 
-TYPE_CHECKING = False
+from typing import TYPE_CHECKING
+
 if TYPE_CHECKING:
-    from .engine import Outcome, State
-    from .errors import Mistake, OperatorError, PrecheckError
-    from .library import DependencyError, DependencyFailed, WaitTimeout, check, wait, wait_async
-    from .model import Verdict
-    from .monitor import Monitor
+    from service_precheck.core.errors import Mistake, OperatorError, PrecheckError
+    from service_precheck.core.verdict import Verdict
+    from service_precheck.engine.state import Outcome, State
+    from service_precheck.library import (
+        DependencyError,
+        DependencyFailed,
+        WaitTimeout,
+        check,
+        wait,
+        wait_async,
+    )
+    from service_precheck.monitor.api import Monitor
 
 __all__ = [
     "DependencyError",
@@ -36,10 +44,10 @@ if not TYPE_CHECKING:
         if name not in __all__:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
         if name == "Monitor":
-            from .monitor import Monitor
+            from service_precheck.monitor.api import Monitor
 
             return Monitor
-        from . import library
+        from service_precheck import library
 
         return getattr(library, name)
 

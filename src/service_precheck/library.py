@@ -8,23 +8,19 @@ in the input raise `OperatorError` before the first probe.
 from __future__ import annotations
 
 import atexit
+import os
 import sys
+from collections.abc import Callable
+from types import FrameType
 
-from . import net, signals
-from .engine import TIMED_OUT, Outcome, State
-from .engine.workers import Workers
-from .errors import Masked, Mistake, OperatorError, PrecheckError
-from .model import Verdict
-from .net import os
-from .report.words import reasons, sentence
-from .targets.grammar import Group, parse_all
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from types import FrameType
-
-    from .engine.gate import Gate
+from service_precheck.core.errors import Masked, Mistake, OperatorError, PrecheckError
+from service_precheck.core.verdict import Verdict
+from service_precheck.engine.gate import Gate
+from service_precheck.engine.state import TIMED_OUT, Outcome, State
+from service_precheck.engine.workers import Workers
+from service_precheck.report.words import reasons, sentence
+from service_precheck.system import clock, signals, threads
+from service_precheck.targets.grammar import Group, parse_all
 
 __all__ = [
     "DependencyError",
@@ -157,7 +153,7 @@ async def wait_async(
             # The event loop is closed, so nothing waits for the outcome.
             return
 
-    net.spawn(in_thread, "gate")
+    threads.spawn(in_thread, "gate")
     try:
         return _ready(await ended)
     finally:
@@ -182,7 +178,7 @@ def _gate(
 ) -> Gate:
     """Return a gate that prints nothing. Raises OperatorError for a wrong argument."""
     # The monitor also loads this module, and most monitors need no gate.
-    from .engine.gate import Gate, Settings
+    from service_precheck.engine.gate import Gate, Settings
 
     given = {"timeout": timeout, "interval": interval}
     require_positive(**{name: value for name, value in given.items() if value is not None})
@@ -227,7 +223,7 @@ def parsed(targets: tuple[object, ...]) -> Group:
                 right = "write url.render_as_string(hide_password=False)"
             raise TypeError(f"a target must be a str, not {type(target).__name__}; {right}")
         texts.append((target, f"target {place}"))
-    return parse_all(texts, net.environment())
+    return parse_all(texts, os.environ)
 
 
 def _end_threads() -> None:
@@ -237,9 +233,9 @@ def _end_threads() -> None:
     exits. If both happen at the same time, the process crashes ("double free").
     """
     signals.kill_children()
-    until = net.monotonic() + FAREWELL
-    while _threads_left() and net.monotonic() < until:
-        net.sleep(0.001)
+    until = clock.monotonic() + FAREWELL
+    while _threads_left() and clock.monotonic() < until:
+        clock.sleep(0.001)
 
 
 def _threads_left() -> bool:
@@ -247,12 +243,12 @@ def _threads_left() -> bool:
         if any(map(_is_ours, sys._current_frames().values())):  # noqa: SLF001 documented, in spite of its name
             return True
         # A thread ends a moment after its last frame.
-        net.sleep(0.001)
+        clock.sleep(0.001)
         return False
     for task in os.listdir("/proc/self/task"):
         try:
             with open(f"/proc/self/task/{task}/comm", "rb", 0) as comm:
-                if comm.read().startswith(net.THREAD_PREFIX):
+                if comm.read().startswith(threads.THREAD_PREFIX):
                     return True
         except OSError:
             continue
@@ -263,7 +259,7 @@ def _is_ours(frame: FrameType) -> bool:
     """Return True for a frame of a thread that `net.spawn` has started."""
     while frame.f_back is not None:
         frame = frame.f_back
-    return frame.f_code is net.run_thread.__code__
+    return frame.f_code is threads.run_thread.__code__
 
 
 atexit.register(_end_threads)

@@ -16,10 +16,23 @@ with SIGKILL, as `subprocess.run` does, or start it with `os.posix_spawn(..., se
 Register the object as an entry point in the group `service_precheck.schemes`.
 """
 
-from .errors import NotReady, blocked
-from .model import Verdict, keep_secret, printable, ready
-from .net.stream import Attempt, Stream
-from .targets import (
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import keep_secret, printable
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net.stream import Attempt, Stream
+from service_precheck.targets.credentials import password
+from service_precheck.targets.security import (
+    LOGIN_OPTIONS,
+    ON_AUTH_REFUSED,
+    TLS,
+    TLS_OPTIONS,
+    check_login,
+    check_tls_choice,
+    connect,
+)
+from service_precheck.targets.target import Option, Scheme, Target
+from service_precheck.targets.values import (
     COUNT,
     DURATION,
     FLAG,
@@ -29,21 +42,8 @@ from .targets import (
     SIZE,
     TEXT,
     Kind,
-    Option,
-    Scheme,
-    Target,
     Wrong,
     choice,
-)
-from .targets.credentials import password
-from .targets.security import (
-    LOGIN_OPTIONS,
-    ON_AUTH_REFUSED,
-    TLS,
-    TLS_OPTIONS,
-    check_login,
-    check_tls_choice,
-    connect,
 )
 
 __all__ = [
@@ -60,6 +60,7 @@ __all__ = [
     "TLS",
     "TLS_OPTIONS",
     "Attempt",
+    "Cause",
     "Kind",
     "NotReady",
     "Option",

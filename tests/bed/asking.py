@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from typing import Protocol
 
-from service_precheck import net
-from service_precheck.errors import NotReady
-from service_precheck.model import Secrets, Verdict
+from service_precheck.core.errors import NotReady
+from service_precheck.core.secrets import Secrets
+from service_precheck.core.verdict import Verdict
 from service_precheck.net.stream import Attempt, Shared
-from service_precheck.targets import Target, grammar
+from service_precheck.system import clock
+from service_precheck.targets import grammar
+from service_precheck.targets.target import Target
 
 
 class Ask(Protocol):
@@ -21,7 +23,7 @@ def probe(text: str, names: Shared, timeout: float = 5.0) -> Verdict:
     """Make one attempt on a target and return the verdict, even if the probe raises it as an exception."""
     leaf = grammar.parse(text)
     assert isinstance(leaf, Target)
-    return verdict_on(leaf, Attempt(net.monotonic() + timeout, names))
+    return verdict_on(leaf, Attempt(clock.monotonic() + timeout, names))
 
 
 def verdict_on(leaf: Target, attempt: Attempt) -> Verdict:

@@ -11,8 +11,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from service_precheck.targets import Target, schemes
+from service_precheck.targets import schemes
 from service_precheck.targets.grammar import parse
+from service_precheck.targets.target import Target
 
 FOLDER = Path(__file__).parents[1] / "protocols"
 

@@ -22,17 +22,22 @@ import ssl
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
-from service_precheck import net
-from service_precheck.errors import blocked
+import pytest
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.net import sockets
+from service_precheck.net.addresses import endpoint
 from service_precheck.net.stream import Attempt, Shared, Stream
 from service_precheck.net.tls import Session
+from service_precheck.system import clock, polling
 from tests.bed.asking import verdict_on
 from tests.bed.recording import Recording, shown, steady_random
 
 if TYPE_CHECKING:
-    from service_precheck.model import Verdict
+    from service_precheck.core.verdict import Verdict
     from service_precheck.net.tls import Settings
-    from service_precheck.targets import Target
+    from service_precheck.targets.target import Target
     from tests.bed.tls import Authority
 
 NEXT_CONNECTION, NEXT_REPLY = b"<next connection>", b"<next reply>"
@@ -138,7 +143,7 @@ class Network:
 
     def connect(self, address: str, port: int) -> MemorySocket:
         # The kernel refuses an invalid address.
-        where = net.endpoint(address, port)
+        where = endpoint(address, port)
         socket.inet_pton(socket.AF_INET if len(where) == 2 else socket.AF_INET6, where[0])
         assert 0 < port < 65_536
         return self.connect_unix()
@@ -181,32 +186,23 @@ def chain_of(authority: Authority) -> tuple[bytes, ...]:
 
 @contextlib.contextmanager
 def installed(network: Network) -> Iterator[None]:
-    """Replace the functions of `net` that use the network or the clock."""
-    replaced = {
-        "monotonic": network.monotonic,
-        "sleep": network.sleep,
-        "start_connecting": network.connect,
-        "start_connecting_unix": network.connect_unix,
-        "udp": network.udp,
-        "wait": network.wait,
-    }
-    before = {name: getattr(net, name) for name in replaced}
-    real_upgrade = Stream.upgrade
+    """Replace the functions that use the network or the clock."""
 
     def upgrade(self: Stream, settings: Settings, host: str) -> Session:
         if self._buffer:
-            raise blocked("protocol", f"{self.peer} sent data before the TLS handshake")
+            raise blocked(Cause.PROTOCOL, f"{self.peer} sent data before the TLS handshake")
         self.session = Session("TLSv1.3", "".join(settings.alpn[:1]), host, 90, network.chain)
         return self.session
 
-    vars(net).update(replaced)
-    Stream.upgrade = upgrade  # type: ignore[method-assign]
-    try:
-        with steady_random():
-            yield
-    finally:
-        vars(net).update(before)
-        Stream.upgrade = real_upgrade  # type: ignore[method-assign]
+    with pytest.MonkeyPatch.context() as patch, steady_random():
+        patch.setattr(clock, "monotonic", network.monotonic)
+        patch.setattr(clock, "sleep", network.sleep)
+        patch.setattr(sockets, "start_connecting", network.connect)
+        patch.setattr(sockets, "start_connecting_unix", network.connect_unix)
+        patch.setattr(sockets, "udp", network.udp)
+        patch.setattr(polling, "wait", network.wait)
+        patch.setattr(Stream, "upgrade", upgrade)
+        yield
 
 
 def ask_in_memory(
@@ -218,8 +214,8 @@ def ask_in_memory(
     """
     network = Network(script, chain_of(authority))
     with installed(network):
-        attempt = Attempt(net.monotonic() + TIMEOUT, names or NAMES)
+        attempt = Attempt(clock.monotonic() + TIMEOUT, names or NAMES)
         verdict = verdict_on(target, attempt)
-        assert net.monotonic() < attempt.deadline + LATE, "the attempt ended too late"
+        assert clock.monotonic() < attempt.deadline + LATE, "the attempt ended too late"
     assert all(sock.closed for sock in network.sockets), "a connection is still open"
     return verdict

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from service_precheck.errors import OperatorError
+    from service_precheck.core.errors import OperatorError
 
 
 def reports(error: OperatorError, words: str) -> bool:

@@ -15,13 +15,13 @@ from urllib.parse import quote
 
 import pytest
 
-from service_precheck import model
-from service_precheck.command import Command
+from service_precheck.core import secrets
+from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import yaml
-from service_precheck.model import Verdict
 from service_precheck.net import json, location
 from service_precheck.net.http1 import Location
 from service_precheck.net.stream import Attempt, Stream
+from service_precheck.system.command import Command
 
 # Private characters around marked text that an f-string has inserted. Some probes percent-encode them.
 START, END = "\ue0f0", "\ue0f1"
@@ -148,8 +148,8 @@ def outside() -> Iterator[None]:
             (Stream, "write", _written),
             (json, "parse", _marks_result),
             (location, "follow", _followed),
-            (model, "redacted", _unmarks_text),
-            (model, "escaped", _unmarks_text),
+            (secrets, "redacted", _unmarks_text),
+            (secrets, "escaped", _unmarks_text),
             (Verdict, "__init__", _checked),
         ):
             patch.setattr(owner, name, change(getattr(owner, name)))

@@ -58,23 +58,19 @@ if TYPE_CHECKING:
 SOURCE = Path(__file__).parents[2] / "src"
 # The folders whose tests `make test` leaves out.
 OTHER_SUITES = {"cluster", "image", "real"}
-# Measuring the coverage of child processes needs the module `site`, which the gate itself does not
-# load.
-LEAN = [] if "COVERAGE_PROCESS_CONFIG" in os.environ else ["-IS"]
 START = (
     "import sys; sys.path.insert(0, {path!r}); sys.argv[0] = {name!r}; "
     "from service_precheck.{module} import main; sys.exit(main())"
 )
 GATE = shlex.split(os.environ.get("PRECHECK_TEST_GATE", "")) or [
     sys.executable,
-    *LEAN,
     "-c",
-    START.format(path=str(SOURCE), name="service-precheck", module="start"),
+    START.format(path=str(SOURCE), name="service-precheck", module="cli.start"),
 ]
 TOOLBOX = [
     sys.executable,
     "-c",
-    START.format(path=str(SOURCE), name="precheck", module="toolbox"),
+    START.format(path=str(SOURCE), name="precheck", module="cli.precheck"),
 ]
 PIP = [str(Path(sys.executable).with_name("service-precheck"))]
 

@@ -44,11 +44,12 @@ from pathlib import Path
 from random import Random
 from typing import Any, TypeVar
 
-from service_precheck import net
-from service_precheck.errors import NotReady, OperatorError
+from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.net.stream import Attempt, Shared
-from service_precheck.targets import Scheme, Target, grammar, schemes
+from service_precheck.system import clock
+from service_precheck.targets import grammar, schemes
 from service_precheck.targets.security import TLS as TLS_FIRST
+from service_precheck.targets.target import Scheme, Target
 from tests.bed.facts import Lie, Loads, facts_of, folder_of
 from tests.bed.sockets import Behaviour, Connection, Server
 from tests.bed.tls import TLS, Authority, Certificate
@@ -356,7 +357,7 @@ def record(name: str, text: str, host: str, port: int, token: str = "") -> Recor
         leaf = grammar.parse(at(text, f"127.0.0.1:{port_here}", authority, token))
         assert isinstance(leaf, Target)
         try:
-            verdict = leaf.scheme.probe(leaf, Attempt(net.monotonic() + 10, Shared()))
+            verdict = leaf.scheme.probe(leaf, Attempt(clock.monotonic() + 10, Shared()))
         except NotReady:
             if errors:
                 # The probe only saw that the proxy closed the connection.

@@ -7,8 +7,8 @@ import shlex
 
 import pytest
 
-from service_precheck.cli import understand
-from service_precheck.errors import OperatorError
+from service_precheck.cli.gate import understand
+from service_precheck.core.errors import OperatorError
 from tests.bed.arriving import LINES, PAGE
 
 ROWS = [(line.old, line.new) for line in LINES]

@@ -15,10 +15,10 @@ from wsgiref.util import setup_testing_defaults
 import pytest
 import yaml
 
-from service_precheck.cli import OPTIONS, Command, understand
-from service_precheck.targets import Option
+from service_precheck.cli import monitor
+from service_precheck.cli.gate import OPTIONS, Command, understand
 from service_precheck.targets.grammar import leaves
-from service_precheck.toolbox import monitor
+from service_precheck.targets.target import Option
 from tests.bed.fixtures import Enter
 from tests.bed.names import ScriptedDNS
 from tests.bed.process import PIP, Gate, run

@@ -16,7 +16,7 @@ import pytest
 import yaml
 
 from service_precheck import check
-from service_precheck.cli import understand
+from service_precheck.cli.gate import understand
 from tests.bed.daemon import Daemon
 from tests.bed.ports import free_port
 from tests.bed.process import need
@@ -65,7 +65,7 @@ def test_readme_starts_with_a_demo() -> None:
 
 def test_toolbox_verbs_on_pages_exist() -> None:
     """If a page mentions `precheck VERB`, then `precheck --help` lists this verb."""
-    start = "import sys; sys.path.insert(0, 'src'); from service_precheck.toolbox import main; sys.exit(main())"
+    start = "import sys; sys.path.insert(0, 'src'); from service_precheck.cli.precheck import main; sys.exit(main())"
     done = subprocess.run(
         [sys.executable, "-c", start, "--help"],
         cwd=ROOT,

@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from service_precheck.errors import OperatorError
+from service_precheck.core.errors import OperatorError
 from service_precheck.targets.grammar import leaves, parse
 from tests.docs.test_tables import DOCS, PACKAGE
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import xml.etree.ElementTree as ET
 
-from service_precheck.model import CAUSES
+from service_precheck.core.causes import Cause
 from service_precheck.report.table import MARKS
 from tools import page_picture
 from tools.picture import PICTURE, SVG, draw, frames
@@ -62,7 +62,7 @@ def test_picture_shows_known_states_and_causes() -> None:
     assert {row[0] for row in rows} <= {f"{mark} {state}" for state, mark in MARKS.items()}
     causes = {found[1] for row in rows if (found := re.search(r"\[([a-z-]+)\]$", row[-1]))}
     assert causes
-    assert causes <= set(CAUSES)
+    assert causes <= set(Cause)
     ready = [row for row in shown[-1] if row[0] == f"{MARKS['ready']} ready"]
     assert len(ready) == 4
 

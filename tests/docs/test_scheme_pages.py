@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.errors import OperatorError, suggestion
+from service_precheck.core.errors import OperatorError, suggestion
 from service_precheck.targets import grammar, schemes
 from tests.docs.test_tables import DOCS, OF_CONNECTIONS, PACKAGE, causes_in, module_of
 from tools import docs_tables

@@ -9,10 +9,12 @@ from pathlib import Path
 import pytest
 
 from bench import docs_tables as all_tables
-from service_precheck import causes, cli, model
-from service_precheck.model import CAUSES
-from service_precheck.targets import COMMON, schemes
-from service_precheck.toolbox import VERBS
+from service_precheck.cli import gate as cli
+from service_precheck.cli.precheck import VERBS
+from service_precheck.core import remedies
+from service_precheck.core.causes import Cause
+from service_precheck.targets import schemes
+from service_precheck.targets.target import COMMON
 from tests.bed.process import GATE, TOOLBOX, Gate, run
 from tools import docs_tables
 
@@ -136,14 +138,14 @@ def test_verbs_are_on_the_page_and_in_the_help() -> None:
 def test_every_cause_has_an_explanation() -> None:
     """The code and the page about causes explain each cause once, in whole sentences and in the same
     order."""
-    assert tuple(causes.CAUSES) == model.CAUSES
-    for advice in causes.CAUSES.values():
+    assert tuple(remedies.ADVICE) == tuple(Cause)
+    for advice in remedies.ADVICE.values():
         for text in (advice.meaning, advice.remedy):
             assert text.endswith(".")
             assert text.count("`") % 2 == 0
             assert text == " ".join(text.split())
     page = (DOCS / "causes.md").read_text()
-    assert tuple(re.findall(r"^## (.+)$", page, re.MULTILINE)) == model.CAUSES
+    assert tuple(re.findall(r"^## (.+)$", page, re.MULTILINE)) == tuple(Cause)
 
 
 def shown(page: str, command: str) -> str:
@@ -208,7 +210,7 @@ def causes_in(module: Path, seen: set[Path]) -> set[str]:
     found = {
         node.value
         for node in ast.walk(tree)
-        if isinstance(node, ast.Constant) and node.value in CAUSES
+        if isinstance(node, ast.Constant) and node.value in tuple(Cause)
     }
     for node in ast.walk(tree):
         if not isinstance(node, ast.ImportFrom) or not node.level:

@@ -22,18 +22,22 @@ from typing import TYPE_CHECKING, Self, cast
 
 import pytest
 
-from service_precheck import engine, net
+from service_precheck.core.causes import Cause
+from service_precheck.core.verdict import Verdict, ready
 from service_precheck.engine import gate, prober
+from service_precheck.engine.state import Outcome, State
 from service_precheck.engine.workers import News, Workers
-from service_precheck.model import Verdict, ready
-from service_precheck.targets import TEXT, Option, Scheme, Target, schemes
+from service_precheck.system import clock
+from service_precheck.targets import schemes
 from service_precheck.targets.grammar import Group, parse_all
 from service_precheck.targets.security import ON_AUTH_REFUSED
+from service_precheck.targets.target import Option, Scheme, Target
+from service_precheck.targets.values import TEXT
 
 if TYPE_CHECKING:
     from service_precheck.net.stream import Attempt
 
-DOWN = Verdict("refused", "refused the connection")
+DOWN = Verdict(Cause.REFUSED, "refused the connection")
 UP = ready("accepts connections")
 Script = Callable[[float], Verdict]
 
@@ -43,7 +47,7 @@ class Call:
     """A call of a report's method: its time, and the state that the method received."""
 
     at: float
-    state: engine.State
+    state: State
 
 
 @dataclass
@@ -55,16 +59,16 @@ class Record:
     verbose: bool = True
     changes: list[Call] = field(default_factory=list)
     attempts: list[Call] = field(default_factory=list)
-    outcome: engine.Outcome | None = None
+    outcome: Outcome | None = None
 
     def begin(self, one: gate.Gate) -> None:
         """Do nothing."""
 
-    def changed(self, state: engine.State) -> None:
+    def changed(self, state: State) -> None:
         """Record the change."""
         self.changes.append(Call(self.sim.now - self.sim.begun, state))
 
-    def attempted(self, state: engine.State) -> None:
+    def attempted(self, state: State) -> None:
         """Record the attempt."""
         self.attempts.append(Call(self.sim.now - self.sim.begun, state))
 
@@ -74,7 +78,7 @@ class Record:
     def tick(self, now: float) -> None:
         """Do nothing."""
 
-    def end(self, outcome: engine.Outcome) -> None:
+    def end(self, outcome: Outcome) -> None:
         """Record the outcome."""
         self.outcome = outcome
 
@@ -126,7 +130,7 @@ class Simulation:
         )
 
     def __enter__(self) -> Self:
-        self._patched.setattr(net, "monotonic", lambda: self.now)
+        self._patched.setattr(clock, "monotonic", lambda: self.now)
         self._patched.setattr(schemes, "load", {"x": self._scheme, "w": self._watched}.get)
         self._patched.setattr(prober, "_draw", float)
         return self
@@ -168,12 +172,12 @@ class Simulation:
 
         self.at(moment, jump)
 
-    def run(self, *texts: str, **settings: object) -> engine.Outcome:
+    def run(self, *texts: str, **settings: object) -> Outcome:
         """Run a gate with these targets until it ends."""
         root = parse_all([(text, "") for text in texts])
         return self.run_tree(root, **settings)
 
-    def run_tree(self, root: Group, **settings: object) -> engine.Outcome:
+    def run_tree(self, root: Group, **settings: object) -> Outcome:
         """Run a gate with parsed targets until it ends."""
         self.gate = gate.Gate(
             root,

@@ -12,17 +12,19 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from service_precheck.engine import FAILED, OPEN, TIMED_OUT, prober
+from service_precheck.core.causes import Cause
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.engine import prober
 from service_precheck.engine.schedule import ceiling
+from service_precheck.engine.state import FAILED, OPEN, TIMED_OUT
 from service_precheck.engine.tree import Leaf
-from service_precheck.model import CAUSES, Verdict, ready
 from service_precheck.net.stream import Attempt
-from service_precheck.targets import NOBODY, Target
 from service_precheck.targets.grammar import leaves, parse
+from service_precheck.targets.target import NOBODY, Target
 from tests.engine.simulated import DOWN, UP, Record, Simulation
 
-FINAL = Verdict("failed", "can never become ready", final=True)
-NOWHERE = Verdict("resolver-timeout", "nobody answered")
+FINAL = Verdict(Cause.FAILED, "can never become ready", final=True)
+NOWHERE = Verdict(Cause.RESOLVER_TIMEOUT, "nobody answered")
 
 
 @pytest.fixture
@@ -106,7 +108,7 @@ def test_gate_stays_closed_if_a_ready_target_is_lost(sim: Simulation) -> None:
 def test_alternating_causes_are_reported_once(sim: Simulation) -> None:
     """A server may close one connection and refuse the next, for example behind a load balancer. The gate reports
     each cause once, not at every attempt. If a cause comes back after 30 s, it is news again."""
-    other = Verdict("closed-early", "closed the connection")
+    other = Verdict(Cause.CLOSED_EARLY, "closed the connection")
     sim.script("a", lambda t: (DOWN, other)[len(sim.probed["a"]) % 2] if t < 300 else other)
     sim.script("b", lambda t: DOWN if t < 100 or t > 200 else other)
     sim.run("x://a", "x://b", timeout=400.0)
@@ -137,7 +139,7 @@ def test_successes_are_consecutive(sim: Simulation) -> None:
     assert verdict.seen == "accepts connections, 1 of 3 successes in a row"
 
 
-@pytest.mark.parametrize("cause", CAUSES)
+@pytest.mark.parametrize("cause", Cause)
 def test_not_needs_proof(sim: Simulation, cause: str) -> None:
     """By default, only a missing name or address and a refused connection prove that a target is gone. All
     other causes, such as `starting`, leave `not(...)` waiting."""
@@ -148,7 +150,7 @@ def test_not_needs_proof(sim: Simulation, cause: str) -> None:
 
 def test_not_explains_that_its_member_may_still_be_there(sim: Simulation) -> None:
     """If a verdict proves neither that a is ready nor that it is gone, the text about `not(a)` says so."""
-    sim.returns("a", Verdict("starting", "is starting"))
+    sim.returns("a", Verdict(Cause.STARTING, "is starting"))
     (state,) = sim.run("not(x://a)", timeout=3.0).states
     assert state.cause == "starting"
     assert state.verdict is not None
@@ -369,7 +371,7 @@ def test_status_shows_whether_more_time_would_help(sim: Simulation) -> None:
 def test_refused_login_backs_off(sim: Simulation) -> None:
     """After refused logins, the gate doubles its delays from 1 s to 30 s, because servers lock accounts
     after too many failures."""
-    sim.returns("a", Verdict("auth-refused", "login refused"))
+    sim.returns("a", Verdict(Cause.AUTH_REFUSED, "login refused"))
     sim.run("x://a", timeout=130.0)
     assert sim.probed["a"] == pytest.approx([0, 1, 3, 7, 15, 31, 61, 91, 121, 129])
 
@@ -383,14 +385,14 @@ def test_a_note_announces_long_pauses(
     """The log shows hints only after 30 s, when the pauses are already long. A note follows the second refusal."""
     texts: list[str] = []
     monkeypatch.setattr(Record, "noted", lambda _self, _name, text: texts.append(text))
-    sim.returns("a", *[Verdict("auth-refused", "login refused")] * refusals, UP)
+    sim.returns("a", *[Verdict(Cause.AUTH_REFUSED, "login refused")] * refusals, UP)
     assert sim.run(f"x://a{option}").ready
     assert sum("add #interval=1s" in text for text in texts) == notes
 
 
 def test_retry_in_is_the_pause_after_a_refused_login(sim: Simulation) -> None:
     """The gate looks at the credential files every second, but that is not an attempt."""
-    sim.returns("a", *[Verdict("auth-refused", "login refused")] * 4, UP)
+    sim.returns("a", *[Verdict(Cause.AUTH_REFUSED, "login refused")] * 4, UP)
     sim.run("x://a")
     assert [call.state.retry_in for call in sim.record.attempts] == [1, 2, 4, 8, None]
 
@@ -407,14 +409,17 @@ def test_interval_limits_the_pause_after_a_refused_login(
     sim: Simulation, text: str, interval: float, times: list[int]
 ) -> None:
     """An interval also limits these pauses, but they last at least a second."""
-    sim.returns("a", *[Verdict("auth-refused", "login refused")] * 4, UP)
+    sim.returns("a", *[Verdict(Cause.AUTH_REFUSED, "login refused")] * 4, UP)
     assert sim.run(text, interval=interval).status == OPEN
     assert sim.probed["a"] == pytest.approx(times)
 
 
 @pytest.mark.parametrize(
     "down",
-    [Verdict("auth-refused", "login refused"), Verdict("no-reply", "silent", retry_after=15.0)],
+    [
+        Verdict(Cause.AUTH_REFUSED, "login refused"),
+        Verdict(Cause.NO_REPLY, "silent", retry_after=15.0),
+    ],
 )
 @pytest.mark.parametrize(
     ("text", "timeout"),
@@ -432,20 +437,20 @@ def test_last_attempt_before_a_deadline(
 
 def test_no_last_attempt_on_an_overloaded_server(sim: Simulation) -> None:
     """A deadline does not shorten the pause that an overloaded server requires."""
-    sim.returns("a", Verdict("overloaded", "busy", retry_after=60.0), UP)
+    sim.returns("a", Verdict(Cause.OVERLOADED, "busy", retry_after=60.0), UP)
     assert sim.run("x://a", timeout=30.0).status == TIMED_OUT
     assert sim.probed["a"] == [0.0]
 
 
 def test_refused_login_may_be_final(sim: Simulation) -> None:
     """With `on-auth-refused=fail`, the first refused login ends the gate, except with `--keep-waiting`."""
-    sim.returns("a", DOWN, Verdict("auth-refused", "login refused"))
+    sim.returns("a", DOWN, Verdict(Cause.AUTH_REFUSED, "login refused"))
     assert sim.run("x://a#on-auth-refused=fail", timeout=60.0).status == FAILED
     assert len(sim.probed["a"]) == 2
-    sim.returns("a", Verdict("auth-refused", "login refused"), UP)
+    sim.returns("a", Verdict(Cause.AUTH_REFUSED, "login refused"), UP)
     text = "x://a#on-auth-refused=fail"
     assert sim.run(text, timeout=60.0, keep_waiting=True).status == OPEN
-    sim.returns("a", Verdict("auth-refused", "login refused"), UP)
+    sim.returns("a", Verdict(Cause.AUTH_REFUSED, "login refused"), UP)
     assert sim.run("x://a#on-auth-refused=wait", timeout=60.0).status == OPEN
 
 
@@ -454,7 +459,7 @@ def test_new_credentials_are_tried_soon(sim: Simulation, tmp_path: Path) -> None
     refuses them too, the delays start at one second again."""
     secret = tmp_path / "password"
     secret.write_text("old")
-    sim.returns("a", Verdict("auth-refused", "login refused"))
+    sim.returns("a", Verdict(Cause.AUTH_REFUSED, "login refused"))
     sim.at(40.0, lambda: secret.write_text("another"))
     sim.run(f"x://a#password-file={secret}", timeout=50.0)
     assert sim.probed["a"] == pytest.approx([0, 1, 3, 7, 15, 31, 40, 41, 43, 47, 49], abs=1.0)
@@ -491,7 +496,7 @@ def test_credentials_that_change_during_an_attempt(sim: Simulation, tmp_path: Pa
     secret = tmp_path / "password"
     secret.write_text("old")
     sim.takes = 0.5
-    sim.returns("a", *[Verdict("auth-refused", "login refused")] * 6)
+    sim.returns("a", *[Verdict(Cause.AUTH_REFUSED, "login refused")] * 6)
     sim.at(9.2, lambda: secret.write_text("another"))
     sim.run(f"x://a#password-file={secret}", timeout=12.0)
     # Attempts end at 0.5, 2, 4.5 and 9 s. Without the change, the next one would come much later.
@@ -504,8 +509,8 @@ def test_retry_after_is_respected(sim: Simulation) -> None:
     """If a verdict says when to retry, the gate waits that long."""
     sim.returns(
         "a",
-        Verdict("overloaded", "busy", retry_after=7.5),
-        Verdict("overloaded", "busy", retry_after=9.0),
+        Verdict(Cause.OVERLOADED, "busy", retry_after=7.5),
+        Verdict(Cause.OVERLOADED, "busy", retry_after=9.0),
         UP,
     )
     assert sim.run("x://a").status == OPEN
@@ -516,7 +521,9 @@ def test_shortest_delay_depends_on_whether_the_server_was_reached() -> None:
     """The gate retries soon after a refused connection, which costs the server nothing. It waits longer
     after other attempts."""
     with Simulation(floor=1.0) as sim:
-        sim.returns("a", DOWN, DOWN, Verdict("starting", "soon"), Verdict("starting", "soon"), UP)
+        sim.returns(
+            "a", DOWN, DOWN, Verdict(Cause.STARTING, "soon"), Verdict(Cause.STARTING, "soon"), UP
+        )
         assert sim.run("x://a").status == OPEN
         assert sim.probed["a"] == pytest.approx([0.0, 0.025, 0.05, 1.05, 2.05])
 
@@ -682,7 +689,7 @@ def test_probe_must_return_a_verdict(sim: Simulation) -> None:
 def test_defect_after_a_refused_login(sim: Simulation) -> None:
     """If a probe returns nothing after a refused login, this is a defect, and the gate retries on its normal
     schedule (fault 46d)."""
-    refused = Verdict("auth-refused", "login refused")
+    refused = Verdict(Cause.AUTH_REFUSED, "login refused")
     sim.script("a", lambda t: refused if t < 0.5 else None)  # type: ignore[arg-type, return-value]
     assert sim.run("x://a", timeout=20.0).status == TIMED_OUT
     assert causes(sim, "x://a") == ["auth-refused", "local"]

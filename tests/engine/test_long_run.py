@@ -9,9 +9,10 @@ from contextlib import ExitStack
 
 import pytest
 
-from service_precheck.engine import TIMED_OUT
-from service_precheck.errors import NotReady
-from service_precheck.model import Verdict
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady
+from service_precheck.core.verdict import Verdict
+from service_precheck.engine.state import TIMED_OUT
 from tests.bed.names import ScriptedDNS
 from tests.bed.pages import ScriptedHTTP, page
 from tests.bed.process import SOURCE
@@ -25,7 +26,7 @@ DAY = 86_400.0
 SCRIPT = f"""
 import os, sys
 sys.path.insert(0, {str(SOURCE)!r})
-from service_precheck import net
+from service_precheck.system import threads
 from service_precheck.engine import prober, schedule
 from service_precheck.engine.gate import Gate, Settings
 from service_precheck.report.plain import Plain
@@ -47,7 +48,7 @@ class Report(Plain):
                 self._gate.cancel()
 
 prober.SHARE = schedule.LEAST = 0.0
-net.tune_interpreter()
+threads.tune_interpreter()
 root = parse_all([(text, "") for text in sys.argv[1:]], {{}})
 Gate(root, Settings(interval=0.001), Report(2, False, True)).run()
 """
@@ -88,9 +89,10 @@ class Nothing(list[float]):
 @pytest.mark.timeout(300)
 def test_half_a_year() -> None:
     """In 180 simulated days of all kinds of verdicts, the engine keeps no more objects than on the first."""
-    refused = Verdict("auth-refused", "login refused")
+    refused = Verdict(Cause.AUTH_REFUSED, "login refused")
     ends = [
-        NotReady(Verdict("refused", "the API server refused", inconclusive=True)) for _ in range(60)
+        NotReady(Verdict(Cause.REFUSED, "the API server refused", inconclusive=True))
+        for _ in range(60)
     ]
     with Simulation(takes=0.01) as sim:
         sim.record = Quiet(sim, verbose=False)

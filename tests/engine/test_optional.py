@@ -6,14 +6,15 @@ from collections.abc import Iterator
 
 import pytest
 
-from service_precheck.engine import FAILED, OPEN, TIMED_OUT, blocking, unready_optional
+from service_precheck.core.causes import Cause
+from service_precheck.core.verdict import Verdict
 from service_precheck.engine.gate import OPTIONAL_GRACE
-from service_precheck.model import Verdict
+from service_precheck.engine.state import FAILED, OPEN, TIMED_OUT, blocking, unready_optional
 from service_precheck.net.stream import SETTLE
 from service_precheck.report.words import sentence
 from tests.engine.simulated import DOWN, UP, Simulation
 
-FINAL = Verdict("failed", "can never become ready", final=True)
+FINAL = Verdict(Cause.FAILED, "can never become ready", final=True)
 
 
 @pytest.fixture

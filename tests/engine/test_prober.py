@@ -7,9 +7,10 @@ from typing import TYPE_CHECKING, cast
 
 import pytest
 
+from service_precheck.core.causes import Cause
+from service_precheck.core.verdict import Verdict
 from service_precheck.engine.prober import FOREVER, Prober
 from service_precheck.engine.tree import Tree
-from service_precheck.model import Verdict
 from service_precheck.targets.grammar import parse_all
 from tests.engine.simulated import DOWN, UP, Simulation
 
@@ -54,13 +55,13 @@ def test_pause_replaces_the_schedule(sim: Simulation) -> None:
 
 def test_server_can_demand_a_longer_pause(sim: Simulation) -> None:
     """The prober waits longer if the server's reply requires it."""
-    sim.returns("a", Verdict("overloaded", "too many requests", retry_after=25.0), UP)
+    sim.returns("a", Verdict(Cause.OVERLOADED, "too many requests", retry_after=25.0), UP)
     assert verdicts(sim, "x://a", 10.0, 40.0) == [(0.0, False), (25.0, True), (35.0, True)]
 
 
 def test_refused_logins_keep_their_own_pauses(sim: Simulation) -> None:
     """After refused logins, the pauses grow whatever `pause` is, because servers lock accounts."""
-    sim.returns("a", Verdict("auth-refused", "login refused"))
+    sim.returns("a", Verdict(Cause.AUTH_REFUSED, "login refused"))
     times = [at for at, _ in verdicts(sim, "x://a", 0.5, 20.0)]
     assert times == [0.0, 1.0, 3.0, 7.0, 15.0]
 

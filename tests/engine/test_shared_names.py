@@ -7,14 +7,15 @@ from typing import cast
 
 import pytest
 
-from service_precheck import net
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.core.verdict import Verdict, ready
 from service_precheck.engine import prober, schedule
-from service_precheck.errors import blocked
-from service_precheck.model import Verdict, ready
 from service_precheck.net.dns import message
 from service_precheck.net.dns.message import Answer
 from service_precheck.net.stream import Attempt
-from service_precheck.targets import Target
+from service_precheck.system import clock
+from service_precheck.targets.target import Target
 from tests.engine.simulated import Simulation
 from tests.net.dns.simulated import ROUND_TRIP, Clock, Zone, denial, found, make_resolver
 
@@ -50,7 +51,7 @@ class Names(Simulation):
 def wait(monkeypatch: pytest.MonkeyPatch, appears: float, seed: int, *targets: str) -> Names:
     """Run a gate with random delays until it opens."""
     with Names(appears) as sim:
-        monkeypatch.setattr(net, "sleep", sim.sleep)
+        monkeypatch.setattr(clock, "sleep", sim.sleep)
         monkeypatch.setattr(prober, "_draw", random.Random(seed).random)
         assert sim.run(*targets).ready
     return sim
@@ -81,9 +82,9 @@ def test_only_a_new_look_up_proves_that_a_target_is_gone() -> None:
             may = [attempt.reuses_addresses, attempt.since <= self.now]
             assert allowed.setdefault(target.host, may) == may
             if self.now - self.begun < 1:
-                raise blocked("overloaded", "busy")
+                raise blocked(Cause.OVERLOADED, "busy")
             if target.host == "gone":
-                raise blocked("refused", "refused the connection")
+                raise blocked(Cause.REFUSED, "refused the connection")
             return ready("accepts connections")
 
     with Fields() as sim:

@@ -7,17 +7,18 @@ from collections.abc import Iterator
 
 import pytest
 
-from service_precheck import net
-from service_precheck.engine import FAILED, OPEN, TIMED_OUT
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.verdict import Verdict
+from service_precheck.engine.state import FAILED, OPEN, TIMED_OUT
 from service_precheck.engine.workers import MOST_WATCHES, News, Workers
-from service_precheck.errors import NotReady, blocked
-from service_precheck.model import Verdict
+from service_precheck.system import threads
 from tests.engine.simulated import DOWN, UP, Simulation
 
-AWAY = NotReady(Verdict("refused", "the API server refused", inconclusive=True))
-FINAL = Verdict("failed", "can never become ready", final=True)
+AWAY = NotReady(Verdict(Cause.REFUSED, "the API server refused", inconclusive=True))
+FINAL = Verdict(Cause.FAILED, "can never become ready", final=True)
 COMPLETE = Verdict(None, "is complete", final=True)
-DELETED = Verdict("missing-object", "there is none")
+DELETED = Verdict(Cause.MISSING_OBJECT, "there is none")
 
 
 @pytest.fixture
@@ -68,7 +69,7 @@ def test_broken_watch_starts_again_on_the_schedule(sim: Simulation) -> None:
 
 def test_watch_starts_again_after_a_refused_login(sim: Simulation) -> None:
     """After a refused login, the next attempt is a watch, too, so that it costs no extra request (fault 49)."""
-    refused = NotReady(Verdict("auth-refused", "login refused"))
+    refused = NotReady(Verdict(Cause.AUTH_REFUSED, "login refused"))
     sim.reports("a", (0.0, DOWN), (10.0, refused), (30.0, UP))
     assert sim.run("w://a").waited == 30.0
     assert sim.watched == {"a": [0.0, 11.0]}
@@ -88,14 +89,17 @@ def test_stale_verdict_does_not_prove_that_a_target_is_gone(sim: Simulation) -> 
     """If the API server is unavailable, nobody knows whether the object is gone. So `not(...)` is not
     ready."""
     sim.reports(
-        "a", (0.0, UP), (5.0, AWAY), (5.0, Verdict("refused", "no API server", inconclusive=True))
+        "a",
+        (0.0, UP),
+        (5.0, AWAY),
+        (5.0, Verdict(Cause.REFUSED, "no API server", inconclusive=True)),
     )
     assert sim.run("not(w://a)", timeout=60).status == TIMED_OUT
 
 
 def test_watch_reports_that_a_target_is_gone(sim: Simulation) -> None:
     """`not(...)` becomes ready when the watch reports that the object is gone."""
-    sim.reports("a", (0.0, UP), (5.0, Verdict("missing-object", "there is none")))
+    sim.reports("a", (0.0, UP), (5.0, Verdict(Cause.MISSING_OBJECT, "there is none")))
     assert sim.run("not(w://a)").waited == 5.0
 
 
@@ -146,7 +150,7 @@ def test_watch_continues_after_a_complete_job(sim: Simulation) -> None:
 
 def test_new_job_with_the_same_name_counts(sim: Simulation) -> None:
     """If somebody replaces a complete job with a new one, the gate waits until the new one is complete."""
-    running = Verdict("not-ready", "is running")
+    running = Verdict(Cause.NOT_READY, "is running")
     sim.reports("job", (0.0, COMPLETE), (10.0, DELETED), (11.0, running), (50.0, COMPLETE))
     sim.up("db", 30.0)
     assert sim.run("w://job", "x://db").waited == 50.0
@@ -209,7 +213,7 @@ def test_watch_returns_verdicts_until_it_ends() -> None:
         report("first")
         go_on.wait(10)
         report("second")
-        raise blocked("refused", "no")
+        raise blocked(Cause.REFUSED, "no")
 
     def next_result() -> tuple[object, object]:
         while (done := workers.take(5.0)) is None:
@@ -237,7 +241,7 @@ def test_number_of_watches_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
     ends, another one can start."""
     workers = Workers()
     started: list[object] = []
-    monkeypatch.setattr(net, "spawn", lambda run, _: started.append(run))
+    monkeypatch.setattr(threads, "spawn", lambda run, _: started.append(run))
     assert all(workers.watch(n, lambda _: 0) for n in range(MOST_WATCHES))
     assert not workers.watch("one more", lambda _: 0)
     first = started[0]
@@ -249,5 +253,5 @@ def test_number_of_watches_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
     def no_thread(run: object, name: str) -> None:
         raise RuntimeError("can't start new thread")
 
-    monkeypatch.setattr(net, "spawn", no_thread)
+    monkeypatch.setattr(threads, "spawn", no_thread)
     assert not Workers().watch("none", lambda _: 0)

@@ -12,8 +12,8 @@ from collections.abc import Callable
 
 import pytest
 
-from service_precheck import net
 from service_precheck.engine.workers import Workers
+from service_precheck.system import threads
 from tests.bed.process import own_threads
 
 
@@ -36,7 +36,7 @@ def test_result_of_a_background_thread() -> None:
     """`get` raises TimeoutError when its timeout has passed, and not earlier. A later call returns the
     result."""
     gate = threading.Event()
-    result = net.background(lambda: gate.wait(30), "test")
+    result = threads.background(lambda: gate.wait(30), "test")
     began = time.monotonic()
     with pytest.raises(TimeoutError):
         result.get(0.05)
@@ -113,9 +113,9 @@ def test_many_stuck_jobs_start_within_a_few_checks() -> None:
 
     for number in range(100):
         workers.submit(number, work)
-    for threads in (1, 2, 4, 8, 16, 32, 64):
-        until(lambda least=threads: len(begun) >= least)  # type: ignore[misc]
-        assert len(begun) == threads
+    for count in (1, 2, 4, 8, 16, 32, 64):
+        until(lambda least=count: len(begun) >= least)  # type: ignore[misc]
+        assert len(begun) == count
         # The first call notices that threads have taken jobs, and the second one that they are stuck.
         assert (workers.take(1.0), workers.take(1.0)) == (None, None)
     until(lambda: len(begun) == 100)
@@ -128,7 +128,7 @@ def test_thread_that_starts_slowly_is_not_stuck(monkeypatch: pytest.MonkeyPatch)
     """On a busy machine, a new thread can wait for the CPU. Its job gets no second thread."""
     monkeypatch.setattr("service_precheck.engine.workers.SLOWEST_START", 30.0)
     spawned: list[Callable[[], None]] = []
-    monkeypatch.setattr(net, "spawn", lambda function, _: spawned.append(function))
+    monkeypatch.setattr(threads, "spawn", lambda function, _: spawned.append(function))
     workers = Workers()
     workers.submit("token", lambda: 1)
     assert [workers.take(1.0) for _ in range(10)] == [None] * 10
@@ -139,7 +139,7 @@ def test_thread_that_never_starts_is_replaced(monkeypatch: pytest.MonkeyPatch) -
     """Without memory, a thread can end before it takes a job. Then another thread does the job."""
     workers = Workers()
     with monkeypatch.context() as patch:
-        patch.setattr(net, "spawn", lambda *_: None)
+        patch.setattr(threads, "spawn", lambda *_: None)
         workers.submit("token", lambda: 1)
     assert next_result(workers) == ("token", 1)
     workers.close()
@@ -173,7 +173,7 @@ def test_caller_works_if_no_thread_can_start(monkeypatch: pytest.MonkeyPatch) ->
     def none_left(*_: object) -> None:
         raise RuntimeError("can't start new thread")
 
-    monkeypatch.setattr(net, "spawn", none_left)
+    monkeypatch.setattr(threads, "spawn", none_left)
     workers = Workers()
     for number in range(3):
         workers.submit(number, threading.get_ident)

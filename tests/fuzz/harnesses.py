@@ -14,10 +14,11 @@ from dataclasses import dataclass
 from random import Random
 from unittest import mock
 
-from service_precheck.errors import NotReady, OperatorError
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import discovery, kubeconfig
 from service_precheck.kubernetes.selector import check_selector
-from service_precheck.model import CAUSES, Verdict
 from service_precheck.net import json
 from service_precheck.net.dns import config, message
 from service_precheck.net.dns.config import Files
@@ -25,8 +26,10 @@ from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.json_rules import Rule, shown
 from service_precheck.net.stream import Attempt, Shared
 from service_precheck.net.tls import TlsClient
-from service_precheck.targets import Target, Wrong, grammar, read_duration, schemes, write_duration
+from service_precheck.targets import grammar, schemes
 from service_precheck.targets.groups import leaves
+from service_precheck.targets.target import Target
+from service_precheck.targets.values import Wrong, read_duration, write_duration
 from tests.bed.facts import protocol_of
 from tests.bed.memory import CLOSE, HANG, NEXT_CONNECTION, NEXT_REPLY, ask_in_memory, script_of
 from tests.bed.mutation import mutate
@@ -49,7 +52,7 @@ class Harness:
 def check(verdict: Verdict, secrets: Iterable[str]) -> None:
     """Check what is true for every verdict, whatever the server sent."""
     text = f"{verdict.seen} {verdict.hint}"
-    assert verdict.cause is None or verdict.cause in CAUSES
+    assert verdict.cause is None or verdict.cause in tuple(Cause)
     assert text.isprintable()
     assert len(text) < 4000
     assert DEFECT not in text

@@ -12,8 +12,8 @@ from random import Random
 
 import pytest
 
-from service_precheck import net
-from service_precheck.model import Verdict
+from service_precheck.core.verdict import Verdict
+from service_precheck.system import threads
 from tests.bed.facts import Lie
 from tests.bed.memory import CLOSE, NEXT_CONNECTION, NEXT_REPLY
 from tests.bed.recording import Recording, all_recordings
@@ -35,7 +35,7 @@ RECORDED = [one for one in all_recordings() if not one.name.endswith("-tls")]
 @pytest.fixture
 def run() -> Iterator[Run]:
     """Return a function that runs another function in a thread whose stack is as small as in the gate."""
-    before = threading.stack_size(net.STACK)
+    before = threading.stack_size(threads.STACK)
 
     def run(function: Callable[[], object]) -> None:
         errors: list[BaseException] = []

@@ -14,13 +14,13 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck import net
+from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import discovery, plugin
-from service_precheck.model import Verdict
 from service_precheck.net.stream import Attempt, Shared
 from service_precheck.protocols.kube import probe
-from service_precheck.targets import Target
+from service_precheck.system import clock
 from service_precheck.targets.grammar import parse
+from service_precheck.targets.target import Target
 from tests.bed.tls import Authority
 from tests.kubernetes.objects import Object
 
@@ -172,7 +172,7 @@ def watching(text: str, timeout: float = 5.0) -> Iterator[Verdict]:
     target = parse(text)
     assert isinstance(target, Target)
     assert target.scheme.watch is not None
-    return target.scheme.watch(target, Attempt(net.monotonic() + timeout, Shared()))
+    return target.scheme.watch(target, Attempt(clock.monotonic() + timeout, Shared()))
 
 
 @pytest.fixture(autouse=True)

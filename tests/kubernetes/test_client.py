@@ -8,12 +8,12 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from service_precheck import net
-from service_precheck.errors import NotReady
+from service_precheck.core.errors import NotReady
+from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import client, list_reader
 from service_precheck.kubernetes.access import Access
-from service_precheck.model import Verdict
 from service_precheck.net.stream import Attempt, Shared
+from service_precheck.system import clock
 from tests.bed.asking import Ask
 from tests.bed.sockets import Server, answer, close, hang
 from tests.kubernetes.scripted import (
@@ -151,7 +151,7 @@ def test_client_does_not_reuse_a_closed_connection(head: bytes, tmp_path: Path) 
     for code, result in ((b"200", "{}"), (b"404", "missing-object")):
         with Server(answer(b"\r\n\r\n", reply.replace(b"200", code), then=close)) as server:
             access = Access("127.0.0.1", server.port, "", None, lambda _: "")
-            with client.Client(access, Attempt(net.monotonic() + 30, Shared())) as api:
+            with client.Client(access, Attempt(clock.monotonic() + 30, Shared())) as api:
                 for _ in range(2):
                     try:
                         seen = str(api.get("/apis"))

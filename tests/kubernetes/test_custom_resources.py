@@ -11,10 +11,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from service_precheck import Monitor
+from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes.kinds import Kind
 from service_precheck.kubernetes.operators import KINDS
 from service_precheck.kubernetes.rules import judge
-from service_precheck.model import Verdict
 from tests.bed.asking import Ask
 from tests.bed.process import Gate
 from tests.kubernetes.objects import READY, Object, condition

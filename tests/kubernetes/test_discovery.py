@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.errors import NotReady
+from service_precheck.core.errors import NotReady
 from service_precheck.kubernetes import client, discovery
 from service_precheck.kubernetes.access import Access
 from service_precheck.net.stream import Attempt, Shared

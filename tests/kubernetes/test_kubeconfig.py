@@ -15,10 +15,10 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from service_precheck import net
-from service_precheck.errors import NotReady
+from service_precheck.core.errors import NotReady
 from service_precheck.kubernetes import locate
 from service_precheck.net.stream import Attempt, Shared
+from service_precheck.system import clock
 from tests.bed.asking import Ask
 from tests.bed.tls import Authority
 from tests.kubernetes.objects import Object
@@ -485,7 +485,7 @@ def test_any_kubeconfig_gives_access_or_a_verdict(tmp_path: Path, text: str | by
     path = tmp_path / "config"
     path.write_bytes(text if isinstance(text, bytes) else text.encode())
     with contextlib.suppress(NotReady):
-        attempt = Attempt(net.monotonic() + 5, Shared())
+        attempt = Attempt(clock.monotonic() + 5, Shared())
         with locate.locate(attempt, str(path)) as access:
             access.token(None)
     assert not in_memory()

@@ -11,7 +11,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.errors import NotReady
+from service_precheck.core.errors import NotReady
 from service_precheck.kubernetes.list_reader import ListReader
 from service_precheck.kubernetes.long_texts import LONGEST, shortened
 from tests.kubernetes.objects import ANY_OBJECT, Object

@@ -14,8 +14,9 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck import library, signals
+from service_precheck import library
 from service_precheck.kubernetes import plugin
+from service_precheck.system import signals
 from tests.bed.asking import Ask
 from tests.bed.process import TOOLBOX, Gate
 from tests.bed.sockets import Server, say

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 from hypothesis import given, settings
 
+from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import rules
 from service_precheck.kubernetes.kinds import Kind, built_in, names
-from service_precheck.model import Verdict
 from tests.kubernetes.objects import (
     ANY_OBJECT,
     READY_OBJECTS,

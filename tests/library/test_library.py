@@ -27,19 +27,21 @@ from service_precheck import (
     PrecheckError,
     WaitTimeout,
     check,
-    net,
     wait,
     wait_async,
 )
-from service_precheck.model import Verdict
-from service_precheck.targets import Scheme, schemes
+from service_precheck.core.causes import Cause
+from service_precheck.core.verdict import Verdict
+from service_precheck.system import threads
+from service_precheck.targets import schemes
 from service_precheck.targets.grammar import parse
+from service_precheck.targets.target import Scheme
 from tests.bed.process import SOURCE, own_threads
 from tests.bed.sockets import Full, Server, hang
 
 if TYPE_CHECKING:
     from service_precheck.net.stream import Attempt
-    from service_precheck.targets import Target
+    from service_precheck.targets.target import Target
     from tests.bed.fixtures import Enter
 
 LIMIT = 30.0
@@ -102,7 +104,7 @@ def test_failed_dependency_ends_the_wait(
     the time limit ends the wait."""
 
     def probe(_target: Target, _attempt: Attempt) -> Verdict:
-        return Verdict("failed", "the job failed", "look at its log", final=True)
+        return Verdict(Cause.FAILED, "the job failed", "look at its log", final=True)
 
     job = Scheme("job", "path", probe, proves="", not_proves="", example="")
     load = schemes.load
@@ -227,7 +229,7 @@ def test_wait_changes_no_settings_of_the_process(
     not change them for a moment either, because another thread could then restore the wrong value."""
     server = enter(Server(hang))
     during = []
-    start = net.start_thread
+    start = threads.start_thread
 
     def start_thread(*arguments: Any) -> int:  # noqa: ANN401 the arguments of the real function
         during.append(settings())
@@ -239,7 +241,7 @@ def test_wait_changes_no_settings_of_the_process(
         return *handlers, threading.stack_size(), sys.getswitchinterval()
 
     before = settings()
-    monkeypatch.setattr(net, "start_thread", start_thread)
+    monkeypatch.setattr(threads, "start_thread", start_thread)
     wait(server.address, timeout=LIMIT)
     assert set(during) == {before}
     assert settings() == before

@@ -19,7 +19,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from service_precheck.engine import State
+from service_precheck.engine.state import State
 from service_precheck.monitor import board as module
 from service_precheck.monitor import family
 from service_precheck.monitor.board import PROBES, Board

@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck import Monitor, OperatorError
+from service_precheck.core.causes import Cause
 from service_precheck.monitor import checks
 from service_precheck.monitor.checks import Checks
 from service_precheck.monitor.health import DOWN, UP
@@ -57,7 +58,7 @@ def ends() -> None:
 
 
 def explains() -> None:
-    raise blocked("starting", "the model is loading", "wait a minute")
+    raise blocked(Cause.STARTING, "the model is loading", "wait a minute")
 
 
 def test_what_a_check_returns_and_raises() -> None:

@@ -15,7 +15,12 @@ from tests.monitor.running import until
 from tests.process.test_limits import PYTHON
 from tests.process.test_wakeups import sleeps
 
-COMMAND = [PYTHON, "-IS", "-c", START.format(path=str(SOURCE), name="precheck", module="toolbox")]
+COMMAND = [
+    PYTHON,
+    "-IS",
+    "-c",
+    START.format(path=str(SOURCE), name="precheck", module="cli.precheck"),
+]
 KIB_PER_MIB = 1024
 
 

@@ -171,7 +171,7 @@ def test_first_read(
     monkeypatch: pytest.MonkeyPatch, read: Callable[[Monitor], object], result: object
 ) -> None:
     """Without `serve` or `wait`, the first read starts the monitor, and already returns a result."""
-    monkeypatch.setattr("service_precheck.monitor.FIRST_READ", 30)
+    monkeypatch.setattr("service_precheck.monitor.api.FIRST_READ", 30)
     with closing(Monitor(TARGET)) as health:
         # prometheus_client does this when the application registers the monitor.
         list(health.collect())
@@ -183,7 +183,7 @@ def test_first_read(
 
 def test_first_read_of_a_silent_dependency(monkeypatch: pytest.MonkeyPatch) -> None:
     """The first read does not wait for the end of a probe that hangs."""
-    monkeypatch.setattr("service_precheck.monitor.FIRST_READ", 0.05)
+    monkeypatch.setattr("service_precheck.monitor.api.FIRST_READ", 0.05)
     with Occupant() as silent, closing(Monitor(f"http://{silent.address}/#name=api")) as health:
         assert health["api"] is None
 
@@ -545,7 +545,7 @@ def test_port_that_never_opens(
 ) -> None:
     """The log reports a wrong `app=`, but not while `wait` may block the start. `wait` ignores this port."""
     monkeypatch.setattr("service_precheck.monitor.app.GRACE", 0.05)
-    monkeypatch.setattr("service_precheck.monitor.CATCH_UP", 600)
+    monkeypatch.setattr("service_precheck.monitor.api.CATCH_UP", 600)
     flag = tmp_path / "flag"
     with closing(Monitor(f"file://{flag}#name=db", every=0.1)) as health:
         health.serve(free_port(), app=":1")

@@ -18,9 +18,10 @@ from prometheus_client import CollectorRegistry
 from prometheus_client.openmetrics.parser import text_string_to_metric_families as openmetrics
 from prometheus_client.parser import text_string_to_metric_families as text_format
 
-from service_precheck.engine import State
-from service_precheck.model import Verdict
-from service_precheck.monitor import Monitor
+from service_precheck.core.causes import Cause
+from service_precheck.core.verdict import Verdict
+from service_precheck.engine.state import State
+from service_precheck.monitor.api import Monitor
 from service_precheck.monitor.health import (
     CONDITIONS,
     DOUBTFUL,
@@ -157,7 +158,7 @@ def test_schema_of_healthz() -> None:
 
 def test_two_dependencies_with_one_name() -> None:
     """If two dependencies have the same name, both appear."""
-    twin = State("db", "db:5432#name=db", ready=False, verdict=Verdict("refused", "no"))
+    twin = State("db", "db:5432#name=db", ready=False, verdict=Verdict(Cause.REFUSED, "no"))
     known = Health((DEPENDENCIES[0], Dependency(twin, DOWN)), True)
     assert set(json.loads("".join(document(known)))["checks"]) == {"db", "db:5432#name=db"}
 

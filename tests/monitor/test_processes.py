@@ -279,10 +279,11 @@ signal.sigwait([signal.SIGUSR1])
 
 FORK_DURING_AN_IMPORT = """
 import os, sys
-from service_precheck import Monitor, net
+from service_precheck import Monitor
+from service_precheck.system import clock, threads
 
 Monitor("127.0.0.1:1").start()
-net.spawn(lambda: __import__("slow"), "test")
+threads.spawn(lambda: __import__("slow"), "test")
 while "slow" not in sys.modules:
     pass
 if os.fork() == 0:
@@ -351,7 +352,8 @@ def test_the_log_does_not_steal_the_main_thread() -> None:
 
 FORK_WITHOUT_THREADS = """
 import os, signal, time
-from service_precheck import Monitor, net
+from service_precheck import Monitor
+from service_precheck.system import clock, threads
 
 def fail(*_):
     raise RuntimeError("can't start new thread")
@@ -361,11 +363,11 @@ def probes():
 
 health = Monitor("127.0.0.1:1#name=db", every=0.1)
 health.start()
-start_thread, net.start_thread = net.start_thread, fail
+start_thread, threads.start_thread = threads.start_thread, fail
 child = os.fork()
 if child == 0:
     signal.pause()
-net.start_thread = start_thread
+threads.start_thread = start_thread
 health.close()
 health.start()
 before, until = probes(), time.monotonic() + 10
@@ -386,7 +388,8 @@ def test_fork_without_threads() -> None:
 
 FORKS_DURING_TLS = """
 import os, signal, ssl, sys
-from service_precheck import Monitor, net
+from service_precheck import Monitor
+from service_precheck.system import clock, threads
 from service_precheck.net import tls
 
 Monitor("127.0.0.1:1").start()
@@ -394,12 +397,12 @@ Monitor("127.0.0.1:1").start()
 def read() -> None:
     while True:
         tls._read(tls.Settings())
-        net.sleep(0.01)
+        clock.sleep(0.01)
 
-net.spawn(read, "test")
+threads.spawn(read, "test")
 children = []
 for _ in range(20):
-    net.sleep(0.01)
+    clock.sleep(0.01)
     children.append(os.fork())
     if children[-1] == 0:
         signal.alarm(10)

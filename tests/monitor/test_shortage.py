@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import os
 import socket
 from collections.abc import Callable
 from pathlib import Path
@@ -10,9 +11,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from service_precheck import net
 from service_precheck.monitor.checks import Checks
 from service_precheck.monitor.health import DOWN, UNKNOWN, UP
+from service_precheck.net import sockets
+from service_precheck.system import threads
 from tests.bed.pages import ScriptedHTTP
 from tests.monitor.running import Running, until
 
@@ -48,7 +50,7 @@ def test_on_this_machine(tmp_path: Path, target: str, call: str, code: int, cond
             pytest.MonkeyPatch.context() as patch,
         ):
             running.wait_for(UP)
-            owner = net.os if call.startswith("os.") else net
+            owner = os if call.startswith("os.") else sockets
             patch.setattr(owner, call.removeprefix("os."), Mock(side_effect=OSError(code, "")))
             assert outcome(running) == condition
 
@@ -60,7 +62,7 @@ def test_behind_a_proxy(monkeypatch: pytest.MonkeyPatch) -> None:
         with Running(f"http://web.invalid/#proxy=http://{proxy.host}:{proxy.port}") as running:
             running.wait_for(UP)
             monkeypatch.setattr(
-                net, "start_connecting", Mock(side_effect=OSError(errno.EMFILE, ""))
+                sockets, "start_connecting", Mock(side_effect=OSError(errno.EMFILE, ""))
             )
             assert outcome(running) == UNKNOWN
 
@@ -102,6 +104,6 @@ def test_own_check(
     with Running(root=checks.root()) as running:
         running.wait_for(UP)
         if not has_threads:
-            monkeypatch.setattr(net, "spawn", Mock(side_effect=RuntimeError))
+            monkeypatch.setattr(threads, "spawn", Mock(side_effect=RuntimeError))
         errors.append(error())
         assert outcome(running) == condition

@@ -14,9 +14,10 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck import net
-from service_precheck.engine import State, prober
-from service_precheck.model import Verdict, ready
+from service_precheck.core.causes import Cause
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.engine import prober
+from service_precheck.engine.state import State
 from service_precheck.monitor import watcher
 from service_precheck.monitor.health import (
     DOUBTFUL,
@@ -29,8 +30,10 @@ from service_precheck.monitor.health import (
     Health,
 )
 from service_precheck.monitor.watcher import Listener, Watcher
-from service_precheck.targets import Scheme, schemes
+from service_precheck.system import threads
+from service_precheck.targets import schemes
 from service_precheck.targets.grammar import parse_all
+from service_precheck.targets.target import Scheme
 from tests.bed.sockets import Server, hang
 from tests.engine.simulated import DOWN as REFUSED
 from tests.engine.simulated import UP as ACCEPTED
@@ -96,9 +99,9 @@ def fails_at(*probes: int, of: int = 1 << 30) -> Callable[[float], Verdict]:
 @pytest.mark.parametrize(
     "verdict",
     [
-        Verdict("overloaded", "too many requests", retry_after=300.0),
-        Verdict("name-not-found", "no such name", retry_after=60.0),
-        Verdict("auth-refused", "login refused"),
+        Verdict(Cause.OVERLOADED, "too many requests", retry_after=300.0),
+        Verdict(Cause.NAME_NOT_FOUND, "no such name", retry_after=60.0),
+        Verdict(Cause.AUTH_REFUSED, "login refused"),
     ],
     ids=lambda verdict: verdict.cause,
 )
@@ -115,7 +118,7 @@ def test_no_pause_is_longer_than_the_interval(
 
 def test_unfinished_logins_keep_their_pause_once_the_dependency_is_down(sim: Simulation) -> None:
     """MySQL blocks an address after too many unfinished logins. This would also lock out the application."""
-    sim.returns("a", ACCEPTED, Verdict("no-reply", "silent", retry_after=60.0))
+    sim.returns("a", ACCEPTED, Verdict(Cause.NO_REPLY, "silent", retry_after=60.0))
     Watched(sim, "x://a").run(160.0)
     assert sim.probed["a"] == pytest.approx([0, 10, 20, 30, 90, 150])
 
@@ -168,7 +171,7 @@ def test_three_failures_in_a_row(sim: Simulation) -> None:
 
 def test_new_cause_during_an_outage(sim: Simulation) -> None:
     """The watcher reports each cause once per outage, so causes that alternate do not fill the log."""
-    full = Verdict("overloaded", "too many connections")
+    full = Verdict(Cause.OVERLOADED, "too many connections")
     outage = (REFUSED, REFUSED, REFUSED, full, REFUSED, full)
     sim.returns("a", ACCEPTED, *outage, ACCEPTED, *outage)
     watched = Watched(sim, "x://a")
@@ -192,7 +195,7 @@ def test_blip(sim: Simulation) -> None:
 
 def test_problem_of_this_process(sim: Simulation) -> None:
     """If this process has no free descriptor, it cannot know whether a dependency is down."""
-    full = Verdict("local", "there is no free file descriptor for an attempt")
+    full = Verdict(Cause.LOCAL, "there is no free file descriptor for an attempt")
     sim.script("a", lambda t: full if 15.0 < t < 600.0 else ACCEPTED)
     watched = Watched(sim, "x://a#on-lost=leave")
     watched.run(700.0)
@@ -203,7 +206,7 @@ def test_problem_of_this_process(sim: Simulation) -> None:
 @pytest.mark.parametrize(("then", "changes"), [("local", []), ("refused", [False])])
 def test_next_watcher_cannot_probe(sim: Simulation, then: str, changes: list[bool]) -> None:
     """After a restart, the dependency stays unknown without a second report, until it is really down."""
-    sim.returns("a", ACCEPTED, *[Verdict("local", "no descriptor")] * 3, Verdict(then, "fails"))
+    sim.returns("a", ACCEPTED, *[Verdict(Cause.LOCAL, "no descriptor")] * 3, Verdict(then, "fails"))
     before = Watched(sim, "x://a").run(15.0)
     assert before.dependencies[0].condition == UNKNOWN
     watched = Watched(sim, "x://a", before=before)
@@ -298,7 +301,7 @@ def test_refused_login(sim: Simulation, tmp_path: Path) -> None:
     second."""
     password = tmp_path / "password"
     password.write_text("old")
-    refused = Verdict("auth-refused", "login refused")
+    refused = Verdict(Cause.AUTH_REFUSED, "login refused")
     sim.script("a", lambda t: refused if t > 1 and password.read_text() == "old" else ACCEPTED)
     sim.at(500.0, lambda: password.write_text("new!"))
     watched = Watched(sim, f"x://a#password-file={password}")
@@ -411,7 +414,8 @@ def test_memory_does_not_grow(sim: Simulation) -> None:
     """After a day of failures, the watcher keeps no more objects than after six hours."""
     sim.script("a", lambda t: REFUSED if t % HOUR < 600 else ACCEPTED)
     sim.script(
-        "b", lambda t: (REFUSED, ACCEPTED, Verdict("no-reply", f"silent at {t}"))[int(t / 300) % 3]
+        "b",
+        lambda t: (REFUSED, ACCEPTED, Verdict(Cause.NO_REPLY, f"silent at {t}"))[int(t / 300) % 3],
     )
     root = parse_all([("x://a", ""), ("any(x://b, not(x://a))", "")])
     made = Watcher(root, 10.0, lambda _: None, lambda _: None, Health())
@@ -517,7 +521,7 @@ def test_file_system_that_hangs(monkeypatch: pytest.MonkeyPatch, text: str, cond
 def test_no_threads(monkeypatch: pytest.MonkeyPatch) -> None:
     """If the system allows no more threads, the watcher makes the attempts itself. Later, it tries again to start
     threads."""
-    spawn, allowed, refusals = net.spawn, threading.Event(), []
+    spawn, allowed, refusals = threads.spawn, threading.Event(), []
 
     def limited(function: Callable[[], None], name: str) -> None:
         if not allowed.is_set():
@@ -525,7 +529,7 @@ def test_no_threads(monkeypatch: pytest.MonkeyPatch) -> None:
             raise RuntimeError("can't start new thread")
         spawn(function, name)
 
-    monkeypatch.setattr(net, "spawn", limited)
+    monkeypatch.setattr(threads, "spawn", limited)
     with Server(hang) as server, Running(server.address, "127.0.0.1:1") as running:
         running.wait_for(UP, DOWN)
         server.wait_connections(5)

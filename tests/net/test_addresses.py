@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+from socket import AF_INET, AF_INET6
+
 import pytest
 
-from service_precheck import net
+from service_precheck.net.addresses import endpoint, family_of
 
 
 @pytest.mark.parametrize(
     ("text", "family"),
     [
-        ("10.0.0.9", net.AF_INET),
-        ("fd00::9", net.AF_INET6),
-        ("fe80::1%eth0", net.AF_INET6),
-        ("fe80::1%4294967295", net.AF_INET6),
+        ("10.0.0.9", AF_INET),
+        ("fd00::9", AF_INET6),
+        ("fe80::1%eth0", AF_INET6),
+        ("fe80::1%4294967295", AF_INET6),
         ("10.0.0.9%eth0", None),
         ("10.0.0.9\0", None),
         ("fe80::1%\0", None),
@@ -26,11 +28,11 @@ from service_precheck import net
 def test_families(text: str, family: int | None) -> None:
     """An IPv6 address may contain the name or the number of a network interface, but nothing else
     (fault 67)."""
-    assert net.family_of(text) == family
+    assert family_of(text) == family
 
 
 @pytest.mark.parametrize("zone", ["nosuch0", "a b", "/", "4294967296", "999999999999999"])
 def test_missing_interfaces(zone: str) -> None:
     """If a network interface does not exist, connecting fails with ENODEV."""
     with pytest.raises(OSError, match="No such device"):
-        net.endpoint(f"fe80::1%{zone}", 80)
+        endpoint(f"fe80::1%{zone}", 80)

@@ -13,11 +13,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck import net
-from service_precheck.errors import NotReady
-from service_precheck.net import http1, location
+from service_precheck.core.errors import NotReady
+from service_precheck.net import http1, location, sockets
 from service_precheck.net.http1 import Location, Response
 from service_precheck.net.stream import Attempt, Shared, Stream
+from service_precheck.system import clock
 
 TOKENS = st.text(alphabet=sorted(http1.TOKEN), min_size=1, max_size=12)
 VALUES = st.text(
@@ -37,8 +37,8 @@ class Scripted(Stream):
     __slots__ = ("_pieces",)
 
     def __init__(self, pieces: Sequence[bytes]) -> None:
-        sock = net.Socket()
-        super().__init__(sock, "peer", Attempt(net.monotonic() + 60, Shared()))
+        sock = sockets.Socket()
+        super().__init__(sock, "peer", Attempt(clock.monotonic() + 60, Shared()))
         sock.close()
         self._pieces = [piece for piece in pieces if piece]
 

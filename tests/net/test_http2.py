@@ -13,12 +13,13 @@ from h2.settings import SettingCodes
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck import net
-from service_precheck.errors import NotReady
-from service_precheck.model import CAUSES, Verdict
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady
+from service_precheck.core.verdict import Verdict
 from service_precheck.net import hpack, stream
 from service_precheck.net.http2 import MOST_BODY, Connection, Response
 from service_precheck.net.stream import Attempt, Shared
+from service_precheck.system import clock
 from tests.bed.sockets import Behaviour, Server, close, hang, reset, say
 from tests.net.test_http1 import Scripted as ScriptedStream
 from tests.protocols.grpc.scripted import Scripted, Session, frame, only, raw, reply, silence
@@ -39,7 +40,7 @@ def ask(
 ) -> list[Response]:
     """Send requests with these bodies on one connection, and return the responses."""
     with Server(behaviour) as server:
-        attempt = Attempt(net.monotonic() + timeout, Shared())
+        attempt = Attempt(clock.monotonic() + timeout, Shared())
         with stream.connect("127.0.0.1", server.port, attempt) as connected:
             connection = Connection(connected, HINT)
             responses = [connection.request(HEADERS, secret, body) for body in bodies]
@@ -161,10 +162,10 @@ def test_request_after_a_canceled_one() -> None:
         session.raw(frame(HEAD, END_HEADERS | END_STREAM, current, block))
 
     with Server(Scripted(silence, both)) as server:
-        attempt = Attempt(net.monotonic() + 10, Shared())
+        attempt = Attempt(clock.monotonic() + 10, Shared())
         with stream.connect("127.0.0.1", server.port, attempt) as connected:
             connection = Connection(connected, HINT)
-            connected.deadline = net.monotonic() + 0.05
+            connected.deadline = clock.monotonic() + 0.05
             with pytest.raises(NotReady) as caught:
                 connection.request(HEADERS, (), b"")
             assert caught.value.verdict.cause == "no-reply"
@@ -368,4 +369,4 @@ def test_any_frames(frames: list[bytes], rest: bytes, greets: bool) -> None:
     except NotReady as error:
         status, cause = 200, error.verdict.cause or "none"
     assert 100 <= status <= 999
-    assert cause in ("", *CAUSES)
+    assert cause in ("", *Cause)

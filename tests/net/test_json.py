@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck import net
 from service_precheck.net import json
+from service_precheck.system import threads
 
 JSON = st.recursive(
     st.none() | st.booleans() | st.integers() | st.floats(allow_nan=False) | st.text(max_size=5),
@@ -68,8 +68,8 @@ def test_deeply_nested_json(levels: int, start: str, end: str) -> None:
         except ValueError as error:
             found.append(str(error))
 
-    before = threading.stack_size(net.STACK)
-    net.spawn(parse, "parse")
+    before = threading.stack_size(threads.STACK)
+    threads.spawn(parse, "parse")
     threading.stack_size(before)
     deadline = time.monotonic() + 10
     while not found and time.monotonic() < deadline:

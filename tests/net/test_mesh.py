@@ -13,8 +13,8 @@ from typing import NoReturn
 
 import pytest
 
-from service_precheck import net
-from service_precheck.model import Verdict
+from service_precheck.core.verdict import Verdict
+from service_precheck.net import sockets
 from service_precheck.net.stream import Shared
 from tests.bed.asking import probe
 from tests.bed.mesh import EXCLUDED, PORT6, SERVER, SERVER6, SILENT, Mesh
@@ -174,13 +174,13 @@ def test_other_connections_do_not_look_like_a_proxy(plain: Mesh) -> None:
 def test_no_search_for_a_proxy_in_front_of_this_machine(monkeypatch: pytest.MonkeyPatch) -> None:
     """A proxy intercepts only connections to other machines. After the first refused connection to an address
     of this machine, attempts no longer read the kernel's counters."""
-    read, reads = net.local_replies, []
+    read, reads = sockets.local_replies, []
 
     def count() -> tuple[bytes, bytes]:
         reads.append(True)
         return read()
 
-    monkeypatch.setattr(net, "local_replies", count)
+    monkeypatch.setattr(sockets, "local_replies", count)
     shared = Shared()
     for _ in range(3):
         assert probe(f"127.0.0.1:{free_port()}", shared).cause == "refused"
@@ -196,7 +196,7 @@ def test_an_address_that_cannot_be_checked_is_not_local(monkeypatch: pytest.Monk
 
     shared = Shared()
     with Mesh() as mesh:
-        monkeypatch.setattr(net, "udp", fail)
+        monkeypatch.setattr(sockets, "udp", fail)
         mesh.pod.inside(lambda: probe(f"{SERVER}:80", shared))
         monkeypatch.undo()
         assert mesh.pod.inside(lambda: probe(f"{SERVER}:80", shared)).cause == "mesh"

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.errors import NotReady
+from service_precheck.core.errors import NotReady
 from service_precheck.net import digests, scram
 from service_precheck.net.scram import MECHANISMS, Scram
 

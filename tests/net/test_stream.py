@@ -17,11 +17,11 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck import net
-from service_precheck.errors import NotReady
-from service_precheck.model import Verdict
-from service_precheck.net import stream, tls
+from service_precheck.core.errors import NotReady
+from service_precheck.core.verdict import Verdict
+from service_precheck.net import sockets, stream, tls
 from service_precheck.net.stream import CHUNK, MOST_BUFFERED, Attempt, Shared, Stream
+from service_precheck.system import clock
 from tests.bed.fixtures import Enter
 from tests.bed.sockets import (
     Connection,
@@ -43,7 +43,7 @@ Connect = Callable[..., Stream]
 
 
 def attempt(timeout: float = 10.0) -> Attempt:
-    return Attempt(net.monotonic() + timeout, Shared())
+    return Attempt(clock.monotonic() + timeout, Shared())
 
 
 @pytest.fixture
@@ -283,7 +283,7 @@ def test_a_silent_address_does_not_delay_the_next(enter: Enter) -> None:
         limits = attempt(30)
         with stream.connect_any("host", ("10.53.0.3", "10.53.0.2"), server.port, limits) as client:
             assert client.peer == f"10.53.0.2:{server.port}"
-        return net.monotonic() - limits.started
+        return clock.monotonic() - limits.started
 
     assert 0.25 <= world.inside(reach) < 15
 
@@ -329,15 +329,15 @@ def test_a_connection_at_the_deadline(enter: Enter, monkeypatch: pytest.MonkeyPa
 
     MySQL would count a dropped connection against the gate's address.
     """
-    server, limits, start = enter(Server(hang)), attempt(), net.start_connecting
+    server, limits, start = enter(Server(hang)), attempt(), sockets.start_connecting
 
-    def start_slowly(address: str, port: int) -> net.Socket:
+    def start_slowly(address: str, port: int) -> sockets.Socket:
         sock = start(address, port)
         server.wait_connections(1)
-        limits.deadline = net.monotonic()
+        limits.deadline = clock.monotonic()
         return sock
 
-    monkeypatch.setattr(net, "start_connecting", start_slowly)
+    monkeypatch.setattr(sockets, "start_connecting", start_slowly)
     with stream.connect(server.host, server.port, limits) as connection:
         assert connection.peer == server.address
 
@@ -401,14 +401,14 @@ def test_a_socket_that_connects_to_itself_is_refused(monkeypatch: pytest.MonkeyP
     port = holder.getsockname()[1]
     holder.close()
 
-    def from_that_port(address: str, number: int) -> net.Socket:
-        client = net.Socket(socket.AF_INET, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
+    def from_that_port(address: str, number: int) -> sockets.Socket:
+        client = sockets.Socket(socket.AF_INET, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
         client.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         client.bind((address, number))
         client.connect_ex((address, number))
         return client
 
-    monkeypatch.setattr(net, "start_connecting", from_that_port)
+    monkeypatch.setattr(sockets, "start_connecting", from_that_port)
     assert (
         verdict(lambda: stream.connect_any("host", ("127.0.0.1",), port, attempt())).cause
         == "refused"
@@ -465,10 +465,10 @@ def test_reading_certificates_for_too_long_is_local(
     slow = tmp_path / "ca.pem"
     os.mkfifo(slow)
     client = connect(enter(Server(echo, tls=TLS(authority.issue()))))
-    client.deadline = net.monotonic() + 1
+    client.deadline = clock.monotonic() + 1
 
     def write_late() -> None:
-        time.sleep(client.deadline + 0.01 - net.monotonic())
+        time.sleep(client.deadline + 0.01 - clock.monotonic())
         slow.write_bytes(authority.file.read_bytes())
 
     threading.Thread(target=write_late).start()
@@ -523,9 +523,9 @@ def test_tls_connections_do_not_leak_memory(authority: Authority) -> None:
 def test_sending_never_raises_sigpipe() -> None:
     """Some programs restore the default action of SIGPIPE. A peer that has gone must not end them."""
     program = (
-        "import signal, socket; from service_precheck import net\n"
+        "import signal, socket; from service_precheck.net import sockets\n"
         "signal.signal(signal.SIGPIPE, signal.SIG_DFL)\n"
-        "ours, theirs = socket.socketpair(); theirs.close(); net.send(ours, b'x')"
+        "ours, theirs = socket.socketpair(); theirs.close(); sockets.send(ours, b'x')"
     )
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True)
     assert (done.returncode, "BrokenPipeError" in done.stderr) == (1, True)

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.errors import NotReady
-from service_precheck.model import Verdict
+from service_precheck.core.errors import NotReady
+from service_precheck.core.verdict import Verdict
 from service_precheck.net.stream import Shared
 from service_precheck.net.tls import Contexts, Settings
 from tests.bed.asking import probe

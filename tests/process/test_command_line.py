@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.cli import OPTIONS, VERSION, variable
+from service_precheck.cli.gate import OPTIONS, VERSION, variable
 from service_precheck.targets.values import FLAG
 from tests.bed.fixtures import Enter
 from tests.bed.process import SOURCE, TOOLBOX, Finished, Gate, run
@@ -197,7 +197,7 @@ def test_thousands_of_mistakes() -> None:
 SCHEME = """
 import sys
 sys.path.insert(0, {source!r})
-from service_precheck import start
+from service_precheck.cli import start
 from service_precheck.targets import schemes
 from service_precheck.model import Verdict
 from service_precheck.targets import Scheme

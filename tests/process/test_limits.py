@@ -31,7 +31,7 @@ except OSError:
     PYTHON = sys.executable
 SCRIPT = (
     f"import sys; sys.path.insert(0, {str(SOURCE)!r}); sys.argv[0] = 'service-precheck'; "
-    "from service_precheck.start import main; main()"
+    "from service_precheck.cli.start import main; main()"
 )
 DEBIAN = [PYTHON, "-IS", "-c", SCRIPT]
 

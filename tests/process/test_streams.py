@@ -12,7 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.model import Verdict
+from service_precheck.core.causes import Cause
+from service_precheck.core.verdict import Verdict
 from service_precheck.report.termination import EVERY, MOST, TerminationLog
 from tests.bed.process import GATE, Gate, run
 from tests.bed.sockets import Server, hang
@@ -195,7 +196,7 @@ def test_the_termination_log_is_rarely_rewritten(
             "_write",
             lambda self, text: written.append(sim.now - sim.begun),
         )
-        refused, timeout = DOWN, Verdict("connect-timeout", "no answer")
+        refused, timeout = DOWN, Verdict(Cause.CONNECT_TIMEOUT, "no answer")
         sim.script("a", lambda t: refused if int(t * 5) % 2 else timeout)
         sim.returns("b", UP)
         sim.record = report  # type: ignore[assignment]

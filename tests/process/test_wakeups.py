@@ -12,9 +12,9 @@ from typing import Any, cast
 
 import pytest
 
-from service_precheck import signals
 from service_precheck.report.jsonlines import JsonLines
 from service_precheck.report.plain import Plain
+from service_precheck.system import signals
 from tests.bed.pages import ScriptedHTTP, later
 from tests.bed.process import Gate
 from tests.bed.sockets import Full, Server, hang

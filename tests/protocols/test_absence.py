@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.engine import OPEN, TIMED_OUT
+from service_precheck.engine.state import OPEN, TIMED_OUT
 from service_precheck.library import check
 from service_precheck.targets import schemes
 from tests.bed.fixtures import Enter

@@ -6,12 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck import net
-from service_precheck.errors import NotReady, OperatorError
-from service_precheck.model import Verdict
+from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.core.verdict import Verdict
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.stream import Attempt, Shared
-from service_precheck.targets import Target, grammar
+from service_precheck.system import clock
+from service_precheck.targets import grammar
+from service_precheck.targets.target import Target
 from tests.bed.fixtures import Enter
 from tests.bed.mistakes import reports
 from tests.bed.names import Reply, ScriptedDNS
@@ -29,7 +30,7 @@ def probe(text: str, dns: ScriptedDNS, timeout: float = 5.0, hosts: Path | None 
     leaf = grammar.parse(text)
     assert isinstance(leaf, Target)
     try:
-        attempt = Attempt(net.monotonic() + timeout, Shared(Resolver(files)))
+        attempt = Attempt(clock.monotonic() + timeout, Shared(Resolver(files)))
         return leaf.scheme.probe(leaf, attempt)
     except NotReady as error:
         return error.verdict

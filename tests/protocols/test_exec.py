@@ -12,9 +12,10 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck import signals
-from service_precheck.errors import OperatorError
-from service_precheck.targets import grammar, quoted
+from service_precheck.core.errors import OperatorError
+from service_precheck.system import signals
+from service_precheck.targets import grammar
+from service_precheck.targets.target import quoted
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
 
@@ -382,7 +383,7 @@ def test_without_pidfd(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
 
     There, the gate checks regularly whether the command has ended.
     """
-    from service_precheck import command as program
+    from service_precheck.system import command as program
 
     class Without:
         """The module `os` as it is on an old kernel, without `pidfd_open`."""
@@ -504,7 +505,9 @@ def test_invalid_options_are_errors(text: str, error: str) -> None:
 def test_a_supervisor_that_hangs_is_killed(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
     """The time limit also applies to the start of the supervisor, whose interpreter may hang."""
     monkeypatch.setattr(signals, "owns_children", False)
-    monkeypatch.setattr("service_precheck.supervisor._PROGRAM", "import time; time.sleep(10)")
+    monkeypatch.setattr(
+        "service_precheck.system.supervisor._PROGRAM", "import time; time.sleep(10)"
+    )
     before = own_children()
     verdict = ask("exec:///bin/true", timeout=0.1)
     assert verdict.cause == "local"

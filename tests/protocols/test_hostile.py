@@ -17,10 +17,13 @@ from random import Random
 
 import pytest
 
-from service_precheck.errors import OperatorError
-from service_precheck.model import CAUSES, Verdict
-from service_precheck.targets import LINE, Scheme, Target, Wrong, schemes
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import OperatorError
+from service_precheck.core.verdict import Verdict
+from service_precheck.targets import schemes
 from service_precheck.targets.grammar import parse
+from service_precheck.targets.target import Scheme, Target
+from service_precheck.targets.values import LINE, Wrong
 from tests.bed.asking import Ask
 from tests.bed.facts import Lie, folder_of, protocol_of
 from tests.bed.mutation import mutate
@@ -121,7 +124,7 @@ def then(greeting: bytes, after: Behaviour) -> Behaviour:
 
 def not_ready(verdict: Verdict) -> None:
     assert not verdict.ready, verdict.seen
-    assert verdict.cause in CAUSES
+    assert verdict.cause in tuple(Cause)
     assert len(verdict.seen) < 2000
     assert verdict.seen.isprintable()
 
@@ -519,7 +522,7 @@ def test_the_server_sends_a_huge_length(name: str, ask: Ask, authority: Authorit
                 )
                 with playing as target, steady_random():
                     verdict = ask(target, 2)
-                assert verdict.ready or verdict.cause in CAUSES
+                assert verdict.ready or verdict.cause in tuple(Cause)
         _, peak = tracemalloc.get_traced_memory()
     finally:
         tracemalloc.stop()
@@ -552,5 +555,5 @@ def test_the_server_sends_random_changes(name: str, ask: Ask, authority: Authori
         recording = RECORDINGS[name].changed(lambda reply: mutate(reply, random), random)
         with play(recording, authority, patience=0.1) as target, steady_random():
             verdict = ask(target, 1)
-        assert verdict.ready or verdict.cause in CAUSES
+        assert verdict.ready or verdict.cause in tuple(Cause)
         assert verdict.seen.isprintable()

@@ -9,8 +9,7 @@ from collections.abc import Callable
 
 import pytest
 
-from service_precheck import net
-from service_precheck.errors import NotReady
+from service_precheck.core.errors import NotReady
 from service_precheck.net.dns import message
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.stream import Shared
@@ -102,7 +101,7 @@ def test_listed_names_do_not_fill_the_memory(monkeypatch: pytest.MonkeyPatch) ->
 
     def look_up(name: str, listed: bool) -> None:
         with pytest.raises(NotReady):
-            resolver.find(name, (message.A,), net.monotonic() + 5, listed=listed)
+            resolver.find(name, (message.A,), clock.now + 5, listed=listed)
         zone.queries.clear()
 
     look_up("db.shop", listed=False)
@@ -119,6 +118,6 @@ def test_listed_names_do_not_fill_the_memory(monkeypatch: pytest.MonkeyPatch) ->
     finally:
         tracemalloc.stop()
     with pytest.raises(NotReady):
-        resolver.find("db.shop", (message.A,), net.monotonic() + 5)
+        resolver.find("db.shop", (message.A,), clock.now + 5)
     # The first look-up of a name tries all candidates. This one did not.
     assert len(zone.queries) < len(SEARCH) + 1

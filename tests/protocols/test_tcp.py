@@ -13,13 +13,14 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from service_precheck import net
-from service_precheck.errors import OperatorError
-from service_precheck.model import Verdict
+from service_precheck.core.errors import OperatorError
+from service_precheck.core.verdict import Verdict
 from service_precheck.net import stream
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.stream import SETTLE, Attempt, Shared
-from service_precheck.targets import Target, grammar
+from service_precheck.system import clock
+from service_precheck.targets import grammar
+from service_precheck.targets.target import Target
 from tests.bed.asking import Ask, probe, verdict_on
 from tests.bed.fixtures import Enter
 from tests.bed.names import ScriptedDNS
@@ -148,7 +149,7 @@ def test_a_target_that_closes_connections_is_watched_for_longer() -> None:
     with Server(after(0.3, close)) as server:
         lifetime = 0.0
         for options in ("#settle=30s", ""):
-            attempt = Attempt(net.monotonic() + 30, Shared())
+            attempt = Attempt(clock.monotonic() + 30, Shared())
             attempt.lifetime = lifetime
             leaf = grammar.parse(f"{server.address}{options}")
             assert isinstance(leaf, Target)
@@ -487,7 +488,7 @@ def attempts(*servers: ScriptedDNS, timeout: float = 5.0) -> Callable[[str], Ver
     def make(text: str) -> Verdict:
         target = grammar.parse(text)
         assert isinstance(target, Target)
-        attempt = Attempt(net.monotonic() + timeout, shared)
+        attempt = Attempt(clock.monotonic() + timeout, shared)
         attempt.reuses_addresses = True
         return verdict_on(target, attempt)
 

@@ -14,8 +14,9 @@ from pathlib import Path
 import pytest
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
-from service_precheck.errors import OperatorError
-from service_precheck.targets import Target, grammar
+from service_precheck.core.errors import OperatorError
+from service_precheck.targets import grammar
+from service_precheck.targets.target import Target
 from tests.bed.asking import Ask
 from tests.bed.fixtures import Enter
 from tests.bed.mistakes import reports

@@ -3,9 +3,10 @@ no real gate."""
 
 from __future__ import annotations
 
-from service_precheck.engine import State
+from service_precheck.core.causes import Cause
+from service_precheck.core.verdict import Verdict
 from service_precheck.engine.gate import Settings
-from service_precheck.model import Verdict
+from service_precheck.engine.state import State
 
 
 def leaf(
@@ -38,7 +39,7 @@ def group(
 ) -> State:
     """Return the state of a group, which is ready if one of its members is."""
     ready = any(member.ready for member in members)
-    verdict = Verdict(None if ready else "too-few", seen)
+    verdict = Verdict(None if ready else Cause.TOO_FEW, seen)
     return State(name, target, ready=ready, verdict=verdict, members=members)
 
 

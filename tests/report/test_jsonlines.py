@@ -14,8 +14,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.engine import TIMED_OUT, Outcome
-from service_precheck.model import CAUSES
+from service_precheck.core.causes import Cause
+from service_precheck.engine.state import TIMED_OUT, Outcome
 from service_precheck.report.jsonlines import JsonLines, encode
 from tests.bed.process import Gate, run
 from tests.bed.sockets import Server, hang
@@ -47,7 +47,7 @@ def events(text: str) -> list[dict[str, Any]]:
 def test_schema_is_valid_and_lists_all_causes() -> None:
     """The schema itself is valid. It lists the same causes as the code."""
     jsonschema.Draft202012Validator.check_schema(SCHEMA)
-    assert SCHEMA["$defs"]["brief"]["properties"]["cause"]["enum"] == [None, *CAUSES]
+    assert SCHEMA["$defs"]["brief"]["properties"]["cause"]["enum"] == [None, *Cause]
 
 
 def test_schema_refuses_wrong_events() -> None:

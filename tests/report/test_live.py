@@ -231,7 +231,7 @@ def test_bug_of_ours_restores_the_terminal(gate: START) -> None:
     with Server(hang, opened=False) as late:
         code = (
             f"import sys; sys.path.insert(0, {str(SOURCE)!r})\n"
-            "from service_precheck import start\nfrom service_precheck.engine import gate\n"
+            "from service_precheck.cli import start\nfrom service_precheck.engine import gate\n"
             "judge = gate.Gate._judge\n"
             "def broken(self, now):\n"
             "    if self.waited() > 1: raise ZeroDivisionError('ours')\n"

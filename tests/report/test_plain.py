@@ -10,10 +10,10 @@ from typing import Any, cast
 
 import pytest
 
-from service_precheck import net
-from service_precheck.engine import FAILED, OPEN, TIMED_OUT, Outcome
+from service_precheck.engine.state import FAILED, OPEN, TIMED_OUT, Outcome
 from service_precheck.report.plain import RECENT, Plain
 from service_precheck.report.words import advice, line, needs_advice, reasons, sentence
+from service_precheck.system import clock
 from tests.bed.process import Gate, run
 from tests.bed.sockets import Server, hang
 from tests.report import states
@@ -244,7 +244,7 @@ def test_reminder_names_five_and_counts_the_others() -> None:
 def test_end_repeats_only_what_is_long_ago(monkeypatch: pytest.MonkeyPatch) -> None:
     """At the end, the gate repeats a reason or a hint only if it is not among the most recent lines."""
     now = 100.0
-    monkeypatch.setattr(net, "monotonic", lambda: now)
+    monkeypatch.setattr(clock, "monotonic", lambda: now)
     blocked = leaf("a", "refused", "a refused"), leaf("b", "forbidden", "b refused", hint="ask c")
     outcome = Outcome(TIMED_OUT, 60.0, blocked)
     end = ["gave up after 1 min: a and b are not ready", f"{ADVICE} refused forbidden"]
@@ -267,7 +267,7 @@ def test_end_repeats_an_old_hint(monkeypatch: pytest.MonkeyPatch) -> None:
     """A reminder has just repeated the reason, but the hint appeared only once, long ago. So the last
     lines repeat only the hint."""
     now = 100.0
-    monkeypatch.setattr(net, "monotonic", lambda: now)
+    monkeypatch.setattr(clock, "monotonic", lambda: now)
     blocked = leaf("b", "no-reply", "b is silent", hint="use TLS")
 
     def use(report: Plain) -> None:

@@ -6,7 +6,7 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.engine import State
+from service_precheck.engine.state import State
 from service_precheck.report.table import Style, Table, shortened, wrapped
 from tests.report.states import group, leaf, unchecked
 

@@ -13,13 +13,13 @@ from typing import IO
 import pytest
 import yaml
 
-from service_precheck.cli import understand
-from service_precheck.errors import OperatorError
+from service_precheck.cli import lint as verb
+from service_precheck.cli.gate import understand
+from service_precheck.core.errors import OperatorError
 from service_precheck.kubernetes import locate
 from service_precheck.stack.lint.graph import Graph
 from service_precheck.stack.lint.manifests import Manifests
 from service_precheck.stack.lint.rules import Finding, findings
-from service_precheck.toolbox import lint as verb
 from tests.bed.process import TOOLBOX, Finished, run
 from tests.stack.things import Json, graph_of, headless, service, shell, three, with_pod, workload
 

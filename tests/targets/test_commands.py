@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck import toolbox
-from service_precheck.cli import understand
-from service_precheck.errors import OperatorError, suggestion
+from service_precheck.cli import precheck
+from service_precheck.cli.gate import understand
+from service_precheck.core.errors import OperatorError, suggestion
 from service_precheck.targets.commands import recognized
 from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.tools import TOOLS
@@ -861,7 +861,7 @@ def test_other_shell_commands_in_targets(text: str, right: str) -> None:
     assert right in told(text)
 
 
-@pytest.mark.parametrize("verb", toolbox.VERBS)
+@pytest.mark.parametrize("verb", precheck.VERBS)
 def test_a_verb_of_precheck(verb: str) -> None:
     """If wrong input starts with a verb, the message names the right program. A host may have the same name."""
     message = told(verb, "--port", "8081", "localhost")

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from service_precheck.errors import OperatorError
+from service_precheck.core.errors import OperatorError
 from service_precheck.targets.grammar import leaves, parse_all
 
 VALUES = {"DB_HOST": "db", "DB_PORT": "5432"}

@@ -10,9 +10,13 @@ import pytest
 from hypothesis import HealthCheck, assume, example, given, settings
 from hypothesis import strategies as st
 
-from service_precheck.errors import Mistake, OperatorError
-from service_precheck.model import ready
-from service_precheck.targets import (
+from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.verdict import ready
+from service_precheck.targets import schemes, values
+from service_precheck.targets.grammar import Group, Node, leaves, lines, parse, parse_all
+from service_precheck.targets.group_reader import can_be_gone, repeated
+from service_precheck.targets.groups import GROUP_OPTIONS, GROUPS
+from service_precheck.targets.target import (
     COMMON,
     NAME,
     ON_LOST,
@@ -21,12 +25,7 @@ from service_precheck.targets import (
     Option,
     Scheme,
     Target,
-    schemes,
-    values,
 )
-from service_precheck.targets.grammar import Group, Node, leaves, lines, parse, parse_all
-from service_precheck.targets.group_reader import can_be_gone, repeated
-from service_precheck.targets.groups import GROUP_OPTIONS, GROUPS
 
 
 def load(name: str) -> Scheme:

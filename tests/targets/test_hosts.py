@@ -5,11 +5,13 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck import net
-from service_precheck.errors import NotReady, blocked
-from service_precheck.model import Verdict, ready
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.stream import Attempt, Shared
-from service_precheck.targets import Target, grammar, hosts, schemes
+from service_precheck.system import clock
+from service_precheck.targets import grammar, hosts, schemes
+from service_precheck.targets.target import Target
 from tests.bed.asking import Ask
 from tests.bed.ports import free_port
 
@@ -20,7 +22,7 @@ def three() -> tuple[Target, Attempt]:
     """Return a target with three hosts, and an attempt that has 900 s left."""
     leaf = grammar.parse("etcd://a:1,b:2,c:3")
     assert isinstance(leaf, Target)
-    return leaf, Attempt(net.monotonic() + 900, Shared())
+    return leaf, Attempt(clock.monotonic() + 900, Shared())
 
 
 def test_each_host_has_a_part_of_the_time() -> None:
@@ -29,7 +31,7 @@ def test_each_host_has_a_part_of_the_time() -> None:
     leaf, attempt = three()
 
     def probe(host: str, port: int, share: Attempt) -> tuple[str, int, int]:
-        left = share.deadline - net.monotonic()
+        left = share.deadline - clock.monotonic()
         if host == "a":
             # Pretend that the first host has used up its part.
             attempt.deadline -= left
@@ -62,7 +64,7 @@ def test_the_first_ready_host_is_enough() -> None:
     assert first({"a": "refused", "b": "no-reply"}) == (ready("c serves"), "abc")
     verdict, probed = first({"a": "refused", "b": "no-reply", "c": "protocol"})
     assert probed == "abc"
-    assert verdict == Verdict("no-reply", "b is no-reply; a is refused; c is protocol")
+    assert verdict == Verdict(Cause.NO_REPLY, "b is no-reply; a is refused; c is protocol")
 
 
 def test_a_final_cause_ends_the_search() -> None:
@@ -70,7 +72,7 @@ def test_a_final_cause_ends_the_search() -> None:
     host with such a cause, and the verdict names only this host."""
     verdict, probed = first({"a": "refused", "b": "auth-refused"}, ("alarm", "auth-refused"))
     assert probed == "ab"
-    assert verdict == Verdict("auth-refused", "b is auth-refused")
+    assert verdict == Verdict(Cause.AUTH_REFUSED, "b is auth-refused")
 
 
 @pytest.mark.parametrize(
@@ -101,10 +103,10 @@ def test_the_most_important_cause(
 def test_each_sentence_once() -> None:
     """If several hosts have the same reason, the verdict contains it once. The verdicts in `beside` add
     their reasons, but do not change the cause."""
-    same = Verdict("refused", "it is gone")
-    beside = [Verdict("no-leader", "there is no leader"), same]
+    same = Verdict(Cause.REFUSED, "it is gone")
+    beside = [Verdict(Cause.NO_LEADER, "there is no leader"), same]
     verdict = hosts.combine([same, same], ("no-leader",), beside).verdict
-    assert verdict == Verdict("refused", "it is gone; there is no leader")
+    assert verdict == Verdict(Cause.REFUSED, "it is gone; there is no leader")
 
 
 @pytest.mark.parametrize("name", SEVERAL)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.errors import OperatorError
+from service_precheck.core.errors import OperatorError
 from service_precheck.targets.grammar import leaves, parse
 
 

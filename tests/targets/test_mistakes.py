@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.errors import OperatorError
-from service_precheck.targets import COMMON, schemes
+from service_precheck.core.errors import OperatorError
+from service_precheck.targets import schemes
 from service_precheck.targets.grammar import parse, parse_all
+from service_precheck.targets.target import COMMON
 
 
 def told(*texts: str) -> list[str]:

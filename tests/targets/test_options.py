@@ -7,8 +7,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck import model
-from service_precheck.targets import COMMON, Scheme, Target, quoted, schemes, values
+from service_precheck.core.text import seconds
+from service_precheck.targets import schemes, values
+from service_precheck.targets.target import COMMON, Scheme, Target, quoted
 from service_precheck.targets.values import Kind, Wrong, choice, read_duration, write_duration
 
 
@@ -217,4 +218,4 @@ def test_a_target_is_immutable() -> None:
 )
 def test_durations_for_people(duration: float, text: str) -> None:
     """In messages, a short duration is in milliseconds, so that it does not look like zero."""
-    assert model.seconds(duration) == text
+    assert seconds(duration) == text

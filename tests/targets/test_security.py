@@ -6,12 +6,14 @@ import contextlib
 
 import pytest
 
-from service_precheck import net
-from service_precheck.errors import OperatorError
-from service_precheck.model import Verdict, ready
+from service_precheck.core.errors import OperatorError
+from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.stream import Attempt, Shared
-from service_precheck.targets import TEXT, Option, Scheme, Target, schemes, security
+from service_precheck.system import clock
+from service_precheck.targets import schemes, security
 from service_precheck.targets.grammar import parse
+from service_precheck.targets.target import Option, Scheme, Target
+from service_precheck.targets.values import TEXT
 from tests.bed.facts import facts_of, path_of
 from tests.bed.mistakes import reports
 from tests.bed.sockets import Server, hang
@@ -245,7 +247,7 @@ def test_connecting_to_another_host() -> None:
     target = parse("dns://db.shop")
     assert isinstance(target, Target)
     with Server(hang) as server:
-        attempt = Attempt(net.monotonic() + 5.0, Shared())
+        attempt = Attempt(clock.monotonic() + 5.0, Shared())
         with security.connect(target, attempt, "127.0.0.1", server.port) as connection:
             assert connection.peer == server.address
 

@@ -9,7 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.targets import Scheme, schemes
+from service_precheck.targets import schemes
+from service_precheck.targets.target import Scheme
 from tests.bed.asking import Ask
 from tests.bed.sockets import Server, hang
 from tests.bed.tls import Authority

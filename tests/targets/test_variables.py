@@ -6,11 +6,11 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from service_precheck.errors import OperatorError
-from service_precheck.model import Secrets, printable
-from service_precheck.targets import Target
+from service_precheck.core.errors import OperatorError
+from service_precheck.core.secrets import Secrets, printable
 from service_precheck.targets.grammar import leaves, parse_all
 from service_precheck.targets.groups import Group
+from service_precheck.targets.target import Target
 from service_precheck.targets.variables import _SECRET_ENDS
 
 ODD = "a#b@c,d%e)f:g/h?i&j$(HOST) ${PORT}"

@@ -7,23 +7,22 @@ leaf whose last verdict is older than a second.
 
 from __future__ import annotations
 
-from .. import net, signals
-from ..model import Frozen, Verdict
-from ..net import os
-from . import FAILED, OPEN, TIMED_OUT, Outcome, State
+import os
+from collections.abc import Callable, Iterator
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.verdict import Verdict
+from service_precheck.net.stream import Shared
+from service_precheck.system import clock, signals
+from service_precheck.targets.groups import Group
+from service_precheck.targets.target import Target
+
 from .prober import FOREVER, Prober
-from .tree import Leaf, Tree
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
-    from ..net.stream import Shared
-    from ..targets import Target
-    from ..targets.groups import Group
-    from .reports import Report
-    from .tree import Node
-    from .workers import Workers
+from .reports import Report
+from .state import FAILED, OPEN, TIMED_OUT, Outcome, State
+from .tree import Leaf, Node, Tree
+from .workers import Workers
 
 # If the loop wakes up this many seconds late, the process was suspended. Each target then gets one more
 # attempt before its deadline counts.
@@ -93,7 +92,7 @@ class Gate:
     ) -> None:
         self._advise = advise
         self.settings = settings
-        self.begun = net.monotonic()
+        self.begun = clock.monotonic()
         self._report = report
         self._tree = Tree(root, self.begun, once=settings.once)
         self._prober = Prober(
@@ -117,7 +116,7 @@ class Gate:
 
     def waited(self) -> float:
         """Return the seconds since the gate began."""
-        return net.monotonic() - self.begun
+        return clock.monotonic() - self.begun
 
     def states(self) -> tuple[State, ...]:
         """Return the state of each dependency, in the order given."""
@@ -144,7 +143,7 @@ class Gate:
             self._prober.plan(leaf, self.begun)
         sleeping_until = FOREVER
         while True:
-            now = net.monotonic()
+            now = clock.monotonic()
             if now - sleeping_until > SUSPENDED and self._deadlines.postpone(sleeping_until, now):
                 self._retry_all(now)
             status = self._judge(now)
@@ -157,7 +156,7 @@ class Gate:
             if self._report.wake <= now:
                 self._report.tick(now)
             sleeping_until = self._next_event(now)
-            news = self._prober.take(sleeping_until - net.monotonic())
+            news = self._prober.take(sleeping_until - clock.monotonic())
             if news is not None:
                 self._note(*news)
             if self._prober.busy:
@@ -211,29 +210,31 @@ class Gate:
         """Report the targets whose first attempt has to wait for a free thread."""
         for leaf in self._prober.waiting():
             if leaf.verdict is None:
-                leaf.verdict = Verdict("local", f"waits for its turn: {self._prober.shortage}")
+                leaf.verdict = Verdict(Cause.LOCAL, f"waits for its turn: {self._prober.shortage}")
                 self._tell(leaf)
 
     def _note(self, leaf: Leaf, verdict: Verdict) -> None:
         """Record a verdict, plan the next attempt, and report what changed."""
         was_ready = self._prober.is_confirming and leaf.wanted and leaf.settled
-        if verdict.cause == "auth-refused" and leaf.final_refusal:
+        if verdict.cause == Cause.AUTH_REFUSED and leaf.final_refusal:
             verdict = verdict.replace(final=True)
         if self.settings.keep_waiting and verdict.final and not verdict.ready:
             verdict = verdict.replace(final=False)
         known = verdict
         interval = leaf.interval or self.settings.interval
-        if verdict.cause == "auth-refused" and leaf.refusals == 1 and interval is None:
+        if verdict.cause == Cause.AUTH_REFUSED and leaf.refusals == 1 and interval is None:
             # A hint would come too late: the log shows hints only with its first reminder.
             self._report.noted(leaf.target.name, LONG_PAUSES)
         if was_ready and not verdict.ready and not verdict.final:
-            known = verdict.replace(cause="lost", seen=f"was ready, then lost: {verdict.seen}")
+            known = verdict.replace(cause=Cause.LOST, seen=f"was ready, then lost: {verdict.seen}")
         failed_first = leaf.verdict is None and not verdict.ready
         if failed_first and self._advise is not None and (note := self._advise(leaf.target)):
             self._report.noted(leaf.target.name, note)
         self._tree.note(leaf, known)
         # An overloaded server gets the whole pause that it requires.
-        longest = FOREVER if verdict.cause == "overloaded" else self._deadlines.longest_pause(leaf)
+        longest = (
+            FOREVER if verdict.cause == Cause.OVERLOADED else self._deadlines.longest_pause(leaf)
+        )
         self._prober.retry(leaf, verdict, longest=longest)
         if self._report.verbose:
             self._report.attempted(self._tree.state(leaf))

@@ -6,22 +6,24 @@ verdict means. After each verdict, `retry` plans the next attempt.
 
 from __future__ import annotations
 
+import os
+from collections.abc import Callable, Iterator, Sequence
 from errno import EMFILE, ENFILE
+from heapq import heappop, heappush
 
-from .. import net
-from ..errors import NotReady, origin
-from ..model import NOT_REACHED, Verdict, printable
-from ..net import os
-from ..net.stream import Attempt, Shared
-from ..targets import NOBODY, schemes
+from service_precheck.core.causes import NOT_REACHED, Cause
+from service_precheck.core.errors import SHORTAGES, NotReady, origin
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict
+from service_precheck.net.addresses import host_port
+from service_precheck.net.stream import Attempt, Shared
+from service_precheck.system import clock
+from service_precheck.targets import schemes
+from service_precheck.targets.target import NOBODY
+
 from . import schedule
+from .tree import Leaf, Tree
 from .workers import News, Workers
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
-
-    from .tree import Leaf, Tree
 
 FOREVER = float("inf")
 # After a refused login, the pauses between attempts are long. During a pause, check at this interval, in
@@ -117,7 +119,7 @@ class Prober:
         """
         leaf.due = when
         self._plans += 1
-        net.heappush(self._planned, (when, self._plans, leaf, soonest))
+        heappush(self._planned, (when, self._plans, leaf, soonest))
 
     @property
     def next_due(self) -> float:
@@ -143,7 +145,7 @@ class Prober:
             when, _, leaf, soonest = self._planned[0]
             if now < min(when, soonest):
                 return
-            net.heappop(self._planned)
+            heappop(self._planned)
             if when != leaf.due:
                 continue
             if leaf.running:
@@ -193,7 +195,7 @@ class Prober:
                 if self._stops_at_final and verdict.final and verdict.ready and leaf.wanted:
                     return verdict
                 report(verdict)
-            return Verdict("closed-early", "the watch ended", inconclusive=True)
+            return Verdict(Cause.CLOSED_EARLY, "the watch ended", inconclusive=True)
 
         return lambda report: self._attempt(leaf, lambda attempt: report_all(attempt, report))()
 
@@ -209,17 +211,17 @@ class Prober:
                 self._on_note(leaf.target.name, printable(text))
 
         def work() -> object:
-            leaf.late_at = net.monotonic() + leaf.longest_attempt + LATE
+            leaf.late_at = clock.monotonic() + leaf.longest_attempt + LATE
             # Get the version of the credential files before the attempt reads them. If a file changes in
             # between, the next check notices the change.
             credentials = leaf.credentials_version()
             if leaf.refusals:
                 if credentials != leaf.credentials:
                     leaf.refusals = 0
-                elif net.monotonic() < leaf.refused_until:
+                elif clock.monotonic() < leaf.refused_until:
                     return TOO_EARLY
             leaf.credentials = credentials
-            attempt = Attempt(net.monotonic() + leaf.attempt_timeout, self._shared)
+            attempt = Attempt(clock.monotonic() + leaf.attempt_timeout, self._shared)
             attempt.kept, attempt.lifetime = leaf.kept, leaf.lifetime
             attempt.memory = leaf.memory
             attempt.sends_login = leaf.target.has_login
@@ -246,22 +248,24 @@ class Prober:
                 missing = (
                     f"{leaf.target.scheme.name}:// needs a module that is not installed: {error}"
                 )
-                return Verdict("local", missing)
+                return Verdict(Cause.LOCAL, missing)
             except MemoryError:
-                return Verdict("local", "there is not enough memory for an attempt", shortage=True)
+                return Verdict(
+                    Cause.LOCAL, "there is not enough memory for an attempt", shortage=True
+                )
             except OSError as error:
                 # Without a free file descriptor, an attempt cannot load the modules that it needs.
-                if error.errno not in net.SHORTAGES:
+                if error.errno not in SHORTAGES:
                     raise
                 lacking = (
                     "no free file descriptor"
                     if error.errno in (EMFILE, ENFILE)
                     else "not enough memory"
                 )
-                return Verdict("local", f"there is {lacking} for an attempt", shortage=True)
+                return Verdict(Cause.LOCAL, f"there is {lacking} for an attempt", shortage=True)
             finally:
                 leaf.kept, leaf.lifetime = attempt.kept, attempt.lifetime
-                leaf.is_slow = net.monotonic() - attempt.started > FRESH
+                leaf.is_slow = clock.monotonic() - attempt.started > FRESH
                 if self._closed:
                     leaf.drop()
 
@@ -287,7 +291,7 @@ class Prober:
             # Without threads, `take` itself makes the attempts, and Ctrl-C can interrupt one.
             raise result
         if result is TOO_EARLY:
-            self.plan(leaf, min(leaf.refused_until, net.monotonic() + CREDENTIAL_CHECK))
+            self.plan(leaf, min(leaf.refused_until, clock.monotonic() + CREDENTIAL_CHECK))
             return None
         if not isinstance(result, Verdict):
             result = self._explain_defect(leaf, result)
@@ -318,7 +322,7 @@ class Prober:
             with leaf.secrets:
                 self._on_defect(error)
         return Verdict(
-            "local", seen, f"report this defect to the authors of {owner}", inconclusive=True
+            Cause.LOCAL, seen, f"report this defect to the authors of {owner}", inconclusive=True
         )
 
     def retry(
@@ -333,7 +337,7 @@ class Prober:
         if leaf.running and not leaf.watching and pause is None:
             return
         interval = leaf.interval or self._interval
-        if verdict.cause == "auth-refused":
+        if verdict.cause == Cause.AUTH_REFUSED:
             leaf.refusals += 1
             wait = soonest = schedule.refused_wait(leaf.refusals, interval)
         elif pause is not None:
@@ -436,7 +440,7 @@ def _count_greeting(leaf: Leaf, attempt: Attempt, verdict: Verdict) -> Verdict:
         # The gate needs one check of a port, and perhaps a second one before it opens.
         return verdict
     is_single = target.port and "," not in target.host
-    where = net.host_port(target.host, target.port or 0) if is_single else "HOST:PORT"
+    where = host_port(target.host, target.port or 0) if is_single else "HOST:PORT"
     why = "MySQL and MariaDB block an address after 100 connections without a login"
     return verdict.replace(hint=f"write mysql://{where}, because {why}")
 
@@ -448,10 +452,10 @@ def _late(leaf: Leaf) -> Callable[[], News]:
     if scheme in schemes.BUILT_IN:
         # Only a file system can hang here, so this is the same problem as a file that cannot be read.
         hint = "check that the file systems with the target's files respond"
-        return lambda: News(Verdict("local", seen, hint))
+        return lambda: News(Verdict(Cause.LOCAL, seen, hint))
     # The probe may still wait for its server. Like every defect of a probe, this is inconclusive.
     hint = f"the probe of {scheme}:// may ignore attempt.deadline; report this to its authors"
-    return lambda: News(Verdict("local", seen, hint, inconclusive=True))
+    return lambda: News(Verdict(Cause.LOCAL, seen, hint, inconclusive=True))
 
 
 def _draw() -> float:

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
-TYPE_CHECKING = False
+from .state import Outcome, State
+
 if TYPE_CHECKING:
-    from . import Outcome, State
     from .gate import Gate
 
 

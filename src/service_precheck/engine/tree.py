@@ -6,18 +6,18 @@ and states from here. Only `Tree.note` and `Tree.expire` change them.
 
 from __future__ import annotations
 
-from .. import net
-from ..model import Secrets, Verdict
-from ..net import file_version
-from ..targets.groups import Group
-from . import State, group_verdict
+from collections.abc import Iterator
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterator
+from service_precheck.core.causes import Cause
+from service_precheck.core.secrets import Secrets
+from service_precheck.core.verdict import Verdict
+from service_precheck.net.stream import Kept
+from service_precheck.system import clock
+from service_precheck.system.files import file_version
+from service_precheck.targets.groups import Group
+from service_precheck.targets.target import Target
 
-    from ..net.stream import Kept
-    from ..targets import Target
+from .state import State, group_verdict
 
 # See `Tree.news`.
 RECENT = 30.0
@@ -153,7 +153,7 @@ class Leaf:
         if verdict is None or not verdict.ready or self.successes >= self.needed:
             return verdict
         count = f"{self.successes} of {self.needed} successes in a row"
-        return Verdict("not-ready", f"{verdict.seen}, {count}", verdict.hint)
+        return Verdict(Cause.NOT_READY, f"{verdict.seen}, {count}", verdict.hint)
 
     def cause(self) -> str | None:
         """Return the cause if the target is not ready. None if it is ready, or if there is no verdict yet."""
@@ -256,8 +256,8 @@ class Branch:
         if self.value is True:
             return None
         if self.group.kind != "not":
-            return "too-few"
-        return "not-ready" if self.counts[True] else self.members[0].cause()
+            return Cause.TOO_FEW
+        return Cause.NOT_READY if self.counts[True] else self.members[0].cause()
 
 
 Node = Leaf | Branch
@@ -319,7 +319,7 @@ class Tree:
 
     def note(self, leaf: Leaf, verdict: Verdict) -> None:
         """Record a new verdict on a leaf, and update the groups around it."""
-        leaf.checked = net.monotonic() - verdict.age
+        leaf.checked = clock.monotonic() - verdict.age
         self.unchecked -= not leaf.attempts
         leaf.attempts += 1
         leaf.successes = leaf.successes + 1 if verdict.ready else 0
@@ -361,7 +361,7 @@ class Tree:
         Two causes may alternate from one attempt to the next. So a cause is not news if the dependency already had
         it in the last RECENT seconds. Nodes below `not` have no news of their own.
         """
-        now = net.monotonic()
+        now = clock.monotonic()
         changed: Node | None = node
         while changed is not None and changed is not self.root:
             if changed.wanted:
@@ -414,5 +414,5 @@ class Tree:
             verdict=node.shown(),
             waited=node.checked - self._begun,
             attempts=node.attempts,
-            retry_in=max(0.0, due - net.monotonic()) if waits else None,
+            retry_in=max(0.0, due - clock.monotonic()) if waits else None,
         )

@@ -10,13 +10,14 @@ limit, the caller of `take` does the work itself. Each watch runs in its own thr
 
 from __future__ import annotations
 
-from .. import net
+from collections import deque
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
 
-TYPE_CHECKING = False
+from service_precheck.system import clock, threads
+
 if TYPE_CHECKING:
     from collections import deque
-    from collections.abc import Callable
-    from typing import Any
 
     # Both tuples start with a token by which the caller recognises the work, such as a leaf. The second item
     # of a Job is the function to run. The second item of Done is its result.
@@ -53,19 +54,19 @@ class Workers:
         self._most = most
         self._started = 0
         # The jobs that no thread has taken yet, and the results that `take` has not returned yet.
-        self._jobs: deque[Job] = net.deque()
-        self._results: deque[Done] = net.deque()
+        self._jobs: deque[Job] = deque()
+        self._results: deque[Done] = deque()
         # The number of jobs so far, and how many of them the threads had taken at the last check. See LOOK.
         self._submitted = self._taken = 0
         # Each thread has a lock. Releasing it wakes the thread. `_idle` contains the locks of the threads that
         # have nothing to do, and `_active` those of the threads that will soon take the next job.
-        self._idle: list[net.LockType] = []
-        self._active: set[net.LockType] = set()
+        self._idle: list[threads.LockType] = []
+        self._active: set[threads.LockType] = set()
         # The locks of the threads that were woken and have not run yet, and the time of the last waking.
-        self._waking: set[net.LockType] = set()
+        self._waking: set[threads.LockType] = set()
         self._woken = 0.0
         # Rings when `take` has something to return.
-        self._bell = net.Bell()
+        self._bell = threads.Bell()
         # True while `take` looks for results every few milliseconds, so that the bell need not ring.
         self._looking = False
         self._watches: set[object] = set()
@@ -104,7 +105,7 @@ class Workers:
 
         self._watches.add(token)
         try:
-            net.spawn(run, f"watch-{len(self._watches)}")
+            threads.spawn(run, f"watch-{len(self._watches)}")
         except (RuntimeError, MemoryError):
             self._watches.discard(token)
             return False
@@ -154,7 +155,7 @@ class Workers:
         before, self._taken = self._taken, self._submitted - len(self._jobs)
         if self._taken == before:
             self._active.clear()
-            if net.monotonic() > self._woken + SLOWEST_START:
+            if clock.monotonic() > self._woken + SLOWEST_START:
                 self._waking.clear()
             # Count these first: a thread takes its job before it leaves `_waking`.
             waking = len(self._waking)
@@ -164,26 +165,26 @@ class Workers:
 
     def _wake_thread(self) -> None:
         """Let one more thread take jobs, if the system allows another one."""
-        self._woken = net.monotonic()
+        self._woken = clock.monotonic()
         if self._idle:
             lock = self._idle.pop()
             self._active.add(lock)
             self._waking.add(lock)
             lock.release()
         elif self._has_more_threads:
-            lock = net.Lock()
+            lock = threads.Lock()
             lock.acquire()
             self._active.add(lock)
             self._waking.add(lock)
             try:
-                net.spawn(lambda: self._run(lock), str(self._started))
+                threads.spawn(lambda: self._run(lock), str(self._started))
                 self._started += 1
             except (RuntimeError, MemoryError) as error:
                 self._active.discard(lock)
                 self._waking.discard(lock)
                 self.shortage = f"threads are limited to {self._started} ({error})"
 
-    def _run(self, lock: net.LockType) -> None:
+    def _run(self, lock: threads.LockType) -> None:
         while not self.closed:
             try:
                 token, work = self._jobs.popleft()

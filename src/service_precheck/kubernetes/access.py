@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from typing import Self
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Self
 
-    from ..net.stream import Kept
-    from ..net.tls import Settings
+from service_precheck.net.stream import Kept
+
+if TYPE_CHECKING:
+    from service_precheck.net.tls import Settings
 
 
 class Access:

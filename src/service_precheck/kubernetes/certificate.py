@@ -10,8 +10,9 @@ from __future__ import annotations
 import os
 import ssl
 
-from .. import signals
-from ..errors import blocked
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.system import signals
 
 
 class MemoryFile:
@@ -34,7 +35,7 @@ class MemoryFile:
             os.write(self._descriptor, data)
         except OSError as error:
             why = os.strerror(error.errno or 0)
-            raise blocked("local", f"cannot keep a certificate in memory: {why}") from error
+            raise blocked(Cause.LOCAL, f"cannot keep a certificate in memory: {why}") from error
 
     def close(self) -> None:
         """Remove the file."""

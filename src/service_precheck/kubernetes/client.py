@@ -8,24 +8,22 @@ bookmark event.
 
 from __future__ import annotations
 
-from .. import net
-from ..errors import NotReady, blocked
-from ..model import printable
-from ..net import http1, json, stream
-from .kinds import encoded
+import os
+from collections.abc import Callable, Iterator
+from typing import Self
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.net import http1, json, stream
+from service_precheck.net.http1 import Response
+from service_precheck.net.stream import Attempt, Stream
+from service_precheck.system import clock
+
+from .access import Access
+from .kinds import Query, encoded
 from .list_reader import MOST, ListReader, not_an_object
-from .objects import number, part, text
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from typing import Self
-
-    from ..net.http1 import Response
-    from ..net.stream import Attempt, Stream
-    from .access import Access
-    from .kinds import Query
-    from .objects import Json
+from .objects import Json, number, part, text
 
 # The number of objects on a page of a list, and the most objects that a list may have.
 PAGE = 50
@@ -85,7 +83,7 @@ class Client:
                 count += 1
                 if count > MOST_OBJECTS:
                     seen = f"{self._peer} has more than {MOST_OBJECTS} matching objects"
-                    raise blocked("protocol", seen)
+                    raise blocked(Cause.PROTOCOL, seen)
                 # In the list of a built-in kind, only the list itself has these two fields.
                 thing.setdefault("kind", text(page.fields, "kind").removesuffix("List"))
                 thing.setdefault("apiVersion", text(page.fields, "apiVersion"))
@@ -101,7 +99,7 @@ class Client:
 
         Raises Gone.
         """
-        duration = WATCH + int.from_bytes(net.os.urandom(2), "big") % WATCH
+        duration = WATCH + int.from_bytes(os.urandom(2), "big") % WATCH
         path = (
             f"{query.path()}&watch=true&allowWatchBookmarks=true&timeoutSeconds={duration}"
             f"&resourceVersion={encoded(version)}"
@@ -109,7 +107,7 @@ class Client:
         head = self._request(path, _accept(query, "PartialObjectMetadata"))
         assert self._stream is not None
         self._stream.keep_alive()
-        self._stream.deadline = net.monotonic() + duration + LATE
+        self._stream.deadline = clock.monotonic() + duration + LATE
         line = bytearray()
         for piece in self._body(head, query):
             *ends, start = piece.split(b"\n")
@@ -120,7 +118,7 @@ class Client:
             line += start
             if len(line) > MOST:
                 raise blocked(
-                    "protocol", f"{self._peer} sent an event of more than {MOST >> 20} MiB"
+                    Cause.PROTOCOL, f"{self._peer} sent an event of more than {MOST >> 20} MiB"
                 )
 
     @property
@@ -159,7 +157,9 @@ class Client:
         assert self._stream is not None
         raw, is_whole = http1.read_body(self._stream, head, MOST)
         if not is_whole:
-            raise blocked("protocol", f"{self._peer} sent a reply of more than {MOST >> 20} MiB")
+            raise blocked(
+                Cause.PROTOCOL, f"{self._peer} sent a reply of more than {MOST >> 20} MiB"
+            )
         self._end_response(head)
         return self._parse(raw)
 
@@ -203,7 +203,7 @@ class Client:
         ]
         if self._token:
             if fault := http1.check_header("Authorization", self._token):
-                raise blocked("local", f"the token cannot be sent: {fault}")
+                raise blocked(Cause.LOCAL, f"the token cannot be sent: {fault}")
             headers.append(("Authorization", f"Bearer {self._token}"))
         self._stream.write(http1.request("GET", access.path + path, headers))
         return http1.read_head(self._stream, "GET")
@@ -237,7 +237,7 @@ class Client:
             full_path = f"{self.access.path}{path}".partition("?")[0]
             message = printable(text(status, "message"), 300)
             seen = f"{self._peer} returned {head} for {printable(full_path, 300)}{message and f': {message}'}"
-            return blocked("missing-object", seen)
+            return blocked(Cause.MISSING_OBJECT, seen)
         return self._error(head.status, status, head)
 
     def _error(self, code: int, status: Json, head: Response | None) -> NotReady:
@@ -251,16 +251,16 @@ class Client:
         logged_in = bool(self._token or (settings is not None and settings.cert))
         cause = http1.cause_of(code, logged_in=logged_in)
         if not cause:
-            cause = "not-ready" if code in (500, 504) else "unexpected-status"
-        if cause == "forbidden":
+            cause = Cause.NOT_READY if code in (500, 504) else Cause.UNEXPECTED_STATUS
+        if cause == Cause.FORBIDDEN:
             return blocked(cause, seen, retry_after=5.0)
-        if cause not in ("overloaded", "not-ready"):
+        if cause not in (Cause.OVERLOADED, Cause.NOT_READY):
             return blocked(cause, seen)
         retry_after = None if head is None else head.retry_after()
         if retry_after is None and (seconds := number(status, "details", "retryAfterSeconds")):
             longest = http1.LONGEST_RETRY if code == 429 else http1.LONGEST_RETRY_OTHERS
             retry_after = min(float(seconds), longest)
-        if retry_after is None and cause == "overloaded":
+        if retry_after is None and cause == Cause.OVERLOADED:
             retry_after = 1.0
         return blocked(cause, seen, retry_after=retry_after)
 

@@ -12,7 +12,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import Enum, auto
 
-from ..model import Verdict, printable, ready
+from service_precheck.core.causes import Cause
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict, ready
+
 from .kinds import Kind
 from .objects import Json, number, part, parts, text, values_at
 from .operators import KINDS, Readiness
@@ -115,7 +118,7 @@ def judge(kind: Kind, resource: Json) -> Verdict:
             return ready(f"exists, and needs no status because {path} is {value}")
     if resource.get("status") in (None, {}):
         hint = "" if readiness else "use #exists if its controller never sets a status"
-        return Verdict("not-ready", "has no status yet", hint, urgent=bool(hint))
+        return Verdict(Cause.NOT_READY, "has no status yet", hint, urgent=bool(hint))
     if defect := _defect(resource):
         return _undecided(f"has a malformed status: {defect}", resource)
     signals = list(_general_signals(kind, resource, readiness.ignored if readiness else ()))
@@ -132,13 +135,13 @@ def _verdict(signals: list[Signal], resource: Json) -> Verdict:
     summary = "; ".join(list(facts)[:MAX_QUOTED])
     match decisive:
         case Weight.STALLED:
-            return Verdict("failed", f"is stalled: {summary}")
+            return Verdict(Cause.FAILED, f"is stalled: {summary}")
         case Weight.OBJECTION:
             message = quoted(text(resource, "status", "message"))
             detail = "" if message in summary else f" ({message})"
             is_disputed = "Ready" in _met(conditions(resource))
             hint = "if this does not matter to you, write #condition=Ready" if is_disputed else ""
-            return Verdict("not-ready", f"is not ready: {summary}{detail}", hint)
+            return Verdict(Cause.NOT_READY, f"is not ready: {summary}{detail}", hint)
         case Weight.DOUBT:
             seen = f"exists, but the gate cannot tell whether it is ready; {contents(resource)}"
             return _undecided(seen, resource)
@@ -148,7 +151,7 @@ def _verdict(signals: list[Signal], resource: Json) -> Verdict:
 
 def _undecided(seen: str, resource: Json) -> Verdict:
     hint = f"to tell the gate what ready means, write {options_for(resource)}"
-    return Verdict("not-ready", seen, hint, urgent=True)
+    return Verdict(Cause.NOT_READY, seen, hint, urgent=True)
 
 
 def _defect(resource: Json) -> str:

@@ -11,23 +11,22 @@ even if many targets need that kind.
 
 from __future__ import annotations
 
-from .. import net
-from ..errors import NotReady
-from ..model import Verdict, printable
-from .kinds import Kind, built_in
-from .objects import parts, text
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict
+from service_precheck.system import clock, threads
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import Client
-    from .objects import Json
+from .client import Client
+from .kinds import Kind, built_in
+from .objects import Json, parts, text
 
 RETRY = 10.0
 
 _found: dict[tuple[str, int, str], Kind] = {}
 # The time of the last search for each missing kind, and the error that the search returned.
 _missing: dict[tuple[str, int, str], tuple[float, NotReady]] = {}
-_lock = net.Lock()
+_lock = threads.Lock()
 
 
 def kind_of(word: str, client: Client) -> Kind:
@@ -42,14 +41,14 @@ def kind_of(word: str, client: Client) -> Kind:
     with _lock:
         if key not in _found:
             since, missing = _missing.get(key, (0.0, None))
-            left = since + RETRY - net.monotonic()
+            left = since + RETRY - clock.monotonic()
             if missing is not None and left > 0:
                 raise NotReady(missing.verdict.replace(retry_after=left))
             try:
                 _found[key] = _discover(word, client)
             except NotReady as error:
-                if error.verdict.cause == "missing-object":
-                    _missing[key] = net.monotonic(), error
+                if error.verdict.cause == Cause.MISSING_OBJECT:
+                    _missing[key] = clock.monotonic(), error
                 raise
         return _found[key]
 
@@ -66,7 +65,7 @@ def missing_kind(word: str) -> NotReady:
     """Return the error for a kind that the API server does not have."""
     seen = f"the API server has no kind {printable(word, 200)}"
     hint = "install its CustomResourceDefinition"
-    return NotReady(Verdict("missing-object", seen, hint, RETRY))
+    return NotReady(Verdict(Cause.MISSING_OBJECT, seen, hint, RETRY))
 
 
 def _key(word: str, client: Client) -> tuple[str, int, str]:
@@ -94,7 +93,7 @@ def _get(client: Client, path: str) -> Json:
     try:
         return client.get(path)
     except NotReady as error:
-        if error.verdict.cause == "missing-object":
+        if error.verdict.cause == Cause.MISSING_OBJECT:
             return {}
         raise
 

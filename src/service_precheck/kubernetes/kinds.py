@@ -6,7 +6,8 @@ is written `KIND.GROUP` or `KIND.VERSION.GROUP`, as in kubectl. The module `disc
 
 from __future__ import annotations
 
-from ..model import Frozen, percent_encoded
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.text import percent_encoded
 
 
 class Kind(Frozen):

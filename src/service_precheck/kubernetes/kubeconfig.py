@@ -11,26 +11,24 @@ from __future__ import annotations
 
 import base64
 import json
+from collections.abc import Callable
 from pathlib import Path
 
-from ..files import read_secret, read_whole
-from ..model import keep_secret, printable
-from ..net import http1, is_address, is_name
-from ..net.location import follow
-from ..net.tls import Settings
+from service_precheck.core.causes import Cause
+from service_precheck.core.secrets import keep_secret, printable
+from service_precheck.net import http1
+from service_precheck.net.addresses import is_address, is_name
+from service_precheck.net.location import follow
+from service_precheck.net.stream import Attempt
+from service_precheck.net.tls import Settings
+from service_precheck.system.files import read_secret, read_whole
+
 from .access import Access
 from .certificate import MemoryFile, certificate_error, key_error
 from .kinds import is_namespace
 from .kubeconfig_fields import MOST, Entry, Files
-from .plugin import INFO, plugin
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from ..net.stream import Attempt
-    from .objects import Json
-    from .plugin import Login, Plugin
+from .objects import Json
+from .plugin import INFO, Login, Plugin, plugin
 
 _UNSUPPORTED = ("as", "username", "auth-provider")
 _SUPPORTED = "use a token, a client certificate or an exec plugin"
@@ -50,7 +48,7 @@ def read_access(files: list[str], context: str, attempt: Attempt) -> Access:
     name = chosen.text("user")
     user = config.entry("user", name) if name else Entry({}, "no user", Path(files[0]))
     if cluster.has("proxy-url"):
-        raise cluster.wrong("proxy-url", "is not supported", cause="unsupported")
+        raise cluster.wrong("proxy-url", "is not supported", cause=Cause.UNSUPPORTED)
     for name in _UNSUPPORTED:
         if user.has(name):
             raise user.wrong(

@@ -9,9 +9,11 @@ from __future__ import annotations
 import base64
 from pathlib import Path
 
-from ..errors import NotReady, blocked
-from ..files import read_whole
-from ..model import printable
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.system.files import read_whole
+
 from .objects import Json, part, parts, text
 from .yaml import read
 
@@ -34,7 +36,7 @@ class Entry:
         self._what = what
         self._file = file
 
-    def wrong(self, name: str, why: str, hint: str = "", cause: str = "local") -> NotReady:
+    def wrong(self, name: str, why: str, hint: str = "", cause: Cause = "local") -> NotReady:
         """Return the error for an unusable field."""
         return blocked(cause, f"{name} of {self._what} in {self._file} {why}", hint)
 
@@ -137,7 +139,7 @@ class Files:
             ]
             names = printable(", ".join(filter(None, known)), 200)
             hint = f"choose one of the contexts: {names}" if names else ""
-            raise blocked("local", f"there is no current-context in {self._paths}", hint)
+            raise blocked(Cause.LOCAL, f"there is no current-context in {self._paths}", hint)
         return self.entry("context", name)
 
     def entry(self, what: str, name: str) -> Entry:
@@ -146,7 +148,7 @@ class Files:
             for one in parts(file, f"{what}s"):
                 if str(one.get("name", "")) == name:
                     return Entry(part(one, what), f"{what} {printable(name, 100)}", path)
-        raise blocked("local", f"there is no {what} {printable(name, 100)!r} in {self._paths}")
+        raise blocked(Cause.LOCAL, f"there is no {what} {printable(name, 100)!r} in {self._paths}")
 
 
 def _read(path: str) -> Json:
@@ -154,5 +156,5 @@ def _read(path: str) -> Json:
     if value is None:
         return {}
     if not isinstance(value, dict):
-        raise blocked("local", f"{path} is not a kubeconfig file")
+        raise blocked(Cause.LOCAL, f"{path} is not a kubeconfig file")
     return value

@@ -6,15 +6,14 @@ MiB of Python objects.
 
 from __future__ import annotations
 
-from ..errors import NotReady, blocked
-from ..model import printable
-from ..net import json
+from collections.abc import Iterator
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterator
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.net import json
 
-    from .objects import Json
+from .objects import Json
 
 # The most bytes that an object may have. etcd stores none above 1.5 MiB.
 MOST = 4 << 20
@@ -24,7 +23,7 @@ _SPACE = b" \t\r\n"
 def not_an_object(peer: str, raw: bytes) -> NotReady:
     """Return the error for a reply that is not a JSON object. `raw` is the start of the reply."""
     start = printable(raw[:120].decode("utf-8", "replace").strip(), 60)
-    return blocked("protocol", f"{peer} sent '{start}', which is not a JSON object")
+    return blocked(Cause.PROTOCOL, f"{peer} sent '{start}', which is not a JSON object")
 
 
 class ListReader:
@@ -104,7 +103,7 @@ class ListReader:
         while (found := self._parse(min(size, MOST))) is None:
             if size >= MOST:
                 limit = f"{MOST >> 20} MiB"
-                raise blocked("protocol", f"{self._peer} sent an object of more than {limit}")
+                raise blocked(Cause.PROTOCOL, f"{self._peer} sent an object of more than {limit}")
             size *= 2
         value, self._last = found
         del self._buffer[: self._last]

@@ -7,18 +7,17 @@ $KUBECONFIG, the file ~/.kube/config, and the pod's service account. See "Access
 
 from __future__ import annotations
 
-from .. import net
-from ..errors import NotReady, blocked
-from ..files import read_secret, read_text
-from ..net import os, read_port
-from ..net.tls import Settings
+import os
+from collections.abc import Mapping
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.net.addresses import read_port
+from service_precheck.net.stream import Attempt
+from service_precheck.net.tls import Settings
+from service_precheck.system.files import file_version, read_secret, read_text
+
 from .access import Access
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Mapping
-
-    from ..net.stream import Attempt
 
 _HINT = "set $KUBECONFIG to the path of a kubeconfig file"
 ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
@@ -30,7 +29,7 @@ def locate(attempt: Attempt, kubeconfig: str = "", context: str = "") -> Access:
     `kubeconfig` is the path of the kubeconfig file to use, and `context` is the name of a context. If one
     of them is empty, kubectl's default applies.
     """
-    environment = net.environment()
+    environment = os.environ
     files = [kubeconfig] if kubeconfig else _default_files(environment)
     host = environment.get("KUBERNETES_SERVICE_HOST", "")
     if files:
@@ -38,20 +37,20 @@ def locate(attempt: Attempt, kubeconfig: str = "", context: str = "") -> Access:
 
         return read_access(files, context, attempt)
     if context:
-        raise blocked("local", f"there is no kubeconfig file with the context {context}", _HINT)
-    if host and net.file_version(f"{ACCOUNT}/token") is not None:
+        raise blocked(Cause.LOCAL, f"there is no kubeconfig file with the context {context}", _HINT)
+    if host and file_version(f"{ACCOUNT}/token") is not None:
         return _in_pod(host, environment)
     if host:
         hint = "set automountServiceAccountToken: true in the pod's spec"
-        raise blocked("local", "this pod has no token of a service account", hint)
+        raise blocked(Cause.LOCAL, "this pod has no token of a service account", hint)
     listed = environment.get("KUBECONFIG", "")
     missing = f"{listed} in $KUBECONFIG does not exist" if listed else "there is no kubeconfig file"
-    raise blocked("local", f"{missing}, and this is not a pod", _HINT)
+    raise blocked(Cause.LOCAL, f"{missing}, and this is not a pod", _HINT)
 
 
 def own_namespace() -> str:
     """Return the namespace of this pod, or "" if the gate does not log in with the pod's service account."""
-    environment = net.environment()
+    environment = os.environ
     if "KUBERNETES_SERVICE_HOST" not in environment or _default_files(environment):
         return ""
     try:
@@ -67,7 +66,7 @@ def _default_files(environment: Mapping[str, str]) -> list[str]:
     home = environment.get("HOME")
     path = f"{home}/.kube/config"
     # In a pod, HOME may come from the image and be unreadable for the pod's user. That is not an error.
-    return [path] if home and net.file_version(path) is not None else []
+    return [path] if home and file_version(path) is not None else []
 
 
 def _is_missing(path: str) -> bool:
@@ -86,7 +85,7 @@ def _in_pod(host: str, environment: Mapping[str, str]) -> Access:
     host = host.removeprefix("[").removesuffix("]")
     port = read_port(environment.get("KUBERNETES_SERVICE_PORT", "443"))
     if port is None:
-        raise blocked("local", "KUBERNETES_SERVICE_PORT is not a port number")
+        raise blocked(Cause.LOCAL, "KUBERNETES_SERVICE_PORT is not a port number")
     namespace = read_text(f"{ACCOUNT}/namespace")
     settings = Settings(ca=f"{ACCOUNT}/ca.crt", alpn=("http/1.1",), alpn_optional=True)
     token = f"{ACCOUNT}/token"

@@ -6,9 +6,7 @@ character, once in the JSON text and once in the value. That is too much for a l
 
 from __future__ import annotations
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator
 
 # The most bytes of a string that stays. Names, keys and the token for a list's next page are shorter.
 LONGEST = 2048

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
-from ..model import CAUSES
+from service_precheck.core.causes import Cause
 
 # Longer lines are cut before the search, so that no line takes long.
 MAX_LINE_LENGTH = 2000
@@ -159,7 +159,7 @@ def _following(found: re.Match[str]) -> str:
     is_name = found["name"].lower().startswith("key") and not re.search(r"\d|[A-Za-z]{20}", value)
     is_name |= bool(_MISSING_SECRET.match(found.string, found.start()))
     # The gate and the monitor end a line with its cause: `refused the credentials [auth-refused]`.
-    is_cause = found.end() == len(found.string) and value in (f"[{one}]" for one in CAUSES)
+    is_cause = found.end() == len(found.string) and value in (f"[{one}]" for one in tuple(Cause))
     if is_name or is_cause or _PROSE.match(value):
         return found[0]
     return _without_value(found)

@@ -10,24 +10,26 @@ attempt waits for the same run. Once no target waits for a run any more, the run
 
 from __future__ import annotations
 
+import os
 import time
+from collections.abc import Iterator
 from contextlib import closing
 
-from .. import net
-from ..command import Command, keep_variables
-from ..errors import NotReady, blocked
-from ..model import Frozen, keep_secret, printable, seconds
-from ..net import http1, json, stream
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.secrets import keep_secret, printable
+from service_precheck.core.text import seconds
+from service_precheck.net import http1, json, stream
+from service_precheck.net.stream import Attempt
+from service_precheck.system import clock, threads
+from service_precheck.system.command import Command, keep_variables
+from service_precheck.system.environment import child_environment
+
 from .certificate import MemoryFile, certificate_error, key_error
 from .objects import part, text
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from ..net.stream import Attempt
-
-    Environment = tuple[tuple[str, str], ...]
+Environment = tuple[tuple[str, str], ...]
 
 # The variable that describes the cluster to a plugin.
 INFO = "KUBERNETES_EXEC_INFO"
@@ -88,8 +90,8 @@ class Plugin:
         self._arguments = arguments
         self._environment = environment
         self._hint = hint
-        self._turn = net.Lock()
-        self._waiters_lock = net.Lock()
+        self._turn = threads.Lock()
+        self._waiters_lock = threads.Lock()
         self._waiters: set[_Waiter] = set()
         self._run: Command | None = None
         self._began = 0.0
@@ -111,7 +113,7 @@ class Plugin:
         the token, unless another run has just done so.
         """
         # The plugin may repeat its command line and its environment in an error message.
-        keep_variables(net.environment())
+        keep_variables(os.environ)
         for secret in _secrets(self._arguments, self._environment):
             keep_secret(secret)
         waiter = _Waiter(self)
@@ -138,7 +140,7 @@ class Plugin:
 
     def _wait(self, attempt: Attempt, refused: str | None) -> Login:
         while True:
-            now = net.monotonic()
+            now = clock.monotonic()
             look = min(attempt.deadline, now + stream.CANCEL_CHECK)
             if self._turn.acquire(timeout=max(0.0, look - now)):
                 try:
@@ -149,7 +151,7 @@ class Plugin:
                     return login
             if attempt.cancelled is not None and attempt.cancelled():
                 raise stream.Cancelled
-            now = net.monotonic()
+            now = clock.monotonic()
             if now >= attempt.deadline:
                 waited = seconds(now - self._began) if self._run is not None else attempt.limit()
                 raise self._error(f"has not returned a login after {waited}")
@@ -163,14 +165,14 @@ class Plugin:
             login = self._login
             if login is not None and time.time() < self._until:
                 # Replace a refused login only if the last replacement was long enough ago.
-                if login.token != refused or net.monotonic() < self._replaced + RETRY:
+                if login.token != refused or clock.monotonic() < self._replaced + RETRY:
                     return login
                 self._replaces = True
             self._start()
         assert self._run is not None
         end = self._began + PATIENCE
         ended = self._run.wait(min(until, end))
-        if not ended and net.monotonic() < end:
+        if not ended and clock.monotonic() < end:
             return None
         run, self._run = self._run, None
         status = run.end()
@@ -179,19 +181,19 @@ class Plugin:
                 raise self._error(f"returned no login within {seconds(PATIENCE)}")
             self._read(run, status)
         except NotReady as error:
-            self._failed = net.monotonic(), error
+            self._failed = clock.monotonic(), error
             raise NotReady(error.verdict.replace(retry_after=RETRY)) from error
         return self._login
 
     def _start(self) -> None:
         if self._failed is not None:
             since, failure = self._failed
-            left = since + RETRY - net.monotonic()
+            left = since + RETRY - clock.monotonic()
             if left > 0:
                 raise NotReady(failure.verdict.replace(retry_after=left))
         self._login = self._failed = None
-        self._began = net.monotonic()
-        environment = {**net.child_environment(), **dict(self._environment)}
+        self._began = clock.monotonic()
+        environment = {**child_environment(), **dict(self._environment)}
         try:
             self._run = Command(
                 self._path,
@@ -231,10 +233,10 @@ class Plugin:
         self._until = max(ends - EARLY, time.time() + RETRY)
         if self._replaces:
             self._replaces = False
-            self._replaced = net.monotonic()
+            self._replaced = clock.monotonic()
 
     def _error(self, problem: str) -> NotReady:
-        return blocked("local", f"the exec plugin {self._path} {problem}")
+        return blocked(Cause.LOCAL, f"the exec plugin {self._path} {problem}")
 
 
 _known: dict[tuple[str, tuple[str, ...], Environment], Plugin] = {}

@@ -7,12 +7,10 @@ for all objects of the kind.
 
 from __future__ import annotations
 
-from ..errors import for_shell
-from ..model import Frozen
+from service_precheck.core.errors import for_shell
+from service_precheck.core.frozen import Frozen
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .kinds import Query
+from .kinds import Query
 
 VERBS = ("list", "watch")
 NAME = "service-precheck"

@@ -19,18 +19,17 @@ rolled out, with 3 of 3 ...".
 
 from __future__ import annotations
 
-from ..model import Verdict, printable, ready, seconds
+from collections.abc import Callable
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.secrets import printable
+from service_precheck.core.text import seconds
+from service_precheck.core.verdict import Verdict, ready
+
 from . import custom_resources
-from .kinds import built_in
-from .objects import number, part, parts, text
+from .kinds import Kind, built_in
+from .objects import Json, number, part, parts, text
 from .status import MAX_REASON_LENGTH, conditions
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from .kinds import Kind
-    from .objects import Json
 
 # `condition` returns this status if a condition describes an older version of the object.
 OUTDATED = "outdated"
@@ -90,7 +89,7 @@ def condition(thing: Json, name: str) -> tuple[str, str]:
 
 
 def _not(seen: str) -> Verdict:
-    return Verdict("not-ready", seen)
+    return Verdict(Cause.NOT_READY, seen)
 
 
 def _behind(thing: Json) -> Verdict | None:
@@ -214,7 +213,7 @@ def _job(thing: Json) -> Verdict:
     for name, final in (("Failed", True), ("FailureTarget", False)):
         status, reason = condition(thing, name)
         if status == "True":
-            return Verdict("failed", f"has failed ({reason})", final=final)
+            return Verdict(Cause.FAILED, f"has failed ({reason})", final=final)
     if part(thing, "spec").get("suspend") is True:
         return _not("is suspended")
     active, failed = (number(thing, "status", name) for name in ("active", "failed"))
@@ -229,7 +228,7 @@ def _job(thing: Json) -> Verdict:
             else "has no pods yet"
         )
     hint = "remove ttlSecondsAfterFinished from the job, or pods that start after its deletion wait for ever"
-    return Verdict("not-ready", seen, hint if lifetime >= 0 else "")
+    return Verdict(Cause.NOT_READY, seen, hint if lifetime >= 0 else "")
 
 
 def _claim(thing: Json) -> Verdict:

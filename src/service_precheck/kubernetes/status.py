@@ -7,7 +7,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from ..model import printable, redacted
+from service_precheck.core.secrets import printable, redacted
+
 from .masking import masked_message
 from .objects import Json, number, part, parts, text
 

@@ -7,13 +7,12 @@ dates or numbers. Here, a word without quotes becomes null, a boolean, an intege
 
 from __future__ import annotations
 
-from ..errors import blocked
-from ..net import json
+from collections.abc import Iterator
+from typing import Any
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from typing import Any
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.net import json
 
 _NOTHING = ("", "~", "null", "Null", "NULL")
 _TRUTHS = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
@@ -35,13 +34,13 @@ def read(text: str, path: str) -> object:
             "pip install 'service-precheck[kubeconfig]', or convert the file with "
             "kubectl config view --raw -o json"
         )
-        raise blocked("local", f"{path} is YAML, but PyYAML is not installed", hint) from error
+        raise blocked(Cause.LOCAL, f"{path} is YAML, but PyYAML is not installed", hint) from error
     # The loader written in C is twenty times as fast as the other one, but some installations lack it.
     loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
     try:
         return _Document(yaml.parse(text, loader)).value()
     except (yaml.YAMLError, ValueError) as error:
-        raise blocked("local", f"{path} is not valid YAML") from error
+        raise blocked(Cause.LOCAL, f"{path} is not valid YAML") from error
 
 
 class _Document:

@@ -6,17 +6,14 @@ replica is ready now. But it does not count for `wait` or `Board.was_ready`, bec
 
 from __future__ import annotations
 
-from .. import net
-from .health import DOWN, Health
+from collections.abc import Callable
+
+from service_precheck.system import clock
+from service_precheck.targets.groups import Group
+
+from .board import Board
+from .health import DOWN, Dependency, Health
 from .watcher import Watcher, read_until
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from ..targets.groups import Group
-    from .board import Board
-    from .health import Dependency
 
 # Probe the port after this many seconds, or more often.
 EVERY = 2.0
@@ -41,7 +38,7 @@ class App:
         """Return what is known about the port."""
         watcher = self.watcher or self.former
         known = board.read_app(self._key) if watcher is None else watcher.health()
-        return known.at(net.monotonic())
+        return known.at(clock.monotonic())
 
     def new_watcher(
         self,
@@ -51,13 +48,13 @@ class App:
         targets: Callable[[], Health],
     ) -> Watcher:
         """Return a watcher that continues the history of the last one. `targets` returns the other results."""
-        begun = net.monotonic()
+        begun = clock.monotonic()
 
         def is_early() -> bool:
             nonlocal begun
             if not targets().was_ready:
-                begun = net.monotonic()
-            return net.monotonic() < begun + GRACE
+                begun = clock.monotonic()
+            return clock.monotonic() < begun + GRACE
 
         def post(health: Health) -> None:
             # Until then, the results of the last watcher are better.

@@ -31,11 +31,15 @@ from __future__ import annotations
 
 import fcntl
 import marshal
+import os
 import sys
+from collections.abc import Callable
 from errno import EACCES, EADDRINUSE
+from typing import Any
 
-from .. import net
-from ..net import digests, os
+from service_precheck.net import digests
+from service_precheck.system import clock, threads
+
 from . import family
 from .health import LAYOUT, UNKNOWN, Health, combined, plain, restored
 
@@ -61,13 +65,8 @@ MODE = 0o644
 # Ignore a file with more bytes than this.
 LARGEST = 8 << 20
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from typing import Any
-
-    # A task for one process of the pod: its name, and the function that begins it.
-    Role = tuple[str, Callable[[], None]]
+# A task for one process of the pod: its name, and the function that begins it.
+Role = tuple[str, Callable[[], None]]
 
 
 class Board:
@@ -163,7 +162,7 @@ class Board:
         later = [(name, begin) for name, begin in roles if not self._begin(name, begin, patient)]
         if later:
             # `library` expects that a thread with a name from `net.spawn` ends soon. This one may never end.
-            net.start_thread(self._take_over, (later,))
+            threads.start_thread(self._take_over, (later,))
 
     def _lock_of(self, role: str) -> str:
         return self._probes if role == PROBES else role + self._login
@@ -204,7 +203,7 @@ class Board:
                 except (OSError, RuntimeError):
                     # The kernel closes the port of a process a moment after it has released the lock. Or perhaps this
                     # process cannot start a thread now.
-                    net.sleep(pause)
+                    clock.sleep(pause)
                     pause = min(2 * pause, LONGEST)
 
     def _lock(self, name: str, flags: int = 0) -> bool:
@@ -249,8 +248,8 @@ class Board:
     @property
     def is_removed(self) -> bool:
         """True soon after somebody has removed the folder, as systemd does when its user logs out."""
-        if self._next_look < net.monotonic():
-            self._next_look = net.monotonic() + LOOK
+        if self._next_look < clock.monotonic():
+            self._next_look = clock.monotonic() + LOOK
             try:
                 self._is_removed = not os.fstat(self._folder).st_nlink
             except OSError:
@@ -560,4 +559,4 @@ def _digest(text: str) -> str:
 
 def in_pod() -> bool:
     """Return True in a pod of Kubernetes."""
-    return "KUBERNETES_SERVICE_HOST" in net.environment()
+    return "KUBERNETES_SERVICE_HOST" in os.environ

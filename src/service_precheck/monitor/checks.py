@@ -11,26 +11,27 @@ show a reason, a check raises `blocked` of `service_precheck.plugin`.
 
 from __future__ import annotations
 
+import os
 import sys
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING, Any
 
-from .. import net
-from ..errors import NotReady, blocked, origin
-from ..model import Verdict, ready, seconds
-from ..net import os
-from ..targets import Scheme, Target
-from ..targets.groups import Group
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import SHORTAGES, NotReady, blocked, origin
+from service_precheck.core.text import seconds
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net.stream import Attempt
+from service_precheck.system import clock, threads
+from service_precheck.targets.groups import Group
+from service_precheck.targets.target import Scheme, Target
+
 from . import helpers
 
-TYPE_CHECKING = False
 if TYPE_CHECKING:
     import asyncio
-    from collections.abc import Awaitable, Callable
-    from typing import Any
-
-    from ..net.stream import Attempt
 
     # The calls that have not returned yet, and when they began.
-    Calls = dict[str, tuple[net.Background, float]]
+    Calls = dict[str, tuple[threads.Background, float]]
 
 # If a function has not returned after this many seconds, the check fails. An asynchronous one is then cancelled.
 PATIENCE = 5.0
@@ -114,7 +115,7 @@ class Checks:
     def _probe(self, target: Target, attempt: Attempt, calls: Calls) -> Verdict:
         # As root, a check could pass although it fails for the application, or put root's connection into a pool.
         while self.leaves_root and not os.geteuid():
-            net.sleep(0.01)
+            clock.sleep(0.01)
         name = target.path
         function = self._functions[name]
         try:
@@ -126,14 +127,14 @@ class Checks:
             calls[name] = call, attempt.started
             verdict: Verdict = call.get(PATIENCE)
         except TimeoutError:
-            return _hanging(name, net.monotonic() - calls[name][1])
+            return _hanging(name, clock.monotonic() - calls[name][1])
         del calls[name]
         return verdict
 
-    def _call(self, function: Callable[[], Verdict], name: str) -> net.Background:
+    def _call(self, function: Callable[[], Verdict], name: str) -> threads.Background:
         if self._hub is None:
-            return net.background(function, name)
-        call = net.Background()
+            return threads.background(function, name)
+        call = threads.Background()
         self._hub.loop.run_callback_threadsafe(sys.modules["gevent"].spawn, call.run, function)
         return call
 
@@ -150,11 +151,11 @@ class Checks:
         if isinstance(result, BaseException):
             shortage = _is_shortage(result)
             seen = f"{name} raised {origin(result, _code(function))}"
-            return Verdict("local" if shortage else "failed", seen, shortage=shortage)
+            return Verdict(Cause.LOCAL if shortage else Cause.FAILED, seen, shortage=shortage)
         if result is False:
-            return Verdict("failed", f"{name} returned False")
+            return Verdict(Cause.FAILED, f"{name} returned False")
         if hasattr(result, "gi_frame") or hasattr(result, "ag_frame"):
-            return Verdict("failed", f"{name} returned a generator, whose code has not run")
+            return Verdict(Cause.FAILED, f"{name} returned a generator, whose code has not run")
         return ready(f"{name} succeeded")
 
     def _awaited(self, name: str, result: Awaitable[object]) -> object:
@@ -186,7 +187,7 @@ class Checks:
         if self.loop is None or self.loop.is_closed():
             if asyncio.iscoroutine(result):
                 result.close()
-            return blocked("failed", "the check has no event loop to run in", LOOP_ADVICE)
+            return blocked(Cause.FAILED, "the check has no event loop to run in", LOOP_ADVICE)
         return asyncio.run_coroutine_threadsafe(finish(), self.loop).result()
 
 
@@ -206,7 +207,7 @@ def _is_shortage(error: BaseException | None) -> bool:
     while error is not None and id(error) not in seen:
         seen.add(id(error))
         if isinstance(error, MemoryError) or (
-            isinstance(error, OSError) and error.errno in net.SHORTAGES
+            isinstance(error, OSError) and error.errno in SHORTAGES
         ):
             return True
         # A process or a thread that cannot start raises one of these. But they have many other meanings.
@@ -219,14 +220,14 @@ def _is_shortage(error: BaseException | None) -> bool:
 def _can_start_thread() -> bool:
     """Return False at the limit on processes, which also counts threads."""
     try:
-        net.spawn(lambda: None, "trial")
+        threads.spawn(lambda: None, "trial")
     except RuntimeError:
         return False
     return True
 
 
 def _hanging(name: str, duration: float) -> Verdict:
-    return Verdict("no-reply", f"{name} has not returned for {seconds(duration)}")
+    return Verdict(Cause.NO_REPLY, f"{name} has not returned for {seconds(duration)}")
 
 
 def _code(function: object) -> object:

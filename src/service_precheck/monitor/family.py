@@ -8,11 +8,8 @@ All of this comes from /proc. On macOS, the functions find no relatives.
 
 from __future__ import annotations
 
-from ..net import os
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterator
+import os
+from collections.abc import Iterator
 
 # The positions of some fields after the name of the process (proc_pid_stat(5)).
 PARENT, GROUP, FLAGS, START = 1, 2, 6, 19

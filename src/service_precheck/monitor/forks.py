@@ -7,17 +7,17 @@ Import this module when the first monitor starts, and not before. Python then ca
 from __future__ import annotations
 
 import atexit
+import os
 import sys
+from types import FrameType
+from typing import TYPE_CHECKING, Any
 
-from .. import net
-from ..net import os
+from service_precheck.net import sockets
+from service_precheck.system import clock, threads
+
 from . import helpers
 
-TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from types import FrameType
-    from typing import Any
-
     from .runner import Runner
 
 # Delay a fork by at most this many seconds. See `_await_locks`.
@@ -34,7 +34,7 @@ SERVERS = (
 
 # The monitors of this process that have started.
 running: set[Runner] = set()
-opened = net.opened = {}
+opened = sockets.opened = {}
 
 
 def is_preloading() -> bool:
@@ -79,13 +79,13 @@ def _await_locks() -> None:
     All of these hold locks, which nobody would release in the child process. There, `import ssl`, a write to standard
     error or the application's first TLS connection could block forever.
     """
-    until = net.monotonic() + LONGEST_DELAY
-    while _has_locks() and net.monotonic() < until:
-        net.sleep(0.001)
+    until = clock.monotonic() + LONGEST_DELAY
+    while _has_locks() and clock.monotonic() < until:
+        clock.sleep(0.001)
 
 
 def _has_locks() -> bool:
-    this = net.get_ident()
+    this = threads.get_ident()
     frames = sys._current_frames()  # noqa: SLF001 documented, in spite of its name
     return any(_locks(frame) for thread, frame in frames.items() if thread != this)
 
@@ -94,7 +94,7 @@ def _locks(frame: FrameType | None) -> bool:
     """Return True if this is one of our threads, and it is importing a module, logging or calling OpenSSL."""
     locks = frame is not None and frame.f_globals.get("__name__") in OPENSSL
     while frame is not None:
-        if frame.f_code is net.run_thread.__code__:
+        if frame.f_code is threads.run_thread.__code__:
             return locks
         locks |= frame.f_code.co_filename == "<frozen importlib._bootstrap>"
         locks |= frame.f_globals.get("__name__") == "logging"

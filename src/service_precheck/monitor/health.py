@@ -5,12 +5,12 @@ All objects are immutable and contain no secrets. `plain` and `restored` convert
 
 from __future__ import annotations
 
-from ..engine import State
-from ..model import Frozen, Verdict
+from typing import Any
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from typing import Any
+from service_precheck.core.causes import Cause
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.verdict import Verdict
+from service_precheck.engine.state import State
 
 # The condition of a dependency. After a few failures in a row, a doubtful one is down.
 UP, DOUBTFUL, DOWN, UNKNOWN = CONDITIONS = ("up", "doubtful", "down", "unknown")
@@ -24,10 +24,10 @@ class Change(Frozen):
     __slots__ = ("at", "cause", "condition", "seen")
     at: float
     condition: str
-    cause: str | None
+    cause: Cause | None
     seen: str
 
-    def __init__(self, at: float, condition: str, cause: str | None, seen: str) -> None:
+    def __init__(self, at: float, condition: str, cause: Cause | None, seen: str) -> None:
         self._set(at=at, condition=condition, cause=cause, seen=seen)
 
 
@@ -115,7 +115,7 @@ class Dependency(Frozen):
         return self.probes - sum(count for _, count in self.failures)
 
     @property
-    def cause(self) -> str | None:
+    def cause(self) -> Cause | None:
         """Why the last probe failed, or None after a success."""
         verdict = self.state.verdict
         return None if verdict is None else verdict.cause
@@ -190,7 +190,9 @@ LAYOUT = str([(name, each.__slots__) for name, each in _CLASSES.items()])
 
 def plain(value: object) -> object:
     """Return an object of this module as tuples, texts and numbers."""
-    if isinstance(value, Frozen):
+    if isinstance(value, Cause):
+        return value.value
+    if isinstance(value, Frozen | Verdict):
         fields = (plain(getattr(value, name)) for name in value.__slots__)
         return (type(value).__name__, *fields)
     return ("", *map(plain, value)) if isinstance(value, tuple) else value

@@ -7,16 +7,13 @@ from __future__ import annotations
 
 import sys
 from _contextvars import ContextVar
+from collections.abc import Callable, Iterator
+from types import FrameType
+from typing import Any, TypeVar
 
-from .. import net, signals
+from service_precheck.system import signals, threads
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from types import FrameType
-    from typing import Any, TypeVar
-
-    Result = TypeVar("Result")
+Result = TypeVar("Result")
 
 # An entry in `sys.path` of a helper that `multiprocessing` has spawned. No folder can have this path.
 MARK = "/dev/null/service-precheck-helper"
@@ -63,7 +60,7 @@ def _starts_helper() -> bool:
 
 def in_our_thread() -> bool:
     """Return True in a thread of the monitor."""
-    return any(one.f_code is net.run_thread.__code__ for one in _callers())
+    return any(one.f_code is threads.run_thread.__code__ for one in _callers())
 
 
 def caller(module: str, function: str) -> FrameType | None:

@@ -11,17 +11,16 @@
 
 from __future__ import annotations
 
-from ..report.output import rfc3339, write_traceback
-from .health import CONDITIONS, DOUBTFUL, DOWN, FAIL, PASS, UNKNOWN, UP, WARN
+from collections.abc import Callable, Iterable, Iterator
+from typing import TYPE_CHECKING
 
-TYPE_CHECKING = False
+from service_precheck.engine.state import State
+from service_precheck.report.output import rfc3339, write_traceback
+
+from .health import CONDITIONS, DOUBTFUL, DOWN, FAIL, PASS, UNKNOWN, UP, WARN, Dependency, Health
+
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
-
     from prometheus_client import Metric
-
-    from ..engine import State
-    from .health import Dependency, Health
 
     # The texts of the labels, and a value for each of `SUFFIXES`.
     Row = tuple[tuple[str, ...], *tuple[float, ...]]
@@ -122,7 +121,7 @@ def by_name(health: Health) -> dict[str, Dependency]:
 
 def document(health: Health) -> Iterator[str]:
     """Yield everything that is known as JSON, in the words of draft-inadarei-api-health-check-06."""
-    from ..report.jsonlines import encode
+    from service_precheck.report.jsonlines import encode
 
     yield f'{{"status":"{health.status}","checks":{{'
     for place, (name, one) in enumerate(by_name(health).items()):

@@ -9,21 +9,18 @@ reader's time zone and updates itself in place: details stay open, and selected 
 from __future__ import annotations
 
 import binascii
+import os
 import time
+from collections.abc import Iterator
 
-from .. import net
-from ..causes import CAUSES
-from ..net.digests import sha256
-from ..report.output import rfc3339
-from ..report.words import leaves, listed, name
-from .health import DOUBTFUL, DOWN, FAIL, UNKNOWN, UP
+from service_precheck.core.causes import Cause
+from service_precheck.core.remedies import ADVICE
+from service_precheck.engine.state import State
+from service_precheck.net.digests import sha256
+from service_precheck.report.output import rfc3339
+from service_precheck.report.words import leaves, listed, name
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from ..engine import State
-    from .health import Dependency, Health
+from .health import DOUBTFUL, DOWN, FAIL, UNKNOWN, UP, Dependency, Health
 
 # The first sentence names at most this many dependencies. It counts them if there are more.
 MOST_NAMED = 2
@@ -170,7 +167,7 @@ def html(health: Health) -> Iterator[str]:
         yield f"<h2>{len(others)} up</h2>"
     yield '<ul id="others">'
     yield from (_row(one, now) for one in others)
-    yield f"</ul></main><footer>{_text(net.os.uname().nodename)} at {_time(now)}</footer>"
+    yield f"</ul></main><footer>{_text(os.uname().nodename)} at {_time(now)}</footer>"
     yield f"<script>{SCRIPT}</script></body></html>\n"
 
 
@@ -293,7 +290,7 @@ def _history(one: Dependency, now: float) -> Iterator[str]:
     yield "</ul>"
 
 
-def _cause(cause: str | None) -> str:
+def _cause(cause: Cause | None) -> str:
     return f" <b>[{cause}]</b>" if cause else ""
 
 
@@ -305,7 +302,7 @@ def _remedies(problems: list[Dependency]) -> Iterator[str]:
     if causes:
         yield "<h2>What to do</h2>"
     for cause in causes:
-        yield f'<p class="down"><b>[{cause}]</b> {_text(CAUSES[cause].remedy.replace("`", ""))}</p>'
+        yield f'<p class="down"><b>[{cause}]</b> {_text(ADVICE[cause].remedy.replace("`", ""))}</p>'
 
 
 def _length(duration: float) -> str:

@@ -12,26 +12,23 @@ removal of the board's folder suspends it.
 
 from __future__ import annotations
 
-from .. import net
-from ..errors import Mistake, OperatorError
-from ..net import os
-from ..targets import VARIABLE
-from ..targets.grammar import leaves
+import os
+from collections.abc import Callable
+
+from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.net.addresses import host_port
+from service_precheck.system import clock, threads
+from service_precheck.targets.grammar import leaves
+from service_precheck.targets.groups import Group
+from service_precheck.targets.values import VARIABLE
+
 from . import helpers
-from .board import PROBES, Board
-from .health import FAIL, Health, combined
+from .app import App
+from .board import PROBES, Board, Role
+from .checks import Checks
+from .health import FAIL, Dependency, Health, combined
+from .server import Server
 from .watcher import Listener, Watcher
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from ..targets.groups import Group
-    from .app import App
-    from .board import Role
-    from .checks import Checks
-    from .health import Dependency
-    from .server import Server
 
 # Look for news from other processes after this many seconds, or more rarely. An application may ask several times for
 # each of its requests.
@@ -48,7 +45,7 @@ class Site:
         self.given = port, host, app
         self.port = port
         self.host = host
-        self.address = net.host_port(host, port) if host else str(port)
+        self.address = host_port(host, port) if host else str(port)
         self.app: App | None = None
         # The server, if this process serves the pages.
         self.server: Server | None = None
@@ -65,7 +62,7 @@ class Runner:
         self.site: Site | None = None
         self._every = every
         self._changed = changed
-        self._starting = net.Lock()
+        self._starting = threads.Lock()
         self._closed = False
         # A fork inherits this name, even if its parent ends at once. See `Board`.
         self._application = ""
@@ -116,7 +113,7 @@ class Runner:
         """Return what is known about the targets and the checks."""
         self._resume()
         board = self._board
-        if board is not None and self._expires < net.monotonic():
+        if board is not None and self._expires < clock.monotonic():
             self.refresh(board)
         return self._known
 
@@ -126,7 +123,7 @@ class Runner:
         if self.checks is not None:
             # As long as no process runs the checks, they have not been ready.
             parts += board.read_checks() or [Health()]
-        now = net.monotonic()
+        now = clock.monotonic()
         known = combined([part.at(now) for part in parts])
         if known.was_ready and known.is_up:
             board.mark_ready()
@@ -255,7 +252,7 @@ class Runner:
 
     def _probe(self, board: Board) -> None:
         """Watch the dependencies of the application."""
-        before = board.read().at(net.monotonic())
+        before = board.read().at(clock.monotonic())
         self._prober = self._watch(board, self.root, "monitor", board.post, before)
 
     def _watch(
@@ -288,7 +285,7 @@ class Runner:
         self._run(watcher, name)
 
     def _run(self, part: Watcher | Server, name: str) -> None:
-        net.spawn(part.run, name)
+        threads.spawn(part.run, name)
         if self._board is None:
             # Somebody called `close` in the meantime.
             part.close()
@@ -335,7 +332,7 @@ class Runner:
         use numbers that belong to other files. So without `at_once`, it has no descriptor until it starts later.
         """
         board = self._board
-        self._starting = net.Lock()
+        self._starting = threads.Lock()
         if board is not None:
             self._suspend(board)
         # The parent's threads and its event loop do not run in this process.
@@ -351,7 +348,7 @@ class Runner:
                 self.start()
             elif not helpers.is_helper():
                 # `library` expects that a thread with a name from `net.spawn` ends at once.
-                net.start_thread(self._resume_later, ())
+                threads.start_thread(self._resume_later, ())
         finally:
             # Outside a pod, the next board would remove the files if no process had them open. And if this process
             # kept the locks of its parent, nobody could take over from the parent.
@@ -359,8 +356,8 @@ class Runner:
                 board.close()
 
     def _resume_later(self) -> None:
-        net.sleep(FORK_DELAY)
-        net.run_thread(self._resume, "resume")
+        clock.sleep(FORK_DELAY)
+        threads.run_thread(self._resume, "resume")
 
     # Stopping.
 
@@ -403,5 +400,5 @@ def _secrets(root: Group) -> str:
         for name, value in leaf.given:
             option = leaf.scheme.option(name)
             if option is not None and option.kind is VARIABLE:
-                found.append(net.environment().get(str(value), ""))
+                found.append(os.environ.get(str(value), ""))
     return "\0".join(found)

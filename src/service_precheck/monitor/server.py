@@ -6,18 +6,18 @@ It understands GET and HEAD (RFC 9112), ignores the content of requests, and clo
 from __future__ import annotations
 
 import _socket
+import os
 import select
 import sys
+from collections.abc import Callable, Iterator
 from errno import EAFNOSUPPORT
 
-from .. import net
+from service_precheck.net import sockets
+from service_precheck.net.addresses import endpoint
+from service_precheck.system import clock, threads
+
+from .health import Health
 from .pages import answer, understood, wants_openmetrics
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
-    from .health import Health
 
 # A client has this many seconds to send its request and to read the reply.
 PATIENCE = 5.0
@@ -51,10 +51,10 @@ class Server:
         self._port = port
         # With the address `::`, the kernel also accepts connections over IPv4.
         self._host = host or "::"
-        self._listener: net.Socket | None = None
+        self._listener: sockets.Socket | None = None
         # The clients by their descriptors, the oldest one first.
         self._clients: dict[int, Client] = {}
-        self._spares: list[net.Socket] = []
+        self._spares: list[sockets.Socket] = []
         # The newest reply for each large page, and the time at which it is too old.
         self._replies: dict[tuple[str, bool], tuple[bytearray, float]] = {}
         self._closed = False
@@ -78,18 +78,18 @@ class Server:
         """Serve pages until somebody calls `close`."""
         assert self._listener is not None
         listener = self._listener.fileno()
-        most = min(MOST, max(1, net.os.sysconf("SC_OPEN_MAX") // SHARE))
-        poll = net.Poll()
+        most = min(MOST, max(1, os.sysconf("SC_OPEN_MAX") // SHARE))
+        poll = threads.Poll()
         poll.register(listener, select.POLLIN)
         while not self._closed:
             oldest = next(iter(self._clients.values()), None)
-            left = LOOK if oldest is None else max(0.0, oldest.deadline - net.monotonic())
+            left = LOOK if oldest is None else max(0.0, oldest.deadline - clock.monotonic())
             for descriptor, _ in poll.poll(None if left is None else left * 1000 + 1):
                 if descriptor == listener:
                     self._accept(poll, most)
                 else:
                     self._go_on(descriptor, poll)
-            now = net.monotonic()
+            now = clock.monotonic()
             for descriptor, client in tuple(self._clients.items()):
                 if client.deadline > now and len(self._clients) <= most:
                     break
@@ -112,7 +112,7 @@ class Server:
                     self._spares.pop().close()
                     continue
                 # The connection stays in the queue, so poll(2) would return at once, again and again.
-                net.sleep(PAUSE)
+                clock.sleep(PAUSE)
                 self._reserve()
                 return
             client = self._clients[descriptor] = Client(descriptor, self._answer)
@@ -122,7 +122,7 @@ class Server:
         """Open the spare descriptors that are missing, if possible."""
         try:
             while len(self._spares) < SPARE:
-                self._spares.append(net.new_socket(_socket.AF_UNIX, _socket.SOCK_STREAM))
+                self._spares.append(sockets.new_socket(_socket.AF_UNIX, _socket.SOCK_STREAM))
         except OSError:
             return
 
@@ -135,12 +135,12 @@ class Server:
         method, path = understood(request)
         if method != "GET" or path not in LARGE:
             return answer(request, self._health)
-        begun = net.monotonic()
+        begun = clock.monotonic()
         key = path, wants_openmetrics(request)
         reply, expires = self._replies.get(key, (bytearray(), begun))
         if expires <= begun:
             reply = answer(request, self._health)
-            now = net.monotonic()
+            now = clock.monotonic()
             self._replies[key] = reply, now + min(1.0, REUSE * (now - begun))
         return reply
 
@@ -177,13 +177,13 @@ class Client:
     __slots__ = ("deadline", "sock", "steps")
 
     def __init__(self, descriptor: int, answer: Callable[[bytes], bytearray]) -> None:
-        self.sock = net.tracked(_socket.socket(fileno=descriptor))
+        self.sock = sockets.tracked(_socket.socket(fileno=descriptor))
         self.sock.setblocking(False)
         self.steps = _serve(self.sock, answer)
-        self.deadline = net.monotonic() + PATIENCE
+        self.deadline = clock.monotonic() + PATIENCE
 
 
-def _serve(sock: net.Socket, answer: Callable[[bytes], bytearray]) -> Iterator[int]:
+def _serve(sock: sockets.Socket, answer: Callable[[bytes], bytearray]) -> Iterator[int]:
     """Read a request, and send the reply. Raises OSError if the client has gone."""
     request = b""
     while not _is_complete(request):
@@ -193,7 +193,7 @@ def _serve(sock: net.Socket, answer: Callable[[bytes], bytearray]) -> Iterator[i
             return
         request += data
     reply = memoryview(answer(request))
-    while reply := reply[net.send(sock, reply) :]:
+    while reply := reply[sockets.send(sock, reply) :]:
         yield select.POLLOUT
     sock.shutdown(_socket.SHUT_WR)
     # Let the client close the connection. If data from the client were still on the way, such as the content of a
@@ -209,11 +209,11 @@ def _is_complete(request: bytes) -> bool:
     return b"\r\n\r\n" in request or len(request) >= LONGEST or not is_http
 
 
-def _listener(host: str, port: int) -> net.Socket:
+def _listener(host: str, port: int) -> sockets.Socket:
     """Return a socket that listens on a port of this address."""
-    where = net.endpoint(host, port)
+    where = endpoint(host, port)
     family = _socket.AF_INET if len(where) == 2 else _socket.AF_INET6
-    sock = net.new_socket(family, _socket.SOCK_STREAM)
+    sock = sockets.new_socket(family, _socket.SOCK_STREAM)
     try:
         sock.setsockopt(_socket.SOL_SOCKET, _socket.SO_REUSEADDR, 1)
         if family == _socket.AF_INET6:

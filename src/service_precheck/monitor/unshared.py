@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-from ..net import os
-from .board import FOLDER
+import os
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .board import Board
+from .board import FOLDER, Board
 
 
 def explanation(board: Board) -> str:

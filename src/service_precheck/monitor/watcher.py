@@ -6,28 +6,27 @@ then on, it probes each dependency after `every` seconds, and a second after a f
 
 from __future__ import annotations
 
+import os
 import sys
 import time
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
 
-from .. import net
-from ..engine.prober import FOREVER, Prober
-from ..engine.schedule import REFUSED_FIRST
-from ..engine.tree import Leaf, Tree
-from ..engine.workers import Workers
-from ..model import ready
-from ..net import os
+from service_precheck.core.causes import Cause
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.engine.prober import FOREVER, Prober
+from service_precheck.engine.schedule import REFUSED_FIRST
+from service_precheck.engine.state import State
+from service_precheck.engine.tree import Leaf, Node, Tree
+from service_precheck.engine.workers import Workers
+from service_precheck.net import sockets
+from service_precheck.net.addresses import is_address
+from service_precheck.system import clock, threads
+from service_precheck.targets.groups import Group
+from service_precheck.targets.target import Target
+
 from . import helpers
 from .health import DOUBTFUL, DOWN, UNKNOWN, UP, Change, Dependency, Health
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
-
-    from ..engine import State
-    from ..engine.tree import Node
-    from ..model import Verdict
-    from ..targets import Target
-    from ..targets.groups import Group
 
 # A dependency is down after this many failures in a row. Until then, it is doubtful.
 FAILURES = 3
@@ -65,7 +64,7 @@ class Watcher:
         self._every = every
         self._post = post
         self._changed = changed
-        begun = net.monotonic()
+        begun = clock.monotonic()
         self._tree = Tree(root, begun)
         self._workers = Workers(MOST_PROBES)
         self._prober = Prober(self._tree, begun, stops_at_final=True, workers=self._workers)
@@ -111,9 +110,9 @@ class Watcher:
         """Probe the dependencies until somebody calls `close`."""
         for leaf in self._tree.leaves:
             if leaf.verdict is None:
-                self._prober.plan(leaf, net.monotonic())
+                self._prober.plan(leaf, clock.monotonic())
         while not self._closed:
-            now = net.monotonic()
+            now = clock.monotonic()
             self._expires = now + EXPIRY * self._every
             for leaf in self._prober.due(now):
                 self._starts[leaf] = now
@@ -122,11 +121,11 @@ class Watcher:
                 self._was_ready = True
                 self._next_post = now
             wake = min(self._prober.next_due, self._next_post)
-            news = self._prober.take(max(0.0, wake - net.monotonic()))
+            news = self._prober.take(max(0.0, wake - clock.monotonic()))
             if news is not None:
                 self._note(*news)
-            elif self._next_post <= net.monotonic():
-                self._next_post = net.monotonic() + self._every
+            elif self._next_post <= clock.monotonic():
+                self._next_post = clock.monotonic() + self._every
                 self._expire_waiting()
                 self._post(self.health())
         self._prober.close()
@@ -137,7 +136,7 @@ class Watcher:
         # Perhaps the system allows more threads now.
         self._workers.shortage = ""
         for leaf in self._prober.waiting():
-            if leaf.checked + EXPIRY * (leaf.interval or self._every) < net.monotonic():
+            if leaf.checked + EXPIRY * (leaf.interval or self._every) < clock.monotonic():
                 node = self._members[leaf]
                 self._dependencies[node] = self._dependencies[node].expired()
 
@@ -157,7 +156,7 @@ class Watcher:
         failed = not leaf.settled and not (leaf.wanted and verdict.ready)
         self._failures[leaf] = 0 if leaf.settled else self._failures[leaf] + failed
         # If a watch or a late attempt repeats its verdict, no probe has started.
-        took = net.monotonic() - self._starts.pop(leaf, net.monotonic())
+        took = clock.monotonic() - self._starts.pop(leaf, clock.monotonic())
         pause = self._pause(leaf, took, came_back=not was_settled)
         self._prober.retry(leaf, verdict, pause, self._longest_pause(leaf, verdict))
         self._update(self._members[leaf], took)
@@ -181,7 +180,7 @@ class Watcher:
             # A server may block this address after too many unfinished logins, also for the application.
             return FOREVER
         interval = leaf.interval or self._every
-        return max(interval, REFUSED_FIRST) if verdict.cause == "auth-refused" else interval
+        return max(interval, REFUSED_FIRST) if verdict.cause == Cause.AUTH_REFUSED else interval
 
     def _update(self, node: Node, took: float) -> None:
         """Find out what a verdict means for the dependency, and report it."""
@@ -214,7 +213,7 @@ class Watcher:
             after = after.replace(since=now if turned else after.since, changes=changes)
         self._dependencies[node] = after
         is_news = condition != before.condition or state.cause != before.state.cause
-        self._next_post = min(self._next_post, net.monotonic() + (0 if is_news else TOGETHER))
+        self._next_post = min(self._next_post, clock.monotonic() + (0 if is_news else TOGETHER))
         if has_new_cause or (turned and (last is not None or condition == DOWN)):
             self._changed(after)
 
@@ -236,9 +235,9 @@ def read_until(
     read: Callable[[], Health], is_enough: Callable[[Health], bool], patience: float
 ) -> None:
     """Wait for results, but at most `patience` seconds."""
-    until = net.monotonic() + patience
-    while not is_enough(read()) and net.monotonic() < until:
-        net.sleep(0.001)
+    until = clock.monotonic() + patience
+    while not is_enough(read()) and clock.monotonic() < until:
+        clock.sleep(0.001)
 
 
 def _is_undecided(node: Node) -> bool:
@@ -261,18 +260,18 @@ def _has_new_cause(node: Node, dependency: Dependency) -> bool:
 def _is_unfinished(verdict: Verdict) -> bool:
     """Return True if a probe had to break off its exchange with the server, and requires a pause for this reason."""
     cause = verdict.cause or ""
-    broke_off = cause in ("no-reply", "unsupported") or cause.startswith("tls-")
+    broke_off = cause in (Cause.NO_REPLY, Cause.UNSUPPORTED) or cause.startswith("tls-")
     return broke_off and verdict.retry_after is not None
 
 
 def _is_busy(target: Target, verdict: Verdict) -> bool:
     """Return True if a plain port or socket on this machine, such as that of the application, has a full queue."""
     if target.scheme.name == "unix":
-        return verdict.cause == "overloaded"
-    if verdict.cause != "connect-timeout":
+        return verdict.cause == Cause.OVERLOADED
+    if verdict.cause != Cause.CONNECT_TIMEOUT:
         return False
     host = target.host
-    is_here = host == "localhost" or (net.is_address(host) and net.is_local(host))
+    is_here = host == "localhost" or (is_address(host) and sockets.is_local(host))
     return target.scheme.name == "tcp" and is_here
 
 
@@ -283,14 +282,14 @@ def _is_own_problem(leaf: Leaf) -> bool:
     the dependency. If it is unusable, it is down, unless this process lacks descriptors, memory or processes.
     """
     verdict, target = leaf.verdict, leaf.target
-    if verdict is None or verdict.cause != "local":
+    if verdict is None or verdict.cause != Cause.LOCAL:
         return False
     has_server = bool(target.host) or target.scheme.name == "kube"
     return verdict.shortage or (has_server and not verdict.inconclusive)
 
 
 def _counted(
-    failures: tuple[tuple[str, int], ...], cause: str | None
+    failures: tuple[tuple[str, int], ...], cause: Cause | None
 ) -> tuple[tuple[str, int], ...]:
     """Return the numbers of failures after one more probe."""
     if cause is None:
@@ -309,13 +308,13 @@ class Listener:
     def __init__(self, function: Callable[[Dependency], None]) -> None:
         self._function = function
         # If the function never returns, forget the oldest changes.
-        self._waiting: net.deque[Dependency] = net.deque(maxlen=MOST_CHANGES)
-        self._calling = net.Lock()
+        self._waiting: deque[Dependency] = deque(maxlen=MOST_CHANGES)
+        self._calling = threads.Lock()
 
     def tell(self, dependency: Dependency) -> None:
         """Call the function soon. Any thread may call this."""
         self._waiting.append(dependency)
-        net.background(self._call, "changed")
+        threads.background(self._call, "changed")
 
     def _call(self) -> None:
         # If another thread is calling the function, it also takes the new change.

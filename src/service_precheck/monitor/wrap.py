@@ -5,18 +5,15 @@ The two pages come before all middleware, so no rule about hosts, logins or redi
 
 from __future__ import annotations
 
+from collections.abc import Awaitable, Callable, Iterable, MutableMapping
+from typing import Any
+
+from .api import Monitor
 from .pages import PLAIN, REASONS, page
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Iterable, MutableMapping
-    from typing import Any
-
-    from . import Monitor
-
-    Scope = MutableMapping[str, Any]
-    Receive = Callable[[], Awaitable[Scope]]
-    Send = Callable[[Scope], Awaitable[None]]
+Scope = MutableMapping[str, Any]
+Receive = Callable[[], Awaitable[Scope]]
+Send = Callable[[Scope], Awaitable[None]]
 
 PATHS = ("/livez", "/readyz")
 

@@ -9,23 +9,21 @@ has already loaded it.
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable
+from typing import Protocol, Self
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from typing import Protocol, Self
 
-    class Digest(Protocol):
-        """An unfinished digest, as in `hashlib`."""
+class Digest(Protocol):
+    """An unfinished digest, as in `hashlib`."""
 
-        def update(self, data: bytes, /) -> None:
-            """Add `data`."""
+    def update(self, data: bytes, /) -> None:
+        """Add `data`."""
 
-        def digest(self) -> bytes:
-            """Return the digest of all data so far."""
+    def digest(self) -> bytes:
+        """Return the digest of all data so far."""
 
-        def copy(self) -> Self:
-            """Return an independent copy."""
+    def copy(self) -> Self:
+        """Return an independent copy."""
 
 
 MOST_ROUNDS_HERE = 5000

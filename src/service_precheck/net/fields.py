@@ -5,9 +5,7 @@ The protocols of Kafka and Cassandra use these fields.
 
 from __future__ import annotations
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable
+from collections.abc import Iterable
 
 # The most elements of an array, such as the partitions of a Kafka topic. An element can take up a hundred times as
 # much memory as it has bytes.

@@ -8,15 +8,16 @@ This module handles messages as bytes. `protobuf` encodes and decodes them.
 
 from __future__ import annotations
 
-from .. import net
-from ..errors import NotReady, blocked
-from ..model import Verdict, percent_decoded, printable
-from ..net import host_port, plain_host
-from . import http2
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.text import percent_decoded
+from service_precheck.core.verdict import Verdict
+from service_precheck.system import clock
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .stream import Stream
+from . import http2
+from .addresses import host_port, plain_host
+from .stream import Stream
 
 Metadata = tuple[tuple[str, str], ...]
 
@@ -27,22 +28,22 @@ UNIMPLEMENTED, UNAVAILABLE, UNAUTHENTICATED = 12, 14, 16
 # with a more precise one.
 _STATUSES = (
     ("OK", "protocol"),
-    ("CANCELLED", "not-ready"),
-    ("UNKNOWN", "not-ready"),
+    ("CANCELLED", Cause.NOT_READY),
+    ("UNKNOWN", Cause.NOT_READY),
     ("INVALID_ARGUMENT", "unsupported"),
-    ("DEADLINE_EXCEEDED", "no-reply"),
-    ("NOT_FOUND", "missing-object"),
-    ("ALREADY_EXISTS", "not-ready"),
+    ("DEADLINE_EXCEEDED", Cause.NO_REPLY),
+    ("NOT_FOUND", Cause.MISSING_OBJECT),
+    ("ALREADY_EXISTS", Cause.NOT_READY),
     ("PERMISSION_DENIED", "forbidden"),
     ("RESOURCE_EXHAUSTED", "overloaded"),
-    ("FAILED_PRECONDITION", "not-ready"),
-    ("ABORTED", "not-ready"),
-    ("OUT_OF_RANGE", "not-ready"),
+    ("FAILED_PRECONDITION", Cause.NOT_READY),
+    ("ABORTED", Cause.NOT_READY),
+    ("OUT_OF_RANGE", Cause.NOT_READY),
     ("UNIMPLEMENTED", "unsupported"),
-    ("INTERNAL", "not-ready"),
-    ("UNAVAILABLE", "not-ready"),
-    ("DATA_LOSS", "not-ready"),
-    ("UNAUTHENTICATED", "auth-required"),
+    ("INTERNAL", Cause.NOT_READY),
+    ("UNAVAILABLE", Cause.NOT_READY),
+    ("DATA_LOSS", Cause.NOT_READY),
+    ("UNAUTHENTICATED", Cause.AUTH_REQUIRED),
 )
 _BEHIND_PROXY = "a proxy replied; check the service behind it"
 # Some HTTP errors come without a gRPC status. For each of them, this table contains the gRPC status that it
@@ -96,7 +97,7 @@ class Client:
             chosen = session.alpn or "no protocol"
             seen = f"{self.peer} chose {chosen} in the TLS handshake, expected h2 (HTTP/2)"
             hint = "enable HTTP/2, which gRPC requires, in the server or the proxy in front of it"
-            raise blocked("protocol", seen, hint)
+            raise blocked(Cause.PROTOCOL, seen, hint)
         self._connection = http2.Connection(stream, hint)
 
     def call(
@@ -109,8 +110,8 @@ class Client:
         """
         stream = self._stream
         deadline = stream.attempt.deadline
-        stream.deadline = deadline if within is None else min(deadline, net.monotonic() + within)
-        left = max(1, int((stream.deadline - net.monotonic()) * 1000))
+        stream.deadline = deadline if within is None else min(deadline, clock.monotonic() + within)
+        left = max(1, int((stream.deadline - clock.monotonic()) * 1000))
         headers = (
             (":method", "POST"),
             (":scheme", self._scheme),
@@ -126,7 +127,7 @@ class Client:
             response = self._connection.request(_encoded(headers), _encoded(metadata), body)
         except NotReady as error:
             stream.deadline = deadline
-            if error.verdict.cause == "no-reply" and net.monotonic() < deadline:
+            if error.verdict.cause == Cause.NO_REPLY and clock.monotonic() < deadline:
                 self._connection.cancel()
             raise
         stream.deadline = deadline
@@ -155,7 +156,7 @@ class Client:
             raise self._status_error(code, response.fields.get("grpc-message", ""))
         body = response.body
         if body[:1] == b"\1":
-            raise blocked("unsupported", f"{self.peer} sent a compressed reply (gRPC)")
+            raise blocked(Cause.UNSUPPORTED, f"{self.peer} sent a compressed reply (gRPC)")
         if len(body) < 5 or int.from_bytes(body[1:5], "big") != len(body) - 5:
             raise self._invalid("a reply that is not exactly one gRPC message")
         return body[5:]
@@ -171,12 +172,12 @@ class Client:
     def _not_grpc(self, status: int) -> NotReady:
         seen = f"{self.peer} returned HTTP status {status} instead of a gRPC reply"
         if status not in _HTTP:
-            return blocked("protocol", seen)
+            return blocked(Cause.PROTOCOL, seen)
         code, hint = _HTTP[status]
         return StatusError(Verdict(_STATUSES[code][1], seen, hint), code, "")
 
     def _invalid(self, what: str) -> NotReady:
-        return blocked("protocol", f"{self.peer} sent {what}")
+        return blocked(Cause.PROTOCOL, f"{self.peer} sent {what}")
 
 
 def _encoded(fields: Metadata) -> list[tuple[bytes, bytes]]:

@@ -10,9 +10,7 @@ After an InvalidHeaders error the connection is unusable.
 
 from __future__ import annotations
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator
 
 Header = tuple[bytes, bytes]
 

@@ -9,16 +9,16 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Iterable, Iterator
 
-from ..errors import NotReady, blocked
-from ..model import Frozen, epoch, printable, seconds
-from . import host_port, plain_host
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.secrets import printable
+from service_precheck.core.text import epoch, seconds
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
-    from .stream import Stream
+from .addresses import host_port, plain_host
+from .stream import Stream
 
 PORTS = {"http": 80, "https": 443}
 MOST_HEAD = 65_536
@@ -144,7 +144,7 @@ class Response(Frozen):
         except ValueError:
             return None
 
-    def blocked(self, cause: str, seen: str, hint: str = "") -> NotReady:
+    def blocked(self, cause: Cause, seen: str, hint: str = "") -> NotReady:
         """Return the exception for this response, with the pause that the server requires.
 
         Only after the status 429 can this pause be long, so the message then explains it.
@@ -194,8 +194,8 @@ def read_head(stream: Stream, method: str) -> Response:
 def cause_of(status: int, *, logged_in: bool) -> str:
     """Return the cause for an HTTP error status, or "" if its meaning depends on the service."""
     if status == 401:
-        return "auth-refused" if logged_in else "auth-required"
-    return {403: "forbidden", 429: "overloaded", 503: "not-ready"}.get(status, "")
+        return Cause.AUTH_REFUSED if logged_in else Cause.AUTH_REQUIRED
+    return {403: "forbidden", 429: "overloaded", 503: Cause.NOT_READY}.get(status, "")
 
 
 def read_body(stream: Stream, response: Response, most: int) -> tuple[bytes, bool]:
@@ -237,7 +237,7 @@ def _counted(stream: Stream, length: int, what: str) -> Iterator[bytes]:
         piece = stream.read_some(min(length, 16_384))
         if not piece:
             raise blocked(
-                "closed-early", f"{stream.peer} closed the connection before it sent {what}"
+                Cause.CLOSED_EARLY, f"{stream.peer} closed the connection before it sent {what}"
             )
         length -= len(piece)
         yield piece
@@ -249,14 +249,18 @@ def _chunks(stream: Stream) -> Iterator[bytes]:
         line = stream.read_until(b"\n", _MOST_CHUNK_LINE, "a chunk's length")
         digits = line.partition(b";")[0].strip()
         if not digits or len(digits) > 15 or digits.strip(b"0123456789abcdefABCDEF"):
-            raise blocked("protocol", f"{stream.peer} sent {_quoted(digits)} as a chunk's length")
+            raise blocked(
+                Cause.PROTOCOL, f"{stream.peer} sent {_quoted(digits)} as a chunk's length"
+            )
         length = int(digits, 16)
         if not length:
             _headers(stream, MOST_HEAD)
             return
         yield from _counted(stream, length, "the whole chunk")
         if stream.read_until(b"\n", 2, "a chunk").strip():
-            raise blocked("protocol", f"{stream.peer} sent a chunk that is longer than its length")
+            raise blocked(
+                Cause.PROTOCOL, f"{stream.peer} sent a chunk that is longer than its length"
+            )
 
 
 def _status_line(stream: Stream, left: int) -> tuple[str, int, str, int]:
@@ -267,7 +271,7 @@ def _status_line(stream: Stream, left: int) -> tuple[str, int, str, int]:
             break
         start += more
     if not start:
-        raise blocked("closed-early", f"{stream.peer} closed the connection without a reply")
+        raise blocked(Cause.CLOSED_EARLY, f"{stream.peer} closed the connection without a reply")
     if start != b"HTTP/":
         raise _not_http(stream, start)
     line = _line(stream, left, "the status line")
@@ -293,14 +297,16 @@ def _quoted(raw: bytes) -> str:
 def _line(stream: Stream, left: int, what: str) -> str:
     """Return the next line without its end, which may be a bare LF (RFC 9112 section 2.2)."""
     if left <= 0:
-        raise blocked("protocol", f"{stream.peer} sent more than {MOST_HEAD >> 10} KiB of headers")
+        raise blocked(
+            Cause.PROTOCOL, f"{stream.peer} sent more than {MOST_HEAD >> 10} KiB of headers"
+        )
     try:
         raw = stream.read_until(b"\n", left, what)
     except NotReady as error:
-        if error.verdict.cause != "protocol":
+        if error.verdict.cause != Cause.PROTOCOL:
             raise
         size = f"{MOST_HEAD >> 10} KiB"
-        raise blocked("protocol", f"{stream.peer} sent more than {size} of headers") from error
+        raise blocked(Cause.PROTOCOL, f"{stream.peer} sent more than {size} of headers") from error
     return raw[:-1].removesuffix(b"\r").decode("latin-1")
 
 
@@ -317,7 +323,7 @@ def _headers(stream: Stream, left: int) -> tuple[tuple[tuple[str, str], ...], in
         name, colon, value = line.partition(":")
         if not colon or not name or not TOKEN.issuperset(name):
             raise blocked(
-                "protocol", f"{stream.peer} sent {_quoted(line.encode())} instead of a header"
+                Cause.PROTOCOL, f"{stream.peer} sent {_quoted(line.encode())} instead of a header"
             )
         headers.append((name.lower(), value.strip(" \t")))
     return tuple(headers), left - 2
@@ -340,5 +346,5 @@ def _length(
     value = values.pop()
     if values or not (value.isascii() and value.isdecimal()) or len(value) > 18:
         shown = _quoted(lengths.encode()) if lengths else "an empty value"
-        raise blocked("protocol", f"{peer} sent {shown} as its Content-Length")
+        raise blocked(Cause.PROTOCOL, f"{peer} sent {shown} as its Content-Length")
     return int(value)

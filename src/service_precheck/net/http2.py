@@ -11,16 +11,16 @@
 
 from __future__ import annotations
 
-from ..errors import NotReady, blocked
-from ..model import Frozen, printable
+from collections.abc import Iterable
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.secrets import printable
+
 from . import hpack
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable
-
-    from .hpack import Header
-    from .stream import Stream
+from .hpack import Header
+from .stream import Stream
 
 # The most bytes in a frame, unless the receiver allows more (section 4.2).
 MOST_FRAME = 16_384
@@ -49,11 +49,11 @@ _ERRORS = (
 )
 _CANCEL = 8
 _CAUSES = {
-    "NO_ERROR": "not-ready",
-    "INTERNAL_ERROR": "not-ready",
+    "NO_ERROR": Cause.NOT_READY,
+    "INTERNAL_ERROR": Cause.NOT_READY,
     "REFUSED_STREAM": "overloaded",
-    "CANCEL": "not-ready",
-    "CONNECT_ERROR": "not-ready",
+    "CANCEL": Cause.NOT_READY,
+    "CONNECT_ERROR": Cause.NOT_READY,
     "ENHANCE_YOUR_CALM": "overloaded",
     "INADEQUATE_SECURITY": "forbidden",
 }
@@ -122,7 +122,7 @@ class Connection:
             raise self._aborted(self._gone)
         if len(body) > min(self._room, self._window):
             raise blocked(
-                "unsupported", f"{self.stream.peer} does not accept a body of {len(body)} bytes"
+                Cause.UNSUPPORTED, f"{self.stream.peer} does not accept a body of {len(body)} bytes"
             )
         self._room -= len(body)
         self._last += 2
@@ -255,7 +255,7 @@ class Connection:
                     break
                 start += got
         except NotReady as error:
-            if error.verdict.cause == "tls-client-cert":
+            if error.verdict.cause == Cause.TLS_CLIENT_CERT:
                 # In TLS 1.3, this refusal arrives after the handshake. `hint` does not explain it.
                 raise
             raise NotReady(error.verdict.replace(hint=error.verdict.hint or hint)) from error
@@ -265,7 +265,7 @@ class Connection:
             raise unexpected.explain(stream, start, "HTTP/2", hint)
         if len(start) < _FRAME_HEAD:
             seen = f"{stream.peer} closed the connection without a reply"
-            raise blocked("closed-early", seen, hint)
+            raise blocked(Cause.CLOSED_EARLY, seen, hint)
         self._head = start
         kind, flags, stream_id, payload = self._frame()
         self._control(kind, flags, stream_id, payload)
@@ -275,7 +275,7 @@ class Connection:
         return blocked(cause, f"{self.stream.peer} aborted the request with {code}")
 
     def _invalid(self, what: str) -> NotReady:
-        return blocked("protocol", f"{self.stream.peer} sent {what} (HTTP/2)")
+        return blocked(Cause.PROTOCOL, f"{self.stream.peer} sent {what} (HTTP/2)")
 
 
 def _frame(kind: int, flags: int, number: int, payload: bytes) -> bytes:

@@ -7,11 +7,7 @@ from __future__ import annotations
 
 import _codecs
 import _json
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
+from collections.abc import Callable
 
 # The most levels of lists and objects. The scanner calls itself for each level, and CPython 3.13 crashes if
 # that exhausts the stack of a thread, which happens after about 1500 levels.

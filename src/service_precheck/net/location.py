@@ -6,8 +6,9 @@ accepts credentials from a server.
 
 from __future__ import annotations
 
-from ..model import percent_encoded
-from . import is_address, is_name, read_port
+from service_precheck.core.text import percent_encoded
+
+from .addresses import is_address, is_name, read_port
 from .http1 import PORTS, Location
 
 # The characters of a scheme (RFC 3986 section 3.1).

@@ -12,13 +12,13 @@ no address but the target's.
 from __future__ import annotations
 
 import errno
+from collections.abc import Iterable
 
-from .. import net
-from ..errors import NotReady
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady
+from service_precheck.system import clock, polling
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable
+from . import sockets
 
 # If this machine refuses a connection several times in a row, this is not a coincidence.
 TRIES = 3
@@ -28,7 +28,7 @@ AT_ONCE = 0.1
 LOOPBACK = ("0100007F", "7F000001", f"{'0' * 24}01000000", f"{'0' * 31}1")
 
 
-def has_accepted(sock: net.Socket) -> bool:
+def has_accepted(sock: sockets.Socket) -> bool:
     """Return True if a proxy on this machine has accepted a connection to another machine.
 
     The kernel's table of connections then contains the proxy's end of the connection. This is the only kind of
@@ -58,7 +58,7 @@ def explain(error: NotReady, addresses: Iterable[str], port: int) -> NotReady:
     why = "connections from this pod go through a proxy that is not running"
     return NotReady(
         error.verdict.replace(
-            cause="mesh",
+            cause=Cause.MESH,
             seen=f"{error.verdict.seen}, because {why}",
             hint="if a service mesh uses this proxy, make it a native sidecar, or exclude the port with an "
             f'annotation: traffic.sidecar.istio.io/excludeOutboundPorts: "{port}" for Istio, or '
@@ -70,8 +70,8 @@ def explain(error: NotReady, addresses: Iterable[str], port: int) -> NotReady:
 def _refuses(address: str, port: int) -> bool:
     """Return True if this machine itself refuses connections to another machine."""
     for _ in range(TRIES):
-        before = net.local_replies()[1]
-        if not _is_refused(address, port) or net.local_replies()[1] == before:
+        before = sockets.local_replies()[1]
+        if not _is_refused(address, port) or sockets.local_replies()[1] == before:
             return False
     return True
 
@@ -79,11 +79,11 @@ def _refuses(address: str, port: int) -> bool:
 def _is_refused(address: str, port: int) -> bool:
     """Return True if a new connection is refused at once."""
     try:
-        sock = net.start_connecting(address, port)
+        sock = sockets.start_connecting(address, port)
     except OSError as error:
         return error.errno == errno.ECONNREFUSED
     try:
-        net.wait((), (sock,), net.monotonic() + AT_ONCE)
-        return net.connect_error(sock) == errno.ECONNREFUSED
+        polling.wait((), (sock,), clock.monotonic() + AT_ONCE)
+        return sockets.connect_error(sock) == errno.ECONNREFUSED
     finally:
         sock.close()

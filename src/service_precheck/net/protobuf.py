@@ -6,7 +6,8 @@ other fields are ignored.
 
 from __future__ import annotations
 
-from ..errors import blocked
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
 
 # The wire types ("Message Structure").
 _VARINT, _FIXED64, _BYTES, _FIXED32 = 0, 1, 2, 5
@@ -41,7 +42,7 @@ class Message:
         except LookupError:
             at = len(raw) + 1
         if at > len(raw):
-            raise blocked("protocol", f"{peer} sent an invalid protobuf message")
+            raise blocked(Cause.PROTOCOL, f"{peer} sent an invalid protobuf message")
 
     def number(self, field: int) -> int:
         """Return the value of a number, a flag or an enumeration, or 0 if the field is missing."""

@@ -6,16 +6,15 @@ not support channel binding. Each protocol transports the four messages in its o
 
 from __future__ import annotations
 
+import os
 from binascii import Error as NotBase64
 from binascii import a2b_base64, b2a_base64
 
-from ..errors import blocked
-from ..model import printable
-from . import digests, os
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ..errors import NotReady
+from . import digests
 
 _DIGESTS = {
     "SCRAM-SHA-1": ("sha1", digests.sha1),
@@ -78,7 +77,9 @@ class Scram:
             more = "more than " if len(rounds_text) > 20 else ""
             seen = f"{self.peer} requires {more}{rounds} iterations in the SCRAM login"
             hint = "lower the server's iteration count, then set the password of the gate's account again"
-            raise blocked("unsupported", f"{seen}, but the gate allows at most {MOST_ROUNDS}", hint)
+            raise blocked(
+                Cause.UNSUPPORTED, f"{seen}, but the gate allows at most {MOST_ROUNDS}", hint
+            )
         salted = _salt(self._name, self._password, salt, rounds)
         client_key = digests.hmac(self._name, salted, b"Client Key")
         without_proof = b"c=biws,r=" + nonce
@@ -95,13 +96,13 @@ class Scram:
         if b"e" in fields:
             reason = fields[b"e"].decode("utf-8", "replace")
             raise blocked(
-                "auth-refused", f"{self.peer} refused the login: {printable(reason, 200)}"
+                Cause.AUTH_REFUSED, f"{self.peer} refused the login: {printable(reason, 200)}"
             )
         if fields.get(b"v") != b2a_base64(self._signature, newline=False):
             raise self._invalid("no valid proof that it knows the password")
 
     def _invalid(self, what: str) -> NotReady:
-        return blocked("protocol", f"{self.peer} sent {what} in the SCRAM login")
+        return blocked(Cause.PROTOCOL, f"{self.peer} sent {what} in the SCRAM login")
 
 
 def _salt(name: str, password: bytes, salt: bytes, rounds: int) -> bytes:

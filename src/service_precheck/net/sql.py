@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from ..errors import blocked
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
 
 # PostgreSQL's false, the same as a text, and the value of a setting.
 _FALSE = ("f", "false", "off")
@@ -27,4 +28,4 @@ def check_row(peer: str, row: tuple[str | None, ...] | None) -> None:
         found = "0"
     else:
         return
-    raise blocked("missing-object", f"{peer} returns {found} for the query")
+    raise blocked(Cause.MISSING_OBJECT, f"{peer} returns {found} for the query")

@@ -8,26 +8,32 @@ system into causes, so that a probe contains only its protocol.
 from __future__ import annotations
 
 import errno
+import os
 import sys
+from collections.abc import Callable
+from stat import S_IFMT, S_IFSOCK
+from typing import TYPE_CHECKING, Any, Protocol, Self
 
-from .. import net
-from ..errors import NotReady, blocked
-from ..model import Verdict, forget_secrets, printable, seconds
-from . import os
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import SHORTAGES, NotReady, blocked
+from service_precheck.core.secrets import forget_secrets, printable
+from service_precheck.core.text import seconds
+from service_precheck.core.verdict import Verdict
+from service_precheck.system import clock, polling, threads
 
-TYPE_CHECKING = False
+from . import sockets
+from .addresses import host_port, is_address
+from .dns.resolver import Resolver
+
 if TYPE_CHECKING:
-    from collections.abc import Callable
-    from typing import Any, Protocol, Self
-
-    from .dns.resolver import Resolver
     from .tls import Contexts, Session, Settings, TlsClient
 
-    class Kept(Protocol):
-        """Something that one attempt keeps for the next one, such as an open connection."""
 
-        def close(self) -> None:
-            """Release this object, because no further attempt follows."""
+class Kept(Protocol):
+    """Something that one attempt keeps for the next one, such as an open connection."""
+
+    def close(self) -> None:
+        """Release this object, because no further attempt follows."""
 
 
 # Try the next address if the previous one has not answered for this long (RFC 8305 section 5).
@@ -65,7 +71,7 @@ class Shared:
     __slots__ = ("_contexts", "_lock", "_resolver", "local", "refused")
 
     def __init__(self, resolver: Resolver | None = None) -> None:
-        self._lock = net.Lock()
+        self._lock = threads.Lock()
         self._resolver = resolver
         self._contexts: Contexts | None = None
         self.refused: set[tuple[str, int]] = set()
@@ -116,7 +122,7 @@ class Attempt:
     )
 
     def __init__(self, deadline: float, shared: Shared) -> None:
-        self.started = net.monotonic()
+        self.started = clock.monotonic()
         self.deadline = deadline
         self.shared = shared
         self.several_hosts = False
@@ -135,7 +141,7 @@ class Attempt:
     def restart(self) -> None:
         """Start the time limit again, and forget old secrets. A watch calls this before it connects again."""
         forget_secrets()
-        now = net.monotonic()
+        now = clock.monotonic()
         self.started, self.deadline = now, now + self.deadline - self.started
 
     def share(self, left: int) -> Attempt:
@@ -143,7 +149,7 @@ class Attempt:
 
         It has no `since`, because a verdict on several hosts does not show how old each denial is.
         """
-        now = net.monotonic()
+        now = clock.monotonic()
         share = Attempt(now + max(0.0, self.deadline - now) / left, self.shared)
         share.started = now
         share.several_hosts = self.several_hosts
@@ -167,7 +173,7 @@ class Attempt:
 
         `listed` means that a server listed the host, and not the operator.
         """
-        if net.is_address(host):
+        if is_address(host):
             return (host,)
         return self.resolver.addresses(
             host, self.deadline, hold, self.sends_login, listed, self.since
@@ -175,7 +181,7 @@ class Attempt:
 
     def describe(self, host: str, address: str, port: int) -> str:
         """Return `10.0.0.9:3306`, or `db-0.db (10.0.0.9:3306)` if the target has several hosts."""
-        where = net.host_port(address, port)
+        where = host_port(address, port)
         return f"{printable(host)} ({where})" if self.several_hosts and host != address else where
 
 
@@ -205,7 +211,7 @@ class Stream:
     )
 
     def __init__(
-        self, sock: net.Socket, peer: str, attempt: Attempt, accepted_before: bytes = b""
+        self, sock: sockets.Socket, peer: str, attempt: Attempt, accepted_before: bytes = b""
     ) -> None:
         self._sock = sock
         # How many connections this machine had accepted before we opened this one. Empty if unknown.
@@ -217,7 +223,7 @@ class Stream:
         self.obstacle: NotReady | None = None
         self.attempt = attempt
         self.deadline = attempt.deadline
-        self.opened = net.monotonic()
+        self.opened = clock.monotonic()
         self.peer = peer
         self.ended = False
 
@@ -251,19 +257,19 @@ class Stream:
         at once if it is `longest` seconds old.
         """
         with self.resume(attempt):
-            if net.monotonic() - self.opened >= longest:
+            if clock.monotonic() - self.opened >= longest:
                 return
             try:
                 self.read_some()
             except NotReady as error:
-                if error.verdict.cause == "no-reply":
+                if error.verdict.cause == Cause.NO_REPLY:
                     raise self.keep(self.obstacle or error) from error
 
     def close(self) -> None:
         """Close the connection. Read all data first, or the kernel resets the connection."""
         if self._tls is not None:
             try:
-                net.send(self._sock, self._tls.goodbye())
+                sockets.send(self._sock, self._tls.goodbye())
             except OSError:
                 pass
         self._sock.close()
@@ -306,7 +312,7 @@ class Stream:
             if len(self._buffer) >= most:
                 what = what or f"{mark!r}"
                 raise blocked(
-                    "protocol", f"{self.peer} sent {most} bytes without the end of {what}"
+                    Cause.PROTOCOL, f"{self.peer} sent {most} bytes without the end of {what}"
                 )
             searched = max(0, len(self._buffer) - len(mark) + 1)
             self._fill(what or f"{mark!r}")
@@ -324,11 +330,11 @@ class Stream:
         until = self.opened + duration
         self.deadline = max(self.deadline, until)
         try:
-            self.settle(until - net.monotonic())
+            self.settle(until - clock.monotonic())
         except NotReady as error:
-            if error.verdict.cause != "closed-early":
+            if error.verdict.cause != Cause.CLOSED_EARLY:
                 raise
-            attempt.lifetime = max(attempt.lifetime, net.monotonic() - self.opened)
+            attempt.lifetime = max(attempt.lifetime, clock.monotonic() - self.opened)
             on_purpose = "if the server closes idle connections on purpose"
             if self.is_intercepted():
                 hint = f"{on_purpose}, use a target with its protocol: a service mesh accepts connections to closed ports, too"
@@ -349,7 +355,7 @@ class Stream:
         except OSError:
             # The peer has just reset the connection.
             return False
-        if self._accepted_before == net.local_replies()[0]:
+        if self._accepted_before == sockets.local_replies()[0]:
             return False
         from . import mesh
 
@@ -357,7 +363,7 @@ class Stream:
 
     def keep_alive(self) -> None:
         """Have the kernel close the connection if the peer is silent for 25 s (RFC 9293 section 3.8.4)."""
-        net.keep_alive(self._sock, 10, 5, 3)
+        sockets.keep_alive(self._sock, 10, 5, 3)
 
     def settle(self, duration: float) -> None:
         """Raise `closed-early` if the peer closes or resets the connection within `duration` seconds.
@@ -368,21 +374,21 @@ class Stream:
         """
         if self._buffer:
             return
-        until = min(net.monotonic() + duration, self.deadline)
+        until = min(clock.monotonic() + duration, self.deadline)
         how = "closed"
         got = None if self._tls is None else self._plain()
         try:
             while got is None and not (self._tls is not None and self._tls.confirmed):
-                if not net.readable(self._sock, until):
+                if not sockets.readable(self._sock, until):
                     return
                 got = self._step()
         except NotReady as error:
-            if error.verdict.cause != "closed-early" or error.verdict.hint:
+            if error.verdict.cause != Cause.CLOSED_EARLY or error.verdict.hint:
                 raise
             got, how = b"", "reset"
         if got == b"":
             raise blocked(
-                "closed-early",
+                Cause.CLOSED_EARLY,
                 f"{self.peer} accepted the connection, then {how} it",
                 _PROXY,
             )
@@ -395,7 +401,8 @@ class Stream:
         """
         if self._buffer:
             raise blocked(
-                "protocol", f"{self.peer} sent {len(self._buffer)} bytes before the TLS handshake"
+                Cause.PROTOCOL,
+                f"{self.peer} sent {len(self._buffer)} bytes before the TLS handshake",
             )
         channel = self.tls_client(settings, host)
         try:
@@ -405,7 +412,7 @@ class Stream:
         except NotReady as error:
             # Send the alert, so that the server's log contains the reason too.
             try:
-                net.send(self._sock, channel.take())
+                sockets.send(self._sock, channel.take())
             except OSError:
                 pass
             raise _masked(_explained(error, channel), host) from None
@@ -419,11 +426,11 @@ class Stream:
         from .tls import TlsClient
 
         contexts = self.attempt.shared.contexts()
-        began = net.monotonic()
+        began = clock.monotonic()
         context = contexts.get(settings)
-        if began < self.deadline < net.monotonic():
+        if began < self.deadline < clock.monotonic():
             limit = self.attempt.limit()
-            raise blocked("local", f"reading the root certificates took longer than {limit}")
+            raise blocked(Cause.LOCAL, f"reading the root certificates took longer than {limit}")
         return TlsClient(settings, host, self.peer, context)
 
     def _taken(self, most: int) -> bytes:
@@ -436,7 +443,8 @@ class Stream:
         if not got:
             after = f"after {len(self._buffer)} bytes, " if self._buffer else ""
             raise blocked(
-                "closed-early", f"{self.peer} closed the connection {after}before it sent {wanted}"
+                Cause.CLOSED_EARLY,
+                f"{self.peer} closed the connection {after}before it sent {wanted}",
             )
         self._buffer += got
 
@@ -473,13 +481,13 @@ class Stream:
 
         `wanted` names the awaited data in the message about a time-out.
         """
-        while net.monotonic() < self.deadline:
+        while clock.monotonic() < self.deadline:
             try:
                 got = self._sock.recv(CHUNK)
             except OSError as error:
                 if error.errno != errno.EAGAIN:
                     raise self._failure(error) from error
-                net.readable(self._sock, self._next_look())
+                sockets.readable(self._sock, self._next_look())
             else:
                 # MySQL's greeting is a short packet with the number 0, the protocol version 10 and a server version.
                 if not self.received and got[1:5] == b"\0\0\0\n" and got[5:6].isdigit():
@@ -488,7 +496,7 @@ class Stream:
                 return got
         limit = self.attempt.limit()
         raise blocked(
-            "no-reply",
+            Cause.NO_REPLY,
             f"{self.peer} replied at first, but did not send {wanted} within {limit}"
             if self.received
             else f"{self.peer} accepted the connection, then sent nothing for {limit}",
@@ -504,20 +512,20 @@ class Stream:
             return self.deadline
         if self.attempt.cancelled():
             raise Cancelled
-        return min(self.deadline, net.monotonic() + CANCEL_CHECK)
+        return min(self.deadline, clock.monotonic() + CANCEL_CHECK)
 
     def _send(self, data: bytes) -> None:
         view = memoryview(data)
         while view:
             try:
-                view = view[net.send(self._sock, view) :]
+                view = view[sockets.send(self._sock, view) :]
             except OSError as error:
                 if error.errno != errno.EAGAIN:
                     self._read_last_reply(error)
                     return
-                if not net.wait((), (self._sock,), self.deadline):
+                if not polling.wait((), (self._sock,), self.deadline):
                     raise blocked(
-                        "no-reply",
+                        Cause.NO_REPLY,
                         f"{self.peer} did not read the whole request within {self.attempt.limit()}",
                     ) from error
 
@@ -539,13 +547,13 @@ class Stream:
         self._buffer += self._tls.read(CHUNK) or b""
 
     def _failure(self, error: OSError) -> NotReady:
-        cause, phrase = net.explain_errno(error.errno or 0)
+        cause, phrase = sockets.explain_errno(error.errno or 0)
         return _explained(blocked(cause, f"{self.peer} {phrase}"), self._tls)
 
 
 def _explained(error: NotReady, tls: TlsClient | None) -> NotReady:
     """Return the error, or a better one if the handshake suggests why the peer closed the connection."""
-    if tls is None or error.verdict.cause != "closed-early":
+    if tls is None or error.verdict.cause != Cause.CLOSED_EARLY:
         return error
     return tls.silent_refusal() or error
 
@@ -570,7 +578,7 @@ def connect(host: str, port: int, attempt: Attempt, *, listed: bool = False) -> 
             addresses = attempt.addresses(host, listed=listed)
             connection = connect_any(host, addresses, port, attempt)
     except NotReady as error:
-        if error.verdict.cause == "refused" and not (listed or net.is_address(host)):
+        if error.verdict.cause == Cause.REFUSED and not (listed or is_address(host)):
             refused.add(key)
         else:
             refused.discard(key)
@@ -612,7 +620,7 @@ def _connect_again(
     try:
         connection = connect_any(host, recent, port, trial)
     except NotReady as error:
-        if error.verdict.cause == "refused" and not error.verdict.inconclusive:
+        if error.verdict.cause == Cause.REFUSED and not error.verdict.inconclusive:
             raise
         return None
     connection.attempt, connection.deadline = attempt, attempt.deadline
@@ -632,7 +640,7 @@ def connect_any(host: str, addresses: tuple[str, ...], port: int, attempt: Attem
     local = attempt.shared.local
     # Only connections to other machines can be intercepted.
     remote = [address for address in addresses if address not in local]
-    accepted, refused = net.local_replies() if remote else (b"", b"")
+    accepted, refused = sockets.local_replies() if remote else (b"", b"")
     failures: list[tuple[str, str]] = []
     silent: list[str] = []
     connection = _first(host, addresses, port, attempt, failures, silent)
@@ -641,9 +649,9 @@ def connect_any(host: str, addresses: tuple[str, ...], port: int, attempt: Attem
         attempt.accepted.append(peer)
         return Stream(sock, peer, attempt, accepted)
     failure = _not_connected(silent, failures, attempt)
-    if remote and failure.verdict.cause == "refused" and refused != net.local_replies()[1]:
+    if remote and failure.verdict.cause == Cause.REFUSED and refused != sockets.local_replies()[1]:
         # IPv6 and IPv4 addresses take turns, so this usually covers both.
-        local.update(filter(net.is_local, remote[:2]))
+        local.update(filter(sockets.is_local, remote[:2]))
         remote = [address for address in remote[:2] if address not in local]
         if remote:
             from . import mesh
@@ -663,22 +671,22 @@ def _first(
     attempt: Attempt,
     failures: list[tuple[str, str]],
     silent: list[str],
-) -> tuple[net.Socket, str] | None:
+) -> tuple[sockets.Socket, str] | None:
     """Return the first connection that one of the addresses accepts, with the name of the peer.
 
     Add the cause of each failure to `failures`, and the peers that do not answer before the deadline to `silent`.
     """
-    pending: dict[net.Socket, str] = {}
+    pending: dict[sockets.Socket, str] = {}
     untried = list(addresses)
-    next_start = net.monotonic()
+    next_start = clock.monotonic()
     try:
-        while (now := net.monotonic()) < attempt.deadline:
+        while (now := clock.monotonic()) < attempt.deadline:
             if untried and (now >= next_start or not pending):
                 address = untried.pop(0)
                 peer = attempt.describe(host, address, port)
                 next_start = now + NEXT_ADDRESS
                 try:
-                    pending[net.start_connecting(address, port)] = peer
+                    pending[sockets.start_connecting(address, port)] = peer
                 except OSError as error:
                     failures.append(_failure(peer, error.errno or 0))
                     next_start = now
@@ -686,7 +694,7 @@ def _first(
             if not pending:
                 break
             until = min(attempt.deadline, next_start) if untried else attempt.deadline
-            events = net.wait((), pending, until)
+            events = polling.wait((), pending, until)
             for sock in [sock for sock in pending if sock.fileno() in events]:
                 peer = pending.pop(sock)
                 code = _outcome(sock)
@@ -702,13 +710,13 @@ def _first(
             sock.close()
 
 
-def _outcome(sock: net.Socket) -> int:
+def _outcome(sock: sockets.Socket) -> int:
     """Return the errno of a finished connection attempt, or 0 if it succeeded.
 
     The kernel may give a socket the very port that it connects to. If nothing listens there, the socket
     then connects to itself (RFC 9293 section 3.5), which counts as refused.
     """
-    code = net.connect_error(sock)
+    code = sockets.connect_error(sock)
     if code:
         return code
     try:
@@ -725,11 +733,11 @@ def connect_unix(path: str, attempt: Attempt) -> Stream:
     """
     if path.startswith("@") and sys.platform == "darwin":
         hint = "use the path of a socket file"
-        raise blocked("local", f"macOS has no abstract sockets such as {path}", hint)
+        raise blocked(Cause.LOCAL, f"macOS has no abstract sockets such as {path}", hint)
     try:
-        sock = net.start_connecting_unix(path)
+        sock = sockets.start_connecting_unix(path)
     except OSError as error:
-        shortage = error.errno in net.SHORTAGES
+        shortage = error.errno in SHORTAGES
         raise NotReady(Verdict(*_unix_failure(path, error), shortage=shortage)) from error
     return Stream(sock, path, attempt)
 
@@ -737,7 +745,7 @@ def connect_unix(path: str, attempt: Attempt) -> Stream:
 def _unix_failure(path: str, error: OSError) -> tuple[str, str, str]:
     code = error.errno or 0
     if code in (errno.ENOENT, errno.ENOTDIR):
-        return "missing-object", f"{path} does not exist", ""
+        return Cause.MISSING_OBJECT, f"{path} does not exist", ""
     if code in (errno.EACCES, errno.EPERM):
         hint = "give this user write permission on the socket and access to its folders"
         return "local", f"this user is not allowed to connect to {path}", hint
@@ -757,13 +765,13 @@ def _unix_failure(path: str, error: OSError) -> tuple[str, str, str]:
 def _is_other_file(path: str) -> bool:
     """Return True if the path exists, but is not a socket. An abstract socket has no file."""
     try:
-        return not path.startswith("@") and os.stat(path).st_mode & net.S_IFMT != net.S_IFSOCK
+        return not path.startswith("@") and S_IFMT(os.stat(path).st_mode) != S_IFSOCK
     except OSError:
         return False
 
 
 def _failure(peer: str, code: int) -> tuple[str, str]:
-    cause, phrase = net.explain_errno(code)
+    cause, phrase = sockets.explain_errno(code)
     if code in (errno.ECONNRESET, errno.EPIPE):
         # The server accepted the connection, and reset it before we looked. (If it had refused the
         # connection, the error would be ECONNREFUSED.) The error is EPIPE if the server first closed the
@@ -779,13 +787,19 @@ def _not_connected(
     causes = [cause for cause, _ in failures]
     if silent:
         messages.append(f"{', '.join(silent)} did not answer within {attempt.limit()}")
-        causes.append("connect-timeout")
+        causes.append(Cause.CONNECT_TIMEOUT)
     if not causes:
         return blocked(
-            "connect-timeout", f"the time limit of {attempt.limit()} left no time to connect"
+            Cause.CONNECT_TIMEOUT, f"the time limit of {attempt.limit()} left no time to connect"
         )
     # If several addresses failed, report the one that came closest to a connection.
-    rank = ("closed-early", "refused", "connect-timeout", "unreachable", "local")
+    rank = (
+        Cause.CLOSED_EARLY,
+        Cause.REFUSED,
+        Cause.CONNECT_TIMEOUT,
+        Cause.UNREACHABLE,
+        Cause.LOCAL,
+    )
     cause = min(causes, key=rank.index)
-    hint = _PROXY if cause == "closed-early" else ""
-    return NotReady(Verdict(cause, "; ".join(messages), hint, shortage=cause == "local"))
+    hint = _PROXY if cause == Cause.CLOSED_EARLY else ""
+    return NotReady(Verdict(cause, "; ".join(messages), hint, shortage=cause == Cause.LOCAL))

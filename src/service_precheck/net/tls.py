@@ -8,12 +8,20 @@ including those in SSL_CERT_FILE and SSL_CERT_DIR. TLS 1.2 is the oldest version
 from __future__ import annotations
 
 import _ssl
+import os
 import sys
 import time
+from stat import S_IFDIR, S_IFIFO, S_IFMT, S_IFREG
 
-from ..errors import NotReady, blocked
-from ..model import Frozen, epoch, printable
-from . import S_IFDIR, S_IFIFO, S_IFMT, S_IFREG, Lock, environment, file_version, os, plain_host
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.secrets import printable
+from service_precheck.core.text import epoch
+from service_precheck.system.files import file_version
+from service_precheck.system.threads import Lock
+
+from .addresses import plain_host
 
 _CERT_NONE, _CERT_REQUIRED = 0, 2
 _TLS_1_2, _TLS_1_3 = 0x0303, 0x0304
@@ -194,7 +202,7 @@ class TlsClient:
             if data[0] == 0 and data[3:9] == b"\x04\0\0\0\0\0":
                 reply = "it speaks HTTP/2 without TLS"
             seen = f"{self._peer} does not speak TLS: {reply}"
-            raise blocked("tls-plaintext", seen, _PLAIN_TEXT)
+            raise blocked(Cause.TLS_PLAINTEXT, seen, _PLAIN_TEXT)
         self._incoming.write(data)
 
     def take(self) -> bytes:
@@ -218,7 +226,7 @@ class TlsClient:
         offered = self._settings.alpn
         if offered and chosen not in offered and not self._settings.alpn_optional:
             raise blocked(
-                "protocol",
+                Cause.PROTOCOL,
                 f"{self._peer} supports none of the offered protocols ({', '.join(offered)})",
             )
         left = self._time_left()
@@ -233,7 +241,7 @@ class TlsClient:
                 else f"is valid for {days} more day{'' if days == 1 else 's'}"
             )
             raise blocked(
-                "tls-expired",
+                Cause.TLS_EXPIRED,
                 f"the certificate of {self._peer} {state}, but #min-days= requires {required}",
                 "" if self._settings.insecure else "the certificates of its issuers count, too",
             )
@@ -273,7 +281,7 @@ class TlsClient:
         else:
             seen = f"{self._peer} asked for a client certificate, then closed the connection"
             hint = f"if it requires one, add #cert=PATH and #{self._settings.key_option}=PATH"
-        return blocked("closed-early", seen, hint)
+        return blocked(Cause.CLOSED_EARLY, seen, hint)
 
     def write(self, data: bytes) -> None:
         """Encrypt data for the peer. `take` returns the result."""
@@ -326,46 +334,50 @@ class TlsClient:
         if code is not None:
             return self._explain_certificate(code, getattr(error, "verify_message", ""))
         if isinstance(error, _ssl.SSLEOFError | _ssl.SSLZeroReturnError | _ssl.SSLSyscallError):
-            return "closed-early", f"{peer} closed the connection during the TLS handshake", ""
+            return Cause.CLOSED_EARLY, f"{peer} closed the connection during the TLS handshake", ""
         reason = _reason(error)
         if _CERTIFICATE_REQUEST in self._seen and reason.endswith(_ABOUT_CERTIFICATES):
             alert = reason.partition("alert ")[2]
             if self._settings.cert:
-                return "tls-client-cert", f"{peer} refused the client certificate: {alert}", ""
+                return Cause.TLS_CLIENT_CERT, f"{peer} refused the client certificate: {alert}", ""
             hint = f"add #cert=PATH and #{self._settings.key_option}=PATH"
-            return "tls-client-cert", f"{peer} requires a client certificate ({alert})", hint
+            return Cause.TLS_CLIENT_CERT, f"{peer} requires a client certificate ({alert})", hint
         if reason.endswith(("protocol version", "unsupported protocol")):
             return "unsupported", f"{peer} does not support TLS 1.2 or later", ""
         if reason.endswith("unrecognized name"):
             hint = "set the name that the server expects with #server-name=NAME"
-            return "tls-name", f"{peer} does not know the name {printable(self._name)}", hint
+            return Cause.TLS_NAME, f"{peer} does not know the name {printable(self._name)}", hint
         if reason.endswith("no application protocol"):
             offered = ", ".join(self._settings.alpn)
             return "protocol", f"{peer} supports none of the offered protocols ({offered})", ""
         if reason in ("wrong version number", "packet length too long", "record layer failure"):
-            return "tls-plaintext", f"{peer} does not speak TLS", _PLAIN_TEXT
+            return Cause.TLS_PLAINTEXT, f"{peer} does not speak TLS", _PLAIN_TEXT
         return "protocol", f"TLS with {peer} failed: {reason}", ""
 
     def _explain_certificate(self, code: int, message: str) -> tuple[str, str, str]:
         peer = self._peer
         if code == _EXPIRED:
-            return "tls-expired", f"the certificate of {peer} has expired", ""
+            return Cause.TLS_EXPIRED, f"the certificate of {peer} has expired", ""
         if code == _NOT_YET:
             hint = "check the clocks of both machines"
-            return "tls-expired", f"the certificate of {peer} is not valid yet", hint
+            return Cause.TLS_EXPIRED, f"the certificate of {peer} is not valid yet", hint
         if code == _PURPOSE:
             hint = "issue a certificate with the extended key usage serverAuth"
-            return "tls-untrusted", f"the certificate of {peer} is not meant for a server", hint
+            return Cause.TLS_UNTRUSTED, f"the certificate of {peer} is not meant for a server", hint
         if code in (_HOST, _IP):
             # OpenSSL never compares an address with the common name.
             if not self._has_alternative_names and (code == _IP or not self._settings.common_name):
                 seen = f"the certificate of {peer} has no subject alternative names (SAN)"
                 hint = f"issue a certificate with the SAN {printable(self._name)}; the common name does not count"
-                return "tls-name", seen, hint
+                return Cause.TLS_NAME, seen, hint
             hint = "use a name from the certificate as the host, or add #server-name=NAME"
-            return "tls-name", f"the certificate of {peer} is not for {printable(self._name)}", hint
+            return (
+                Cause.TLS_NAME,
+                f"the certificate of {peer} is not for {printable(self._name)}",
+                hint,
+            )
         hint = "if you trust its issuer, add the issuer's certificate with #ca=PATH"
-        return "tls-untrusted", f"the certificate of {peer} is not trusted: {message}", hint
+        return Cause.TLS_UNTRUSTED, f"the certificate of {peer} is not trusted: {message}", hint
 
 
 class Contexts:
@@ -423,7 +435,7 @@ def refuse_pipes(settings: Settings) -> None:
     for path in (settings.ca, settings.cert, settings.key):
         if _has_type(path, S_IFIFO):
             hint = "the file is needed more than once, so use a regular file"
-            raise blocked("local", f"{path} is a pipe, which can be read only once", hint)
+            raise blocked(Cause.LOCAL, f"{path} is a pipe, which can be read only once", hint)
 
 
 def _system_roots() -> tuple[str, str]:
@@ -432,7 +444,7 @@ def _system_roots() -> tuple[str, str]:
     Either may be missing.
     """
     file_variable, file, folder_variable, folder = _ssl.get_default_verify_paths()
-    variables = environment()
+    variables = os.environ
     roots = variables.get(file_variable, file), variables.get(folder_variable, folder)
     if sys.platform == "darwin" and not any(map(file_version, roots)):
         return _MAC_ROOTS, ""
@@ -479,7 +491,7 @@ def _read(settings: Settings) -> _ssl._SSLContext:
 
 def _has_type(path: str, kind: int) -> bool:
     try:
-        return os.stat(path).st_mode & S_IFMT == kind
+        return S_IFMT(os.stat(path).st_mode) == kind
     except OSError:
         return False
 
@@ -489,12 +501,14 @@ def _unusable(error: Exception, key_option: str, *paths: str) -> NotReady:
         try:
             os.close(os.open(path, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK))
         except OSError as why:
-            return blocked("local", f"{path} cannot be read: {os.strerror(why.errno or 0)}")
+            return blocked(Cause.LOCAL, f"{path} cannot be read: {os.strerror(why.errno or 0)}")
     reason = _reason(error)
     hint = ""
     if reason == "pem lib":
         hint = f"add the key's file with #{key_option}=PATH; the key must not have a passphrase"
-    return blocked("local", f"{' with '.join(filter(None, paths))} cannot be used: {reason}", hint)
+    return blocked(
+        Cause.LOCAL, f"{' with '.join(filter(None, paths))} cannot be used: {reason}", hint
+    )
 
 
 def _reason(error: Exception) -> str:

@@ -5,13 +5,12 @@ The gate loads this module when the first such reply arrives.
 
 from __future__ import annotations
 
-from .. import net
-from ..errors import NotReady, blocked
-from ..model import printable
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.system import clock
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .stream import Stream
+from .stream import Stream
 
 # An error message shows at most _SHOWN characters of the reply. The gate waits at most _PATIENCE seconds for
 # these characters.
@@ -24,7 +23,7 @@ def explain(stream: Stream, start: bytes, name: str, tls: str = "") -> NotReady:
     `start` is the part of the reply that was already read. `tls` is the hint to show if the server replied
     in TLS.
     """
-    stream.deadline = min(stream.deadline, net.monotonic() + _PATIENCE)
+    stream.deadline = min(stream.deadline, clock.monotonic() + _PATIENCE)
     try:
         while len(start) < _SHOWN and b"\n" not in start and (more := stream.read_some(_SHOWN)):
             start += more
@@ -32,11 +31,11 @@ def explain(stream: Stream, start: bytes, name: str, tls: str = "") -> NotReady:
         pass
     # TLS: an alert or a handshake message, then a version that begins with 3 (RFC 8446 section 5.1).
     if start[:2] in (b"\x15\x03", b"\x16\x03"):
-        return blocked("protocol", f"{stream.peer} replied in TLS to a plain-text request", tls)
+        return blocked(Cause.PROTOCOL, f"{stream.peer} replied in TLS to a plain-text request", tls)
     # HTTP/2: a server begins with a SETTINGS frame (RFC 9113 section 4.1).
     if start[:1] == b"\0" and start[3:9] == b"\x04\0\0\0\0\0":
         hint = "if it is a gRPC server, use grpc://"
-        return blocked("protocol", f"{stream.peer} speaks HTTP/2, not {name}", hint)
+        return blocked(Cause.PROTOCOL, f"{stream.peer} speaks HTTP/2, not {name}", hint)
     line = start.lstrip(b"\r\n").partition(b"\n")[0].rstrip() or start
     shown = printable(line.decode("utf-8", "replace"), _SHOWN)
-    return blocked("protocol", f"{stream.peer} does not speak {name}; it sent '{shown}'")
+    return blocked(Cause.PROTOCOL, f"{stream.peer} does not speak {name}; it sent '{shown}'")

@@ -7,18 +7,16 @@ from its cache.
 
 from __future__ import annotations
 
-from .. import net
-from ..errors import blocked
-from ..model import Verdict, ready
-from ..net import read_port
-from ..net.dns import message
-from ..net.dns.exchange import Server
-from ..net.dns.resolver import Found
-from ..targets import FLAG, NUMBER, TEXT, Kind, Option, Scheme, Target, Wrong, choice
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ..net.stream import Attempt
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net.addresses import host_port, is_address, one_spelling, read_port
+from service_precheck.net.dns import message
+from service_precheck.net.dns.exchange import Server
+from service_precheck.net.dns.resolver import Found
+from service_precheck.net.stream import Attempt
+from service_precheck.targets.target import Option, Scheme, Target
+from service_precheck.targets.values import FLAG, NUMBER, TEXT, Kind, Wrong, choice
 
 
 def _read_server(text: str) -> Server:
@@ -29,7 +27,7 @@ def _read_server(text: str) -> Server:
     elif text.count(":") == 1:
         address, _, port = text.partition(":")
     number = read_port(port)
-    if number is None or not net.is_address(address):
+    if number is None or not is_address(address):
         raise Wrong(f"{text!r} is not a DNS server; write ADDRESS or ADDRESS:PORT, like 10.0.0.10")
     return address, number
 
@@ -37,7 +35,7 @@ def _read_server(text: str) -> Server:
 def _write_server(value: object) -> str:
     assert isinstance(value, tuple)
     address, port = value
-    return net.host_port(address, port)
+    return host_port(address, port)
 
 
 _OPTIONS = (
@@ -74,7 +72,7 @@ def _problem(text: str, record: str) -> str:
         words = text.split(" ")
         if len(words) != 4 or not all(word.isdecimal() for word in words[:3]):
             return "is not an SRV record; write PRIORITY WEIGHT PORT TARGET"
-    elif net.is_address(text):
+    elif is_address(text):
         needed = "AAAA" if ":" in text else "A"
         if record not in ("", needed):
             return f"is not a value of #type={record}; write #type={needed}"
@@ -93,13 +91,13 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         values = [value for value in values if not value.endswith(" .")]
         if not values:
             raise blocked(
-                "no-addresses",
+                Cause.NO_ADDRESSES,
                 f"{found.name} has only the SRV target '.', which means that the service is not available",
             )
     least = int(target.number("min") or 1)
     if len(values) < least:
         raise blocked(
-            "too-few",
+            Cause.TOO_FEW,
             f"{found.name} has {len(values)} of {least} {_kind(record, least)}: {_listed(values)}",
         )
     missing = _missing(target.texts("expect"), values, record)
@@ -109,7 +107,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         missing = _missing(target.texts("expect"), values, record)
     if missing:
         raise blocked(
-            "missing-object", f"{found.name} has {_listed(values)}, but not {', '.join(missing)}"
+            Cause.MISSING_OBJECT,
+            f"{found.name} has {_listed(values)}, but not {', '.join(missing)}",
         )
     return ready(_describe(found, values, record))
 
@@ -135,8 +134,8 @@ def _missing(expected: tuple[str, ...], values: list[str], record: str) -> list[
     """
     if record == "TXT":
         return [text for text in expected if text not in values]
-    present = {net.one_spelling(value) for value in values}
-    return [text for text in expected if net.one_spelling(text.removesuffix(".")) not in present]
+    present = {one_spelling(value) for value in values}
+    return [text for text in expected if one_spelling(text.removesuffix(".")) not in present]
 
 
 def _describe(found: Found, values: list[str], record: str) -> str:
@@ -167,7 +166,7 @@ SCHEMES = (
         proves="the name resolves, with this machine's own DNS settings unless you set #server=",
         not_proves="that a server is running there: a name can have addresses before its pods are ready",
         example="dns://zookeeper-headless.hdfs.svc#min=3",
-        gone=("name-not-found", "no-addresses", "missing-object"),
+        gone=(Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES, Cause.MISSING_OBJECT),
         objects=("expect",),
         options=_OPTIONS,
         check=check,

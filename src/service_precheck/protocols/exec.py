@@ -9,15 +9,17 @@ from __future__ import annotations
 
 import _signal
 
-from ..command import SECRET_WORDS, Command, keep_variables
-from ..errors import NotReady, blocked, suggestion
-from ..model import Secrets, Verdict, keep_secret, percent_decoded, printable, ready, redacted
-from ..net import child_environment, monotonic
-from ..targets import TEXT, Option, Scheme, Target, password_start, quoted
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ..net.stream import Attempt
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked, suggestion
+from service_precheck.core.secrets import Secrets, keep_secret, printable, redacted
+from service_precheck.core.text import percent_decoded
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net.stream import Attempt
+from service_precheck.system.clock import monotonic
+from service_precheck.system.command import SECRET_WORDS, Command, keep_variables
+from service_precheck.system.environment import child_environment
+from service_precheck.targets.target import Option, Scheme, Target, password_start, quoted
+from service_precheck.targets.values import TEXT
 
 LONGEST_LINE = 300
 # While a command runs, check at this interval, in seconds, whether anybody still needs its result.
@@ -36,7 +38,7 @@ def _keep_secrets(variables: dict[str, str]) -> None:
     lines = (line for value in variables.values() for line in value.splitlines())
     for line in filter(_is_like_connection_string, lines):
         # This module is slow to load, and it masks much of any other text.
-        from ..targets.masking import secrets_in
+        from service_precheck.targets.masking import secrets_in
 
         for secret in secrets_in(line):
             keep_secret(secret)
@@ -93,12 +95,12 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     line = _last_line(command.output)
     if not ended:
         output = f"; its last output: {line}" if line else ""
-        raise blocked("no-reply", f"{path} was still running after {attempt.limit()}{output}")
+        raise blocked(Cause.NO_REPLY, f"{path} was still running after {attempt.limit()}{output}")
     output = f": {line}" if line else ""
     if status is None:
         # This can happen only in an application, if the command has no supervisor or somebody has killed it.
         hint = "this program must not ignore SIGCHLD, nor wait for processes that it did not start"
-        raise blocked("local", f"the exit status of {path} is unknown", hint)
+        raise blocked(Cause.LOCAL, f"the exit status of {path} is unknown", hint)
     if status:
         how = f"exited with status {status}"
         if status < 0:
@@ -106,7 +108,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             how = f"was killed by signal {-status} ({name})"
         # After a signal or with one of the high statuses, the command did not finish its check.
         finished = 0 < status < LEAST_UNFINISHED
-        raise NotReady(Verdict("not-ready", f"{path} {how}{output}", inconclusive=not finished))
+        raise NotReady(Verdict(Cause.NOT_READY, f"{path} {how}{output}", inconclusive=not finished))
     return ready(f"{path} exited with status 0{output}")
 
 
@@ -123,7 +125,7 @@ SCHEMES = (
         proves="the command exits with status 0",
         not_proves="anything that the command does not check",
         example="exec:///usr/bin/pg_isready#arg=-h#arg=db.shop.svc",
-        gone=("not-ready",),
+        gone=(Cause.NOT_READY,),
         options=_OPTIONS,
         check=check,
         floor=0.25,

@@ -7,18 +7,19 @@ The probe calls stat(2). It opens the file only to search for text or for values
 from __future__ import annotations
 
 import errno
+import os
 import time
+from collections.abc import Iterator
+from stat import S_IFMT, S_IFREG
 
-from ..errors import NotReady, blocked
-from ..model import Verdict, printable, ready, seconds
-from ..net import S_IFMT, S_IFREG, SHORTAGES, os
-from ..targets import DURATION, FLAG, JSON, SIZE, TEXT, Option, Scheme, Target
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from ..net.stream import Attempt
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import SHORTAGES, NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.text import seconds
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net.stream import Attempt
+from service_precheck.targets.target import Option, Scheme, Target
+from service_precheck.targets.values import DURATION, FLAG, JSON, SIZE, TEXT
 
 # The most bytes of a file that the probe searches for text.
 MOST = 1 << 20
@@ -68,23 +69,23 @@ def probe(target: Target, attempt: Attempt) -> Verdict:  # noqa: ARG001 (it neve
             raise _unusable(path, error) from error
         if target.flag("absent"):
             return ready(f"{path} does not exist")
-        raise blocked("missing-object", f"{path} does not exist") from error
+        raise blocked(Cause.MISSING_OBJECT, f"{path} does not exist") from error
     if target.flag("absent"):
-        raise blocked("not-ready", f"{path} still exists")
+        raise blocked(Cause.NOT_READY, f"{path} still exists")
     facts = [f"{path} exists"]
     least, texts, rules = target.number("min-size"), target.texts("contains"), target.texts("json")
-    if (least is not None or texts or rules) and found.st_mode & S_IFMT != S_IFREG:
-        raise blocked("not-ready", f"{path} is not a regular file")
+    if (least is not None or texts or rules) and S_IFMT(found.st_mode) != S_IFREG:
+        raise blocked(Cause.NOT_READY, f"{path} is not a regular file")
     if least is not None:
         if found.st_size < least:
-            raise blocked("not-ready", f"{path} has {found.st_size} of {least:.0f} bytes")
+            raise blocked(Cause.NOT_READY, f"{path} has {found.st_size} of {least:.0f} bytes")
         facts.append(f"has {found.st_size} byte{'' if found.st_size == 1 else 's'}")
     limit = target.number("max-age")
     if limit is not None:
         age = max(0.0, time.time() - found.st_mtime)
         if age > limit:
             raise blocked(
-                "not-ready",
+                Cause.NOT_READY,
                 f"{path} was last changed {seconds(age)} ago, but #max-age= is {seconds(limit)}",
             )
         facts.append(f"was changed {seconds(age)} ago")
@@ -98,7 +99,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:  # noqa: ARG001 (it neve
                     "write this file in UTF-8: it contains null bytes, as UTF-16 and binary data do"
                 )
                 raise _unreadable(seen, hint)
-            raise blocked("unexpected-body", seen)
+            raise blocked(Cause.UNEXPECTED_BODY, seen)
         facts.append(f"contains '{printable(text, 80)}'")
     if rules:
         facts += _compare(path, rules)
@@ -119,7 +120,7 @@ def _compare(path: str, rules: tuple[str, ...]) -> list[str]:
 
     Many files contain secrets. So the only part of the file that appears in a message is a value that is wrong.
     """
-    from ..net import json_rules
+    from service_precheck.net import json_rules
 
     document = b"".join(_pieces(path, MOST_JSON + 1))
     if len(document) > MOST_JSON:
@@ -137,7 +138,7 @@ def _compare(path: str, rules: tuple[str, ...]) -> list[str]:
         else:
             state = f"{rule.path} is {printable(value, 80) or 'empty'}"
             seen = f"in {path}, {state}, expected {rule.expected()}"
-        raise _unreadable(seen) if accepted is None else blocked("unexpected-body", seen)
+        raise _unreadable(seen) if accepted is None else blocked(Cause.UNEXPECTED_BODY, seen)
     return [f"{rule.path} is {rule.expected()}" for rule, _, _ in values]
 
 
@@ -157,7 +158,7 @@ def _pieces(path: str, most: int) -> Iterator[bytes]:
 
 def _unreadable(seen: str, hint: str = "") -> NotReady:
     """Return the exception for a file whose content is unknown, so that it does not prove anything."""
-    return NotReady(Verdict("unexpected-body", seen, hint, inconclusive=True))
+    return NotReady(Verdict(Cause.UNEXPECTED_BODY, seen, hint, inconclusive=True))
 
 
 def _unusable(path: str, error: OSError) -> NotReady:
@@ -167,7 +168,7 @@ def _unusable(path: str, error: OSError) -> NotReady:
         else ""
     )
     seen = f"cannot read {path}: {os.strerror(error.errno or 0)}"
-    return NotReady(Verdict("local", seen, hint, shortage=error.errno in SHORTAGES))
+    return NotReady(Verdict(Cause.LOCAL, seen, hint, shortage=error.errno in SHORTAGES))
 
 
 SCHEMES = (
@@ -178,7 +179,7 @@ SCHEMES = (
         proves="the path exists, with the size, age and content that the options require",
         not_proves="that the file is complete: another program may still be writing it",
         example="file:///shared/schema.sql#min-size=1#contains=COMMIT",
-        gone=("missing-object", "not-ready", "unexpected-body"),
+        gone=(Cause.MISSING_OBJECT, Cause.NOT_READY, Cause.UNEXPECTED_BODY),
         options=_OPTIONS,
         check=check,
     ),

@@ -6,14 +6,15 @@ See RFC 9293, and RFC 8305 for the order of addresses. The probe opens a connect
 
 from __future__ import annotations
 
-from ..errors import NotReady, blocked
-from ..model import Verdict, keep_secret, printable, ready, seconds
-from ..net import stream
-from ..targets import DURATION, FLAG, Kind, Option, Scheme, Target, Wrong, enclosed
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ..net.stream import Attempt
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import keep_secret, printable
+from service_precheck.core.text import seconds
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net import stream
+from service_precheck.net.stream import Attempt
+from service_precheck.targets.target import Option, Scheme, Target, enclosed
+from service_precheck.targets.values import DURATION, FLAG, Kind, Wrong
 
 # The probe searches at most this many bytes of the server's reply for the text in `expect`.
 MOST_REPLY = 4096
@@ -81,7 +82,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     if not target.flag("each"):
         with stream.connect(target.host, port, attempt) as connection:
             return _check(target, connection, attempt)
-    from ..targets import hosts
+    from service_precheck.targets import hosts
 
     connections: list[stream.Stream] = []
     obstacles: list[Verdict] = []
@@ -126,7 +127,7 @@ def _check(target: Target, connection: stream.Stream, attempt: Attempt) -> Verdi
         try:
             got = connection.read_some(MOST_REPLY - len(reply))
         except NotReady as error:
-            if reply and error.verdict.cause == "no-reply":
+            if reply and error.verdict.cause == Cause.NO_REPLY:
                 within = f"within {attempt.limit()}"
                 raise _unexpected(connection.peer, reply, expected, within) from error
             raise
@@ -134,7 +135,7 @@ def _check(target: Target, connection: stream.Stream, attempt: Attempt) -> Verdi
             raise _unexpected(connection.peer, reply, expected, "before it closed the connection")
         if not got:
             raise blocked(
-                "closed-early", f"{connection.peer} accepted the connection, then closed it"
+                Cause.CLOSED_EARLY, f"{connection.peer} accepted the connection, then closed it"
             )
         reply += got
     return ready(f'{connection.peer} sent "{printable(expected)}"')
@@ -143,7 +144,7 @@ def _check(target: Target, connection: stream.Stream, attempt: Attempt) -> Verdi
 def _unexpected(peer: str, reply: bytes, expected: str, when: str) -> NotReady:
     start = printable(reply[:80].decode("utf-8", "replace"))
     return blocked(
-        "unexpected-body", f'{peer} sent "{start}", but not "{printable(expected)}" {when}'
+        Cause.UNEXPECTED_BODY, f'{peer} sent "{start}", but not "{printable(expected)}" {when}'
     )
 
 

@@ -7,15 +7,12 @@ CPU time.
 
 from __future__ import annotations
 
-from .. import net
-from ..model import Verdict, ready
-from ..net import stream
-from ..targets import Scheme, Target
-from ..targets.security import TLS_OPTIONS, tls_settings, try_tls_files
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ..net.stream import Attempt
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net import stream
+from service_precheck.net.stream import Attempt
+from service_precheck.system import clock
+from service_precheck.targets.security import TLS_OPTIONS, tls_settings, try_tls_files
+from service_precheck.targets.target import Scheme, Target
 
 # Wait up to this many seconds after the handshake, or longer if the server is slow. In TLS 1.3, a server can
 # refuse the client certificate after the client has finished the handshake. Most servers confirm the
@@ -30,10 +27,10 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     assert target.port is not None
     try_tls_files(target, attempt)
     with stream.connect(target.host, target.port, attempt) as connection:
-        began = net.monotonic()
+        began = clock.monotonic()
         session = connection.upgrade(tls_settings(target), target.host)
         least = LEAST_WAIT_AFTER_REQUEST if session.certificate_requested else LEAST_WAIT
-        connection.settle(max(least, 2 * (net.monotonic() - began)))
+        connection.settle(max(least, 2 * (clock.monotonic() - began)))
     alpn = f" and {session.alpn}" if session.alpn else ""
     protocol = f"{connection.peer} speaks {session.version}{alpn}"
     if target.flag("insecure"):

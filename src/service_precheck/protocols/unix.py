@@ -6,14 +6,13 @@ server one connection.
 
 from __future__ import annotations
 
-from ..errors import suggestion
-from ..model import Verdict, ready
-from ..net import stream
-from ..targets import DURATION, Option, Scheme, Target
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ..net.stream import Attempt
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import suggestion
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net import stream
+from service_precheck.net.stream import Attempt
+from service_precheck.targets.target import Option, Scheme, Target
+from service_precheck.targets.values import DURATION
 
 _OPTIONS = (Option("settle", DURATION, "how long a new connection must stay open"),)
 
@@ -42,7 +41,7 @@ SCHEMES = (
         proves="a server listens on the socket, accepts a connection and keeps it open",
         not_proves="that the service works: the gate sends it no request",
         example="unix:///run/postgresql/.s.PGSQL.5432",
-        gone=("missing-object", "refused"),
+        gone=(Cause.MISSING_OBJECT, Cause.REFUSED),
         options=_OPTIONS,
         check=check,
     ),

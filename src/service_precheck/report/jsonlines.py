@@ -8,19 +8,23 @@ from __future__ import annotations
 
 import time
 from _json import encode_basestring_ascii as quote
+from collections.abc import Callable, Sequence
 
-from .. import net, signals
-from ..engine import FAILED, OPEN, TIMED_OUT, blocking, unready_optional
-from ..model import escaped
+from service_precheck.core.text import escaped
+from service_precheck.engine.gate import Gate
+from service_precheck.engine.state import (
+    FAILED,
+    OPEN,
+    TIMED_OUT,
+    Outcome,
+    State,
+    blocking,
+    unready_optional,
+)
+from service_precheck.system import clock, signals
+
 from .output import write
 from .words import ended_by, sentence
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
-    from ..engine import Outcome, State
-    from ..engine.gate import Gate
 
 VERSION = 1
 WAITING = 30.0
@@ -52,7 +56,7 @@ class JsonLines:
         self._gate = gate
         signals.before_exit.append(self._ended_by)
         if not self._quiet:
-            self.wake = net.monotonic() + WAITING
+            self.wake = clock.monotonic() + WAITING
             states = gate.states()
             self._event(
                 "start",

@@ -10,22 +10,19 @@ Once the gate is in the background, it continues with plain lines.
 from __future__ import annotations
 
 import _signal
+import os
 import time
 
-from .. import net, signals
-from ..engine import unready_optional
-from ..model import seconds
-from ..net import environment, os
+from service_precheck.core.text import seconds
+from service_precheck.engine.gate import Gate
+from service_precheck.engine.state import Outcome, State, unready_optional
+from service_precheck.system import clock, polling, signals
+
 from .output import reopened, restores
+from .plain import Plain
 from .table import Style, Table
 from .terminal import is_in_background
 from .words import advice, ended_by, needs_advice, sentence
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ..engine import Outcome, State
-    from ..engine.gate import Gate
-    from .plain import Plain
 
 # If the gate opens within this many seconds, it shows only the summary.
 FIRST = 0.15
@@ -66,7 +63,7 @@ class Live:
         own = reopened(descriptor)
         # A negative descriptor means that there is no terminal.
         self._own = own if own >= 0 else descriptor
-        self._style = Style(environment(), verbose)
+        self._style = Style(os.environ, verbose)
         self._gate: Gate | None = None
         # The report that has replaced the table.
         self._plain: Plain | None = None
@@ -83,7 +80,7 @@ class Live:
 
     def begin(self, gate: Gate) -> None:
         self._gate = gate
-        self._due = self.wake = net.monotonic() + FIRST
+        self._due = self.wake = clock.monotonic() + FIRST
         signals.before_exit.append(self._ended_by)
         restores.append(self._leave)
         if _signal.getsignal(_signal.SIGTSTP) == _signal.SIG_DFL:
@@ -118,7 +115,7 @@ class Live:
         assert self._gate is not None
         before = time.thread_time()
         self._draw()
-        self._due = net.monotonic() + max(GAP, (time.thread_time() - before) / SHARE)
+        self._due = clock.monotonic() + max(GAP, (time.thread_time() - before) / SHARE)
         next_second = self._gate.begun + int(self._gate.waited()) + 1.0
         self.wake = max(self._due, next_second)
 
@@ -213,7 +210,7 @@ class Live:
         self._leave()
         os.kill(os.getpid(), _signal.SIGSTOP)
         # Draw again when the gate's loop runs next. The signal has already woken it.
-        self._due = self.wake = net.monotonic()
+        self._due = self.wake = clock.monotonic()
 
     def _up(self, columns: int) -> str:
         """Return the escape sequence that moves the cursor to the first line of the last frame.
@@ -242,10 +239,10 @@ class Live:
         """Write as much of the pending output as the terminal accepts within `patience` seconds."""
         if self._own < 0:
             self._pending = b""
-        until = net.monotonic() + patience
+        until = clock.monotonic() + patience
         while self._pending:
             try:
-                if net.is_writable(self._own):
+                if polling.is_writable(self._own):
                     self._pending = self._pending[os.write(self._own, self._pending[:4096]) :]
                     continue
             except BlockingIOError:
@@ -253,6 +250,6 @@ class Live:
             except OSError:
                 self._pending = b""
                 return
-            if net.monotonic() >= until:
+            if clock.monotonic() >= until:
                 return
-            net.sleep(0.002)
+            clock.sleep(0.002)

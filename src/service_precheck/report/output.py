@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
+import os
 import select
 import sys
 import time
+from collections.abc import Callable, Iterable
 
-from .. import net
-from ..model import escaped, redacted
-from ..net import os
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+from service_precheck.core.secrets import redacted
+from service_precheck.core.text import escaped
+from service_precheck.system import polling
 
 STDOUT, STDERR = 1, 2
 if sys.platform != "win32":
@@ -57,7 +55,7 @@ def write(descriptor: int, text: str) -> None:
             end = len(data)
             if end - start > ATOMIC:
                 end = data.rfind(b"\n", start, start + ATOMIC) + 1 or start + ATOMIC
-            if not net.is_writable(descriptor):
+            if not polling.is_writable(descriptor):
                 break
             start += os.write(descriptor if own < 0 else own, data[start:end])
             _torn.discard(descriptor)

@@ -5,9 +5,12 @@ Hints follow the first reminder. They cannot wait until the end, because a gate 
 
 from __future__ import annotations
 
-from .. import net, signals
-from ..engine import blocking, unready_optional
-from ..model import seconds
+from service_precheck.core.causes import Cause
+from service_precheck.core.text import seconds
+from service_precheck.engine.gate import Gate
+from service_precheck.engine.state import Outcome, State, blocking, unready_optional
+from service_precheck.system import clock, signals
+
 from .output import write_log
 from .words import (
     advice,
@@ -23,11 +26,6 @@ from .words import (
     sentence,
     word,
 )
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ..engine import Outcome, State
-    from ..engine.gate import Gate
 
 REMINDER = 30.0
 # The gate's last message leaves out reasons that were logged in the last RECENT seconds. So it never repeats
@@ -56,7 +54,7 @@ class Plain:
     def begin(self, gate: Gate) -> None:
         self._gate = gate
         if not self._quiet:
-            self.wake = net.monotonic() + REMINDER
+            self.wake = clock.monotonic() + REMINDER
         signals.before_exit.append(self._ended_by)
 
     def changed(self, state: State) -> None:
@@ -67,7 +65,11 @@ class Plain:
         # for a group or an expired time limit.
         if not self.verbose or state.members or state.failed:
             self._explain(f"{word(state)}: {line(state, brief=True)}", [state])
-        if _urgent_hint(state) or state.cause in ("forbidden", "local", "ambiguous-name"):
+        if _urgent_hint(state) or state.cause in (
+            Cause.FORBIDDEN,
+            Cause.LOCAL,
+            Cause.AMBIGUOUS_NAME,
+        ):
             # Waiting rarely removes these causes, so show the hint at once. Other causes are normal at the
             # start.
             self._lines(*self._hints([state]))
@@ -106,7 +108,7 @@ class Plain:
         blocked = leaves(blocking(outcome.states))
         lines = [sentence(outcome)]
         if all(map(self._is_explained, blocked)):
-            lines += self._hints(blocked, net.monotonic() - RECENT)
+            lines += self._hints(blocked, clock.monotonic() - RECENT)
         else:
             lines += reasons(outcome.states)
         if needs_advice(outcome):
@@ -122,7 +124,7 @@ class Plain:
         """Write a line about dependencies, and remember which of their reasons it contains."""
         self._lines(text)
         if not self._quiet:
-            now = net.monotonic()
+            now = clock.monotonic()
             self._explained |= {
                 state.target: (_seen(state), now) for state in states if _seen(state) in text
             }
@@ -130,7 +132,7 @@ class Plain:
     def _is_explained(self, state: State) -> bool:
         """Return True if a recent line says why the dependency is not ready."""
         seen, when = self._explained.get(state.target, ("", 0.0))
-        return seen == _seen(state) and when > net.monotonic() - RECENT
+        return seen == _seen(state) and when > clock.monotonic() - RECENT
 
     def _hints(self, states: list[State], since: float = 0.0) -> list[str]:
         """Return the hints that have not been written since the time `since`.
@@ -143,7 +145,7 @@ class Plain:
             hint = "" if state.verdict is None else state.verdict.hint
             about = (state.name, state.cause, _urgent_hint(state))
             if hint and self._hinted.get(about, -1.0) < since:
-                self._hinted[about] = net.monotonic()
+                self._hinted[about] = clock.monotonic()
                 owner = f" for {name(state)}" if len(states) > 1 else ""
                 hints.append(f"  hint{owner}: {hint}")
         return hints

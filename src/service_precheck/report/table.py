@@ -7,14 +7,12 @@ there are still too few rows, it lists as many of them as fit, and counts the re
 
 from __future__ import annotations
 
-from ..model import seconds
+from collections.abc import Mapping
+
+from service_precheck.core.text import seconds
+from service_precheck.engine.state import State
+
 from .words import MOST_EXPLAINED, brief_reason, name, shown_members, word
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Mapping
-
-    from ..engine import State
 
 # A terminal with at least this many columns shows each dependency in one row.
 WIDE = 64

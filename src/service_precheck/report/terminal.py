@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import _signal
+import os
 
-from ..net import os
 from .output import STDERR
 
 

@@ -7,15 +7,14 @@ most every 10 seconds, and is empty once the gate is open.
 
 from __future__ import annotations
 
-from .. import net
-from ..net import os
-from . import TERMINATION_LOG
-from .words import reasons, sentence
+import os
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ..engine import Outcome, State
-    from ..engine.gate import Gate
+from service_precheck.engine.gate import Gate
+from service_precheck.engine.state import Outcome, State
+from service_precheck.system import clock, threads
+
+from .formats import TERMINATION_LOG
+from .words import reasons, sentence
 
 MOST = 1024
 EVERY = 10.0
@@ -43,7 +42,7 @@ class TerminationLog:
     def changed(self, state: State) -> None:
         # Start to write when the gate's loop runs next, so that verdicts that arrive together need only one write.
         if self.wake == float("inf"):
-            self.wake = net.monotonic()
+            self.wake = clock.monotonic()
 
     def attempted(self, state: State) -> None:
         """Do nothing, because the file shows only changes."""
@@ -78,7 +77,7 @@ def write_bounded(path: str, text: str) -> None:
         _replace(path, data)
     elif path not in _hung:
         try:
-            net.background(lambda: _replace(path, data), "log").get(PATIENCE)
+            threads.background(lambda: _replace(path, data), "log").get(PATIENCE)
         except TimeoutError:
             _hung.add(path)
 

@@ -6,14 +6,10 @@ show.
 
 from __future__ import annotations
 
-from ..engine import FAILED, blocking, unready_optional
-from ..model import escaped, seconds
+from collections.abc import Iterable
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable
-
-    from ..engine import Outcome, State
+from service_precheck.core.text import escaped, seconds
+from service_precheck.engine.state import FAILED, Outcome, State, blocking, unready_optional
 
 LONGEST_NAME = 120
 # When a gate fails, its last message explains at most this many blocking dependencies, and counts the

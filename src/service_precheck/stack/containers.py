@@ -7,12 +7,9 @@ from __future__ import annotations
 
 import re
 
-from ..kubernetes.objects import part, parts, text
+from service_precheck.kubernetes.objects import Json, part, parts, text
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ..kubernetes.objects import Json
-    from .objects import Stack, Workload
+from .objects import Stack, Workload
 
 # The container runtime sets these variables.
 _AUTOMATIC = ("HOME", "HOSTNAME", "PATH")

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from ..model import escaped
+from collections.abc import Iterable, Iterator
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+from service_precheck.core.text import escaped
 
 
 def diagram(arrows: Iterable[tuple[str, str, str]], marked: Iterable[str] = ()) -> Iterator[str]:

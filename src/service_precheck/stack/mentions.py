@@ -7,19 +7,16 @@ from __future__ import annotations
 
 import re
 from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping
 
-from ..errors import OperatorError
-from ..kubernetes.kinds import built_in
-from ..targets import Target
-from ..targets.grammar import parse
+from service_precheck.core.errors import OperatorError
+from service_precheck.kubernetes.kinds import built_in
+from service_precheck.targets.grammar import parse
+from service_precheck.targets.groups import Node
+from service_precheck.targets.target import Target
+
 from .names import LOCAL, place_of
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
-
-    from ..targets.groups import Node
-    from .objects import Stack, Workload
+from .objects import Stack, Workload
 
 # `$NAME`, `$(NAME)`, `${NAME}` and `${NAME:-default}`
 _VARIABLE = re.compile(r"\$(?:(\w+)|\((\w+)\)|\{(\w+)(?::?[-=]([^{}]*))?\})")

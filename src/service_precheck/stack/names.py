@@ -5,12 +5,10 @@ See "DNS for Services and Pods" in the Kubernetes documentation.
 
 from __future__ import annotations
 
-from ..model import Frozen
-from ..net import is_address
+from service_precheck.core.frozen import Frozen
+from service_precheck.net.addresses import is_address
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .objects import Stack
+from .objects import Stack
 
 LOCAL = ("localhost", "127.0.0.1")
 

@@ -2,19 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 
-from ..kubernetes.kinds import Kind, built_in
-from ..kubernetes.objects import number, part, parts, text
-from ..kubernetes.rules import judge
-from ..model import Frozen
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable
-
-    from ..kubernetes.objects import Json
-    from ..model import Verdict
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.verdict import Verdict
+from service_precheck.kubernetes.kinds import Kind, built_in
+from service_precheck.kubernetes.objects import Json, number, part, parts, text
+from service_precheck.kubernetes.rules import judge
 
 # The path of the pod template in each kind of workload.
 TEMPLATES = {

@@ -4,14 +4,12 @@ from __future__ import annotations
 
 from functools import lru_cache
 
-from ..errors import for_shell
-from ..targets.groups import leaves
-from .waits import waits
+from service_precheck.core.errors import for_shell
+from service_precheck.targets.groups import leaves
+from service_precheck.targets.target import Target
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ..targets import Target
-    from .objects import Stack, Workload
+from .objects import Stack, Workload
+from .waits import waits
 
 
 def rbac_command(workload: Workload, target: Target, stack: Stack) -> str:

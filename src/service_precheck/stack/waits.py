@@ -7,16 +7,20 @@ hosts in their commands and variables, and judges whether they really wait for t
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from contextlib import suppress
 
-from ..cli import OPTIONS, explained, information, read_words
-from ..errors import Masked, Mistake, OperatorError, similar
-from ..kubernetes.kinds import built_in
-from ..kubernetes.objects import number, part, parts, text
-from ..model import Frozen
-from ..protocols.kube.options import Spec
-from ..targets import COMMON, Target, schemes
-from ..targets.grammar import TARGETS_VARIABLE, leaves, lines, parse_all
+from service_precheck.cli.gate import OPTIONS, explained, information, read_words
+from service_precheck.core.errors import Masked, Mistake, OperatorError, similar
+from service_precheck.core.frozen import Frozen
+from service_precheck.kubernetes.kinds import built_in
+from service_precheck.kubernetes.objects import Json, number, part, parts, text
+from service_precheck.protocols.kube.options import Spec
+from service_precheck.targets import schemes
+from service_precheck.targets.grammar import TARGETS_VARIABLE, leaves, lines, parse_all
+from service_precheck.targets.groups import Node
+from service_precheck.targets.target import COMMON, Target
+
 from .containers import command, files, is_url_link, links, may_have, may_set, variables
 from .mentions import (
     changed,
@@ -28,14 +32,7 @@ from .mentions import (
     services_in,
 )
 from .names import place_of
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from ..kubernetes.objects import Json
-    from ..targets.groups import Node
-    from .objects import Service, Stack, Workload
+from .objects import Service, Stack, Workload
 
 GATES = ("precheck", "service-precheck")
 # The verbs of `precheck` that do not hold anything back.

@@ -7,18 +7,15 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Mapping, Sequence
 
-from ..errors import Masked, Mistake, suggestion
-from . import FLAG
+from service_precheck.core.errors import Masked, Mistake, suggestion
+
 from .commands import LONGEST, MIGRATION, checked, recognized, without_application
 from .shell import split
+from .target import Option
 from .tools import COMMAND
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
-    from . import Option
+from .values import FLAG
 
 _PAGE = "see 'What you have, what you write' in the documentation (docs/arriving.md)"
 _ONLY_CHECKS = " (use exec:// only for a program that just checks, because the gate kills each attempt at its time limit)"

@@ -10,13 +10,15 @@ from __future__ import annotations
 
 import re
 import shlex
+from collections.abc import Sequence
 from contextlib import suppress
 from itertools import dropwhile, pairwise
 
-from ..errors import OperatorError
+from service_precheck.core.errors import Mistake, OperatorError
+
 from . import schemes
 from .services import program
-from .shell import BRANCHES, ERRORS, OUTPUT, Command, Group, Loop, Step, parse
+from .shell import BRANCHES, ERRORS, OUTPUT, Command, Group, Loop, Step, Word, parse
 from .tools import (
     COMMAND,
     TOOLS,
@@ -29,13 +31,6 @@ from .tools import (
     named_option,
     time_limit,
 )
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from ..errors import Mistake
-    from .shell import Word
 
 # Other names of the tools in `TOOLS`.
 _SAME_TOOLS = {

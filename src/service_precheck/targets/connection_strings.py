@@ -5,13 +5,11 @@ The gate loads this module only for a text that is neither a target nor a known 
 
 from __future__ import annotations
 
-from ..errors import suggestion
-from .drivers import with_port
-from .services import caveat, features, suggest
+from service_precheck.core.errors import suggestion
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .groups import Findings
+from .drivers import with_port
+from .groups import Findings
+from .services import caveat, features, suggest
 
 
 def explain(text: str, findings: Findings) -> None:

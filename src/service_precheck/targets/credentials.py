@@ -5,11 +5,9 @@ Secrets are read again for each attempt, because they rotate.
 
 from __future__ import annotations
 
-from ..model import keep_secret
+from service_precheck.core.secrets import keep_secret
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from . import Target
+from .target import Target
 
 
 def password(target: Target) -> str:
@@ -18,11 +16,11 @@ def password(target: Target) -> str:
     Raises NotReady (`local`) when the file or the variable has no usable value.
     """
     if path := target.text("password-file"):
-        from ..files import read_secret
+        from service_precheck.system.files import read_secret
 
         return read_secret(path)
     if name := target.text("password-env"):
-        from ..files import secret_from_environment
+        from service_precheck.system.files import secret_from_environment
 
         return secret_from_environment(name)
     return target.password

@@ -8,15 +8,14 @@ from __future__ import annotations
 
 import sys
 
-from ..errors import split_advice
-from ..model import percent_decoded
-from . import Wrong, cut_password, quoted, schemes, second_query, unknown_note
-from .groups import GROUP_OPTIONS, as_member
-from .security import CUT_LOGIN, TLS_OPTIONS, check_unknown_tls
+from service_precheck.core.errors import split_advice
+from service_precheck.core.text import percent_decoded
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .groups import Findings
+from . import schemes
+from .groups import GROUP_OPTIONS, Findings, as_member
+from .security import CUT_LOGIN, TLS_OPTIONS, check_unknown_tls
+from .target import cut_password, quoted, second_query, unknown_note
+from .values import Wrong
 
 
 class Address:

@@ -8,26 +8,14 @@ no files, except the one with the pod's own namespace for `kube://pod#all`.
 
 from __future__ import annotations
 
-from ..errors import Masked, Mistake, OperatorError, origin
-from ..model import Secrets
-from ..net import is_address, is_name, one_spelling, read_port, secret_problem
-from . import (
-    COMMON,
-    IN_PATH,
-    ON_LOST,
-    OPTIONAL,
-    VARIABLE,
-    Option,
-    Scheme,
-    Target,
-    Wrong,
-    cut_password,
-    is_usual_name,
-    password_start,
-    quoted,
-    schemes,
-    swallows_target,
-)
+from collections.abc import Iterable, Iterator, Mapping
+
+from service_precheck.core.errors import Masked, Mistake, OperatorError, origin
+from service_precheck.core.secrets import Secrets
+from service_precheck.net.addresses import is_address, is_name, one_spelling, read_port
+from service_precheck.system.environment import secret_problem
+
+from . import schemes
 from .groups import (
     ECHO_ADDS_LINE_BREAK,
     GROUP_OPTIONS,
@@ -38,14 +26,24 @@ from .groups import (
     Node,
     leaves,
 )
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
-
-    from .masking import Finding
-    from .mistakes import Explainer
-    from .option_mistakes import OptionExplainer
+from .masking import Finding
+from .mistakes import Explainer
+from .option_mistakes import OptionExplainer
+from .target import (
+    COMMON,
+    IN_PATH,
+    ON_LOST,
+    OPTIONAL,
+    Option,
+    Scheme,
+    Target,
+    cut_password,
+    is_usual_name,
+    password_start,
+    quoted,
+    swallows_target,
+)
+from .values import VARIABLE, Wrong
 
 __all__ = [
     "GROUP_OPTIONS",

@@ -5,16 +5,13 @@ The gate loads this module only for a text with a parenthesis. `grammar` reads t
 
 from __future__ import annotations
 
-from ..errors import split_advice, suggestion
-from ..net import one_spelling
-from . import COMMON, ON_LOST, OPTIONAL, Target
-from .groups import GROUPS, Group, from_member
+from collections.abc import Callable
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable
+from service_precheck.core.errors import split_advice, suggestion
+from service_precheck.net.addresses import one_spelling
 
-    from .groups import Findings, Node
+from .groups import GROUPS, Findings, Group, Node, from_member
+from .target import COMMON, ON_LOST, OPTIONAL, Target
 
 DEEPEST = 32
 

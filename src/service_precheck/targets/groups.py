@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from ..model import Frozen, escaped
-from . import NAME, ON_LOST, OPTIONAL, TIMEOUT, Target, quoted
+from collections.abc import Iterator, Mapping
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.text import escaped
 
-    from . import Scheme
-    from .masking import Finding
+from .masking import Finding
+from .target import NAME, ON_LOST, OPTIONAL, TIMEOUT, Scheme, Target, quoted
 
 GROUPS = ("all", "any", "quorum", "atleast", "not")
 GROUP_OPTIONS = (NAME, TIMEOUT, OPTIONAL, ON_LOST)

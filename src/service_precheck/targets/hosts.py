@@ -5,19 +5,16 @@ Use `first` if one host is enough, and `every` if all of them must be ready.
 
 from __future__ import annotations
 
-from ..errors import NotReady
-from . import NOBODY
+from collections.abc import Callable, Iterator, Sequence
+from typing import TypeVar
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
-    from typing import TypeVar
+from service_precheck.core.errors import NotReady
+from service_precheck.core.verdict import Verdict
+from service_precheck.net.stream import Attempt
 
-    from ..model import Verdict
-    from ..net.stream import Attempt
-    from . import Target
+from .target import NOBODY, Target
 
-    T = TypeVar("T")
+T = TypeVar("T")
 
 
 def _each_host(target: Target, attempt: Attempt) -> Iterator[tuple[str, int, Attempt]]:

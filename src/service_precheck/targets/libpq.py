@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-from ..net import read_port
+from collections.abc import Mapping
+
+from service_precheck.net.addresses import read_port
+
 from .security import wants_tls
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Mapping
-
-    from . import Target
+from .target import Target
 
 
 def note_variables(target: Target, rest: str, environment: Mapping[str, str]) -> None:

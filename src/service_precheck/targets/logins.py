@@ -8,11 +8,8 @@ or with a `+` in its login.
 from __future__ import annotations
 
 from . import schemes
+from .groups import Findings
 from .security import ENCODE_LOGIN, UNENCODED_LOGIN
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .groups import Findings
 
 _SQL = ("postgresql", "mysql")
 _AMQP = ("amqp", "amqps")

@@ -7,19 +7,16 @@ when the environment of a command contains a connection string with a secret.
 from __future__ import annotations
 
 import re
+from collections.abc import Callable, Collection, Iterable, Iterator
 from itertools import islice
 
-from ..errors import Masked, Mistake, closest
-from ..model import Frozen
-from . import COMMON, is_usual_name, masked_query, password_start, schemes
+from service_precheck.core.errors import Masked, Mistake, closest
+from service_precheck.core.frozen import Frozen
+
+from . import schemes
 from .security import STARTTLS
+from .target import COMMON, Scheme, is_usual_name, masked_query, password_start
 from .values import is_unlike_path
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Iterator
-
-    from . import Scheme
 
 
 class Finding(Frozen):

@@ -6,11 +6,21 @@ The gate loads this module only when a target is wrong.
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 
-from ..errors import Masked, Mistake, OperatorError, closest, for_shell, split_advice, suggestion
-from ..net import is_address, is_name
-from . import IN_PATH, quoted, schemes
-from .groups import GROUPS
+from service_precheck.core.errors import (
+    Masked,
+    Mistake,
+    OperatorError,
+    closest,
+    for_shell,
+    split_advice,
+    suggestion,
+)
+from service_precheck.net.addresses import is_address, is_name
+
+from . import schemes
+from .groups import GROUPS, Findings
 from .security import LOGIN
 from .services import (
     NOT_IMPLIED,
@@ -24,13 +34,7 @@ from .services import (
     suggest,
     usual_scheme,
 )
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from . import Scheme
-    from .groups import Findings
+from .target import IN_PATH, Scheme, quoted
 
 # Look for the end of a group in at most this many texts.
 MOST_PARTS = 50

@@ -5,15 +5,14 @@ The gate loads this module only when an option is wrong.
 
 from __future__ import annotations
 
-from ..errors import closest, split_advice, suggestion
-from . import COMMON, COUNT, DURATION, FLAG, JSON, NUMBER, PORT, SIZE, VARIABLE, Wrong, schemes
+from collections.abc import Sequence
+
+from service_precheck.core.errors import closest, split_advice, suggestion
+
+from . import schemes
 from .mistakes import Explainer
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from . import Option
+from .target import COMMON, Option
+from .values import COUNT, DURATION, FLAG, JSON, NUMBER, PORT, SIZE, VARIABLE, Wrong
 
 # The kind of object that the path of a URL names, for each scheme.
 _IN_PATH = {

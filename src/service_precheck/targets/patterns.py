@@ -5,12 +5,11 @@ The gate loads this module only for a text that contains `#query=` and a percent
 
 from __future__ import annotations
 
-from ..errors import Masked
-from .groups import GROUPS, Findings
+from collections.abc import Iterator
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterator
+from service_precheck.core.errors import Masked
+
+from .groups import GROUPS, Findings
 
 _OPERATORS = frozenset(("like", "ilike", "similar"))
 

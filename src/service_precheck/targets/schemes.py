@@ -8,12 +8,13 @@ search takes 45 ms.
 from __future__ import annotations
 
 import sys
+from typing import TYPE_CHECKING
 
-TYPE_CHECKING = False
+from .target import Scheme
+
 if TYPE_CHECKING:
     from importlib.metadata import EntryPoint
 
-    from . import Scheme
 
 # Each scheme and its module under `protocols`. A module may have several schemes.
 BUILT_IN = {
@@ -113,7 +114,7 @@ def _entry_points() -> tuple[EntryPoint, ...]:
 
 
 def _from_entry_points(name: str) -> Scheme | None:
-    from . import Scheme
+    from .target import Scheme
 
     for entry in _entry_points():
         if entry.name == name:

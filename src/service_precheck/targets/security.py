@@ -5,17 +5,20 @@ Each protocol has its own way to send a login.
 
 from __future__ import annotations
 
-from ..errors import NotReady
-from ..model import keep_secret
-from ..net import host_port, is_address, is_name
-from . import COUNT, FLAG, PATH, TEXT, VARIABLE, Kind, Option, Target, Wrong, choice, enclosed
-from .values import SECRET_PATH
+from typing import TYPE_CHECKING
 
-TYPE_CHECKING = False
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady
+from service_precheck.core.secrets import keep_secret
+from service_precheck.net.addresses import host_port, is_address, is_name
+from service_precheck.net.stream import Attempt, Stream
+
+from .target import Option, Scheme, Target, enclosed
+from .values import COUNT, FLAG, PATH, SECRET_PATH, TEXT, VARIABLE, Kind, Wrong, choice
+
 if TYPE_CHECKING:
-    from ..net.stream import Attempt, Stream
-    from ..net.tls import Settings
-    from . import Scheme
+    from service_precheck.net.tls import Settings
+
 
 # The values of these HTTP headers are not secret. If they were masked, the same words would disappear from all
 # messages.
@@ -223,7 +226,7 @@ def _check_tls(target: Target) -> tuple[str, ...]:
 
 def tls_settings(target: Target, alpn: str = "") -> Settings:
     """Return the TLS settings of a target. `alpn` is the protocol to offer if the target has no `#alpn=`."""
-    from ..net.tls import Settings
+    from service_precheck.net.tls import Settings
 
     named, days = target.texts("alpn"), target.number("min-days")
     return Settings(
@@ -259,7 +262,7 @@ def connect(
     can receive a login. If the target's own host ends in a dot, a host in the same domain is a full name, too.
     Any other host may be a Service's short name, which a stranger could own on the Internet.
     """
-    from ..net import stream
+    from service_precheck.net import stream
 
     if listed_by and target.host.endswith(".") and is_name(host) and not is_address(host):
         full = host.removesuffix(".") + "."
@@ -297,9 +300,9 @@ def start_tls(connection: Stream, target: Target, host: str, alpn: str = "") -> 
         verdict = error.verdict
         plain = target.scheme.plain
         remedy = f"use {plain}://" if plain else "remove #tls and the other TLS options"
-        if verdict.cause == "tls-plaintext":
+        if verdict.cause == Cause.TLS_PLAINTEXT:
             raise NotReady(verdict.replace(hint=remedy)) from error
-        if verdict.cause in ("closed-early", "no-reply") and not verdict.hint:
+        if verdict.cause in (Cause.CLOSED_EARLY, Cause.NO_REPLY) and not verdict.hint:
             hint = f"if this port does not speak TLS, {remedy}"
             raise NotReady(verdict.replace(hint=hint)) from error
         raise
@@ -311,7 +314,7 @@ def try_tls_files(target: Target, attempt: Attempt, alpn: str = "") -> None:
     `alpn` is the argument for `connect`, which then need not read the files again.
     """
     if any(name in ("ca", "cert") for name, _ in target.given):
-        from ..net.tls import refuse_pipes
+        from service_precheck.net.tls import refuse_pipes
 
         settings = tls_settings(target, alpn)
         refuse_pipes(settings)

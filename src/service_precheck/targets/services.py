@@ -6,15 +6,13 @@ The gate loads this module only when a target is wrong.
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 
-from ..errors import suggestion
-from . import quoted, schemes
+from service_precheck.core.errors import suggestion
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from .groups import Findings
+from . import schemes
+from .groups import Findings
+from .target import quoted
 
 ONLY_PORT = " to check only the port"
 # Schemes that other tools use, and our scheme for the same service.

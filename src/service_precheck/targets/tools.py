@@ -13,16 +13,17 @@ A variable may contain anything. So each variable must appear in the targets, un
 from __future__ import annotations
 
 import re
+from collections.abc import Callable, Sequence
 from getopt import GetoptError, gnu_getopt
 
-from ..net import is_address
-from . import DURATION, Wrong, quoted, schemes
+from service_precheck.core.causes import Cause
+from service_precheck.net.addresses import is_address
+
+from . import schemes
 from .security import HARMLESS_HEADERS
 from .services import usual_scheme
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+from .target import quoted
+from .values import DURATION, Wrong
 
 COMMAND = "-- COMMAND"
 # Other names of their options.
@@ -416,7 +417,7 @@ def _mysql_server(line: Line, path: str = "") -> str:
     socket = line.get("socket")
     # With only a port, MariaDB's clients use TCP.
     protocol = line.get("protocol", "tcp" if line.get("port") and not socket else "socket")
-    limit = _attempt_limit("mysql", line.get("connect-timeout"))
+    limit = _attempt_limit("mysql", line.get(Cause.CONNECT_TIMEOUT))
     if line.get("host", "localhost") == "localhost" and protocol.lower() == "socket":
         return f"mysql://localhost{path}#unix-socket={socket or 'PATH'}{limit}"
     return f"mysql://{line.address()}{path}{limit}"
@@ -505,7 +506,9 @@ def _cassandra(line: Line) -> list[str]:
     if not query or not (_used(query) or re.fullmatch(_ANY_QUERY["cqlsh"], _statement(query))):
         raise Unknown("this query" if query else "cqlsh without the option -e")
     where = (":".join(line.words()) or "localhost") + _path(_used(query) or line.get("keyspace"))
-    limit = _attempt_limit("cassandra", line.get("connect-timeout"), line.get("request-timeout"))
+    limit = _attempt_limit(
+        "cassandra", line.get(Cause.CONNECT_TIMEOUT), line.get("request-timeout")
+    )
     return [f"cassandra://{where}{line.login()}{'#tls' * ('ssl' in line)}{limit}"]
 
 
@@ -534,7 +537,7 @@ def _cub(line: Line) -> list[str]:
 
 def _grpc(line: Line) -> list[str]:
     service = f"#service={_text(line.get('service'))}" if "service" in line else ""
-    limit = _attempt_limit("grpc", line.get("connect-timeout"), line.get("rpc-timeout"))
+    limit = _attempt_limit("grpc", line.get(Cause.CONNECT_TIMEOUT), line.get("rpc-timeout"))
     return [f"grpc{'s' * ('tls' in line)}://{line.get('addr')}{service}{limit}"]
 
 
@@ -611,7 +614,7 @@ def _curl(line: Line) -> list[str]:
         # The gate does not decompress a page.
         raise Unknown("the option --compressed with grep")
     # The time to connect is a part of the total time.
-    limit = line.get("max-time", line.get("connect-timeout"))
+    limit = line.get("max-time", line.get(Cause.CONNECT_TIMEOUT))
     return _pages(line, statuses, limit, follows=follows)
 
 

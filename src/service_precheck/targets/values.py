@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from ..model import Frozen
+from collections.abc import Callable
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable
+from service_precheck.core.frozen import Frozen
 
 
 class Wrong(ValueError):
@@ -138,7 +136,7 @@ def _positive_duration(text: str) -> float:
 
 
 def _json_rule(text: str) -> str:
-    from ..net.json_rules import Rule
+    from service_precheck.net.json_rules import Rule
 
     try:
         Rule(text)

@@ -9,16 +9,15 @@ The gate loads this module only for a text that contains `$`.
 
 from __future__ import annotations
 
-from ..errors import similar
-from ..net import is_address, secret_problem
-from . import IN_PATH, password_start, quoted, schemes
+from collections.abc import Callable, Iterator, Mapping
+
+from service_precheck.core.errors import similar
+from service_precheck.net.addresses import is_address
+from service_precheck.system.environment import secret_problem
+
+from . import schemes
 from .groups import ECHO_ADDS_LINE_BREAK, GROUPS, LONGEST, Findings, as_member
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping
-
-    from . import Scheme
+from .target import IN_PATH, Scheme, password_start, quoted
 
 # These characters would end a user's name, a password or a parameter, so they are encoded there.
 _IN_LOGIN = b"+:/?@ $"

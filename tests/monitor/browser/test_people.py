@@ -12,14 +12,7 @@ from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support.wait import WebDriverWait
 
 from service_precheck.monitor import people
-from service_precheck.monitor.health import (
-    CONDITIONS,
-    DOWN,
-    UP,
-    Change,
-    Dependency,
-    Health,
-)
+from service_precheck.monitor.health import CONDITIONS, DOWN, UP, Change, Dependency, Health
 from tests.bed.browser import console
 from tests.bed.ports import free_port
 from tests.bed.process import TOOLBOX, Gate

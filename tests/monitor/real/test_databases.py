@@ -176,7 +176,7 @@ def test_demoted(database: PostgreSQL, tmp_path: Path) -> None:
 def test_other_password(monkeypatch: pytest.MonkeyPatch, enter: Enter, login: str) -> None:
     """A monitor with a wrong password does not use the results of one with the right password."""
     redis = enter(Redis("--requirepass", "right-one"))
-    monkeypatch.setattr("service_precheck.monitor.FIRST_READ", 30)
+    monkeypatch.setattr("service_precheck.monitor.api.FIRST_READ", 30)
     with ExitStack() as stack:
         for password, status in (("right-one", "pass"), ("wrong-one", "fail")):
             monkeypatch.setenv("PASSWORD", password)

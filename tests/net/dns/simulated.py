@@ -14,15 +14,15 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from service_precheck import net
+from service_precheck.core.errors import NotReady
+from service_precheck.core.verdict import Verdict
 from service_precheck.engine import schedule
-from service_precheck.errors import NotReady
-from service_precheck.model import Verdict
 from service_precheck.net.dns import message
 from service_precheck.net.dns.config import Config, Files
 from service_precheck.net.dns.exchange import Server
 from service_precheck.net.dns.message import Answer, Record
 from service_precheck.net.dns.resolver import Found, Resolver
+from service_precheck.system import clock
 
 ROUND_TRIP = 0.002
 TYPES = {number: text for text, number in message.TYPES.items()}
@@ -33,8 +33,8 @@ class Clock:
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, start: float = 1000.0) -> None:
         self.now = start
-        monkeypatch.setattr(net, "monotonic", lambda: self.now)
-        monkeypatch.setattr(net, "sleep", self.sleep)
+        monkeypatch.setattr(clock, "monotonic", lambda: self.now)
+        monkeypatch.setattr(clock, "sleep", self.sleep)
 
     def sleep(self, duration: float) -> None:
         assert duration >= 0

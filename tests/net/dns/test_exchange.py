@@ -7,10 +7,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from service_precheck import net
-from service_precheck.errors import NotReady
+from service_precheck.core.errors import NotReady
 from service_precheck.net.dns import message
 from service_precheck.net.dns.exchange import HEDGE, Servers, shown
+from service_precheck.system import clock
 from tests.bed.fixtures import Enter
 from tests.bed.names import Query, Reply, ScriptedDNS
 from tests.bed.ports import free_port
@@ -29,7 +29,7 @@ def ask(
     tcp: bool = False,
     rounds: int = 2,
 ) -> message.Answer:
-    deadline = net.monotonic() + within
+    deadline = clock.monotonic() + within
     return (state or Servers()).ask(NAME, rtype, servers, deadline, tcp=tcp, rounds=rounds)
 
 

@@ -10,13 +10,14 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck import net
-from service_precheck.errors import NotReady, blocked
-from service_precheck.model import Verdict
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.verdict import Verdict
 from service_precheck.net.dns import message
 from service_precheck.net.dns.denials import LEARNING, NEAR_EXPIRY
 from service_precheck.net.dns.exchange import Server
 from service_precheck.net.dns.resolver import Found, Resolver
+from service_precheck.system import clock, threads
 from tests.bed.fixtures import Enter
 from tests.bed.names import Reply, ScriptedDNS
 from tests.bed.ports import free_port
@@ -42,7 +43,7 @@ def pod(
 def find(
     resolver: Resolver, name: str, within: float = 10.0, rtypes: tuple[int, ...] = BOTH
 ) -> Found:
-    return resolver.find(name, rtypes, net.monotonic() + within)
+    return resolver.find(name, rtypes, clock.monotonic() + within)
 
 
 def verdict(
@@ -212,7 +213,7 @@ def test_the_hosts_file_comes_first(names: ScriptedDNS, tmp_path: Path) -> None:
     assert find(resolver, "db", rtypes=(message.AAAA,)).values == ("fd00::9",)
     hosts.write_text("10.9.0.2 db\n")
     assert find(resolver, "db").values == ("10.9.0.2",)
-    assert resolver.addresses("db", net.monotonic() + 5) == ("10.9.0.2",)
+    assert resolver.addresses("db", clock.monotonic() + 5) == ("10.9.0.2",)
 
 
 def test_a_name_with_only_ipv6_addresses(names: ScriptedDNS) -> None:
@@ -220,7 +221,7 @@ def test_a_name_with_only_ipv6_addresses(names: ScriptedDNS) -> None:
     names.add("db.shop.svc.cluster.local", "AAAA", "fd00::9")
     resolver = pod(names)
     assert find(resolver, "db.shop").values == ("fd00::9",)
-    assert resolver.addresses("db.shop", net.monotonic() + 5) == ("fd00::9",)
+    assert resolver.addresses("db.shop", clock.monotonic() + 5) == ("fd00::9",)
 
 
 def test_ipv6_and_ipv4_addresses_take_turns(names: ScriptedDNS, world: World) -> None:
@@ -232,7 +233,7 @@ def test_ipv6_and_ipv4_addresses_take_turns(names: ScriptedDNS, world: World) ->
         inside.add("db.example", "A", "192.0.2.1", "192.0.2.2", "192.0.2.3")
         inside.add("db.example", "AAAA", "fd00::1")
         both = world.inside(
-            lambda: pod(inside).addresses("db.example.", net.monotonic() + 5, hold=3)
+            lambda: pod(inside).addresses("db.example.", clock.monotonic() + 5, hold=3)
         )
         assert both[0] == "fd00::1"
         assert sorted(both[1:]) == ["192.0.2.1", "192.0.2.2", "192.0.2.3"]
@@ -248,7 +249,7 @@ def test_without_ipv6_on_this_machine_aaaa_is_not_needed(names: ScriptedDNS) -> 
         ScriptedDNS(host="10.53.0.2", place=world) as inside,
     ):
         inside.add("db.example", "A", "192.0.2.1")
-        found = world.inside(lambda: pod(inside).addresses("db.example.", net.monotonic() + 5))
+        found = world.inside(lambda: pod(inside).addresses("db.example.", clock.monotonic() + 5))
         assert found == ("192.0.2.1",)
         assert inside.count(rdtype="AAAA") == 0
 
@@ -265,7 +266,7 @@ def test_queries_for_aaaa_are_dropped(world: World) -> None:
         resolver = pod(inside, other)
         begun = time.monotonic()
         for _ in range(3):
-            found = world.inside(lambda: resolver.addresses("db.example.", net.monotonic() + 5))
+            found = world.inside(lambda: resolver.addresses("db.example.", clock.monotonic() + 5))
             assert found == ("192.0.2.1",)
         assert time.monotonic() - begun < 3
         assert inside.count(rdtype="AAAA") == 3
@@ -291,7 +292,8 @@ class Slow:
 
 
 @pytest.mark.parametrize(
-    "answer", [simulated.found("db"), simulated.denial(30), blocked("resolver-failure", "SERVFAIL")]
+    "answer",
+    [simulated.found("db"), simulated.denial(30), blocked(Cause.RESOLVER_FAILURE, "SERVFAIL")],
 )
 def test_threads_share_a_look_up(
     monkeypatch: pytest.MonkeyPatch, answer: message.Answer | NotReady
@@ -337,7 +339,7 @@ def _note_waiting_threads(monkeypatch: pytest.MonkeyPatch, servers: Slow) -> Non
                 servers.waiting.set()
             return self._lock.acquire(timeout=timeout)
 
-    monkeypatch.setattr(net, "Lock", Lock)
+    monkeypatch.setattr(threads, "Lock", Lock)
 
 
 def _find_twice(resolver: Resolver) -> list[object]:
@@ -361,7 +363,7 @@ def test_a_look_up_that_gets_no_answer_delays_no_other(monkeypatch: pytest.Monke
     resolver._servers = servers  # type: ignore[assignment]
 
     def answer(_name: str, _rtype: int, _servers: object, deadline: float, **_: object) -> object:
-        assert net.monotonic() < deadline
+        assert clock.monotonic() < deadline
         return simulated.found("db")
 
     with ThreadPoolExecutor(1) as pool:
@@ -408,7 +410,7 @@ def test_a_wildcard_in_a_search_domain_does_not_count(names: ScriptedDNS) -> Non
     assert seen.cause == "wildcard"
     assert "any other name under shop.corp.example" in seen.seen
     assert "corp.example" in seen.hint
-    assert resolver.find("db.shop", BOTH, net.monotonic() + 5, wildcard=True).values == (
+    assert resolver.find("db.shop", BOTH, clock.monotonic() + 5, wildcard=True).values == (
         "203.0.113.1",
     )
     assert find(resolver, "x.corp.example.").values == ("203.0.113.1",)
@@ -480,7 +482,7 @@ def test_another_server(names: ScriptedDNS, enter: Enter) -> None:
     as written, and ignores the hosts file and the search list."""
     other = enter(ScriptedDNS())
     other.add("db.shop", "A", "192.0.2.1")
-    found = pod(names).find("db.shop", BOTH, net.monotonic() + 5, server=other.address)
+    found = pod(names).find("db.shop", BOTH, clock.monotonic() + 5, server=other.address)
     assert found.values == ("192.0.2.1",)
     assert names.count() == 0
     assert other.count() == 1
@@ -490,7 +492,7 @@ def test_absolute_ignores_the_search_list(names: ScriptedDNS) -> None:
     """With the option `absolute`, the resolver sends only one query, for the name as written."""
     names.add("db.shop.svc.cluster.local", "A", "10.0.0.9")
     with pytest.raises(NotReady):
-        pod(names).find("db.shop", BOTH, net.monotonic() + 5, absolute=True)
+        pod(names).find("db.shop", BOTH, clock.monotonic() + 5, absolute=True)
     assert [query.name for query in names.queries] == ["db.shop."]
 
 

@@ -7,12 +7,12 @@ from collections.abc import Callable
 
 import pytest
 
-from service_precheck import net
+from service_precheck.core.errors import NotReady
+from service_precheck.core.verdict import Verdict
 from service_precheck.engine import schedule
-from service_precheck.errors import NotReady
-from service_precheck.model import Verdict
 from service_precheck.net.dns import message
 from service_precheck.net.dns.resolver import Found, Resolver
+from service_precheck.system import clock
 from tests.bed.fixtures import Enter
 from tests.bed.names import ScriptedDNS
 from tests.bed.nameservers import Authoritative, Bind, CoreDNS, Dnsmasq, Knot, NameServer, Unbound
@@ -30,7 +30,7 @@ def resolver_for(server: NameServer | ScriptedDNS, *search: str) -> Resolver:
 
 def find(resolver: Resolver, name: str, *rtypes: str, within: float = 20.0) -> Found:
     types = tuple(message.TYPES[rtype] for rtype in rtypes or ("A", "AAAA"))
-    return resolver.find(name, types, net.monotonic() + within)
+    return resolver.find(name, types, clock.monotonic() + within)
 
 
 def verdict(resolver: Resolver, name: str, *rtypes: str, within: float = 20.0) -> Verdict:
@@ -76,7 +76,7 @@ def test_missing_names_and_names_without_addresses(enter: Enter, kind: type[Auth
     assert verdict(resolver, "none.example.").cause == "name-not-found"
     assert verdict(resolver, "bare.example.").cause == "no-addresses"
     answer = resolver._servers.ask(
-        "none.example", message.A, (server.address,), net.monotonic() + 20
+        "none.example", message.A, (server.address,), clock.monotonic() + 20
     )
     assert answer.denial_ttl() == 17
 

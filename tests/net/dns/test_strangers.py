@@ -10,10 +10,10 @@ import time
 
 import pytest
 
-from service_precheck import net
-from service_precheck.errors import NotReady
-from service_precheck.model import Verdict
+from service_precheck.core.errors import NotReady
+from service_precheck.core.verdict import Verdict
 from service_precheck.net.dns.resolver import Resolver
+from service_precheck.system import clock
 from tests.bed.fixtures import Enter
 from tests.bed.names import Reply, ScriptedDNS
 from tests.bed.nameservers import ClusterDNS
@@ -45,7 +45,7 @@ def pod(cluster: ClusterDNS) -> Resolver:
 def look_up(resolver: Resolver, name: str, login: bool = False) -> tuple[str, ...] | Verdict:
     """Return the addresses of a name, or the verdict if the gate must wait."""
     try:
-        return resolver.addresses(name, net.monotonic() + 5, sends_login=lambda: login)
+        return resolver.addresses(name, clock.monotonic() + 5, sends_login=lambda: login)
     except NotReady as error:
         return error.verdict
 

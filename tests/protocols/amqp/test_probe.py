@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.errors import NotReady, OperatorError
-from service_precheck.model import CAUSES
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.protocols.amqp import errors, messages
 from service_precheck.protocols.amqp.client import ServerError
 from service_precheck.targets import grammar
@@ -326,7 +326,7 @@ def test_any_close(raw: bytes) -> None:
         obstacles = [errors.explain(error), errors.explain_channel(error)]
     except NotReady as invalid:
         obstacles = [invalid]
-    assert {obstacle.verdict.cause for obstacle in obstacles} <= set(CAUSES)
+    assert {obstacle.verdict.cause for obstacle in obstacles} <= set(Cause)
 
 
 @given(fields=st.dictionaries(st.text(max_size=20), st.text(max_size=100), max_size=8))

@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.errors import NotReady, OperatorError
-from service_precheck.model import Verdict
+from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.core.verdict import Verdict
 from service_precheck.net.fields import blob, text
 from service_precheck.protocols.cassandra import frames
 from service_precheck.protocols.cassandra.probe import MOST_PARTS

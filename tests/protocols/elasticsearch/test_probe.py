@@ -9,14 +9,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.errors import NotReady, OperatorError
-from service_precheck.model import CAUSES
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.net.http1 import Response
 from service_precheck.protocols.elasticsearch import errors
 from service_precheck.protocols.elasticsearch.client import ServerError, quoted
 from service_precheck.protocols.elasticsearch.health import check_health, check_state, check_writes
 from service_precheck.protocols.elasticsearch.options import Spec
-from service_precheck.targets import Target, grammar
+from service_precheck.targets import grammar
+from service_precheck.targets.target import Target
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
 from tests.bed.pages import ScriptedHTTP, later, page
@@ -392,7 +393,7 @@ def test_any_reply(value: dict[str, object], spec: Spec) -> None:
     for status in (200, 401, 403, 408, 429, 503, 504):
         error_reply = ServerError("seen", Response(status, "", (), 0), value, b"")
         causes.add(errors.explain(error_reply, logged_in=False).verdict.cause)
-    assert causes <= set(CAUSES)
+    assert causes <= set(Cause)
 
 
 def test_an_index_as_the_path(pages: ScriptedHTTP, ask: Ask) -> None:

@@ -9,9 +9,10 @@ from contextlib import ExitStack
 
 import pytest
 
-from service_precheck.errors import OperatorError
+from service_precheck.core.errors import OperatorError
 from service_precheck.net import protobuf
-from service_precheck.targets import Target, grammar
+from service_precheck.targets import grammar
+from service_precheck.targets.target import Target
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
 from tests.bed.sockets import Server, close, hang

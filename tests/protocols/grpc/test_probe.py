@@ -11,7 +11,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.errors import NotReady, OperatorError
+from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.net import protobuf
 from service_precheck.net.protobuf import Message
 from service_precheck.targets import grammar

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.errors import OperatorError
+from service_precheck.core.errors import OperatorError
 from service_precheck.targets import grammar
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports

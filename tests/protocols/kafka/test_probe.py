@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.errors import OperatorError
-from service_precheck.model import Verdict
+from service_precheck.core.errors import OperatorError
+from service_precheck.core.verdict import Verdict
 from service_precheck.net import fields
 from service_precheck.net.stream import Attempt
 from service_precheck.protocols.kafka import messages

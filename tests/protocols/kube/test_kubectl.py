@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.errors import OperatorError, suggestion
+from service_precheck.core.errors import OperatorError, suggestion
 from service_precheck.protocols.kube.kubectl import translate
 from service_precheck.targets.grammar import parse
 from tests.bed.mistakes import reports

@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 from hypothesis import given, settings
 
-from service_precheck.errors import OperatorError
-from service_precheck.model import Verdict
+from service_precheck.core.errors import OperatorError
+from service_precheck.core.verdict import Verdict
 from service_precheck.protocols.kube import fields
-from service_precheck.targets import Target
 from service_precheck.targets.grammar import parse
+from service_precheck.targets.target import Target
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
 from tests.kubernetes.objects import ANY_OBJECT, READY, Object, condition

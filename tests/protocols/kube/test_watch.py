@@ -10,12 +10,13 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck import Monitor, library, net
-from service_precheck.errors import NotReady
+from service_precheck import Monitor, library
+from service_precheck.core.errors import NotReady
 from service_precheck.net import stream
 from service_precheck.net.stream import Attempt, Shared
-from service_precheck.targets import Target
+from service_precheck.system import clock
 from service_precheck.targets.grammar import parse
+from service_precheck.targets.target import Target
 from tests.bed.asking import Ask
 from tests.bed.process import Gate, own_threads
 from tests.bed.sockets import Server, say
@@ -172,7 +173,7 @@ def test_cancelled_watch_ends(
     target = parse(f"kube://cm/a#kubeconfig={config}")
     assert isinstance(target, Target)
     assert target.scheme.watch is not None
-    attempt = Attempt(net.monotonic() + 5, Shared())
+    attempt = Attempt(clock.monotonic() + 5, Shared())
     over: list[bool] = []
     attempt.cancelled = lambda: bool(over)
     verdicts = target.scheme.watch(target, attempt)

@@ -13,13 +13,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.errors import NotReady, OperatorError
+from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.protocols.mongodb import bson
 from service_precheck.protocols.mongodb.client import ServerError
 from service_precheck.protocols.mongodb.errors import explain
 from service_precheck.protocols.mongodb.member import MOST_MEMBERS, Member
 from service_precheck.protocols.mongodb.options import Spec
-from service_precheck.targets import Target, grammar
+from service_precheck.targets import grammar
+from service_precheck.targets.target import Target
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
 from tests.bed.sockets import Behaviour, Connection, Server, close, hang, reset, say

@@ -7,10 +7,10 @@ import pytest
 from pymongo.errors import ConfigurationError
 from pymongo.uri_parser import parse_uri
 
+from service_precheck.cli.explain import explained
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.stream import Shared
 from service_precheck.targets import grammar
-from service_precheck.toolbox.explain import explained
 from tests.bed.asking import probe
 from tests.bed.names import ScriptedDNS
 from tests.net.dns.simulated import Set

@@ -8,7 +8,7 @@ from contextlib import closing
 
 import pymysql
 
-from service_precheck.model import Verdict
+from service_precheck.core.verdict import Verdict
 from tests.protocols.mysql.mariadb import MariaDB
 
 ACCOUNTS = (

@@ -18,8 +18,8 @@ from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.errors import NotReady, OperatorError
-from service_precheck.model import CAUSES
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.protocols.mysql import rsa as mysql_rsa
 from service_precheck.protocols.mysql import state as mysql_state
 from service_precheck.protocols.mysql.client import Fields, Greeting, ServerError
@@ -515,7 +515,7 @@ def test_any_error(code: int, state: str, message: str, of_query: bool) -> None:
     """
     returned = ServerError("10.0.0.9:3306", code, state, message)
     verdict = explain(returned, of_query=of_query).verdict
-    assert verdict.cause in CAUSES
+    assert verdict.cause in tuple(Cause)
     assert verdict.cause != "protocol" or not (code or of_query)
     assert f"10.0.0.9:3306 returned error {code}: " in verdict.seen
     assert verdict.final == (verdict.cause == "failed")

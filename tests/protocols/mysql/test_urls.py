@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.errors import OperatorError
+from service_precheck.core.errors import OperatorError
 from service_precheck.protocols.mysql.urls import HARMLESS
 from service_precheck.targets.grammar import leaves, parse
 

@@ -11,17 +11,18 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck import net
-from service_precheck.errors import NotReady, OperatorError
-from service_precheck.model import CAUSES, Verdict
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.core.verdict import Verdict
 from service_precheck.net import saslprep
 from service_precheck.net.stream import Attempt, Shared, Stream
 from service_precheck.protocols.postgresql import errors
 from service_precheck.protocols.postgresql import state as postgresql_state
 from service_precheck.protocols.postgresql.client import MAX_ROW, Client, ServerError
 from service_precheck.protocols.postgresql.options import Spec
-from service_precheck.targets import Target
+from service_precheck.system import clock
 from service_precheck.targets.grammar import parse
+from service_precheck.targets.target import Target
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
 from tests.bed.sockets import Server, close, hang, say
@@ -52,7 +53,7 @@ def read_rows(reply: bytes) -> list[tuple[str | None, ...]]:
         theirs.sendall(reply)
         theirs.shutdown(socket.SHUT_WR)
         ours.setblocking(False)
-        attempt = Attempt(net.monotonic() + 5, Shared())
+        attempt = Attempt(clock.monotonic() + 5, Shared())
         with Stream(ours, "db:5432", attempt) as stream:
             return Client(stream).rows()
 
@@ -145,7 +146,7 @@ def test_any_row(body: bytes) -> None:
 )
 def test_any_reply(reply: bytes) -> None:
     """If a reply consists of random messages, the client returns rows or reports an error with a valid cause."""
-    assert cause_of(reply) in (None, *CAUSES)
+    assert cause_of(reply) in (None, *Cause)
 
 
 def explain(code: str, text: str = "text", **more: str) -> Verdict:
@@ -158,7 +159,7 @@ def explain(code: str, text: str = "text", **more: str) -> Verdict:
 def test_any_error(code: str, text: str, detail: str) -> None:
     """Every error leads to a valid cause, and the verdict contains the server's code."""
     verdict = explain(code, text, D=detail)
-    assert verdict.cause in CAUSES
+    assert verdict.cause in tuple(Cause)
     assert code in verdict.seen
     assert verdict.final == (verdict.cause == "failed")
 
@@ -292,7 +293,7 @@ def test_any_state(row: list[str | None]) -> None:
     """If the server's state consists of random columns, the probe returns a result or reports a valid cause."""
     for text in ("#role=primary", "#role=replica#max-lag=1s#table=t"):
         found = state(text, *row)
-        assert not isinstance(found, Verdict) or found.cause in CAUSES
+        assert not isinstance(found, Verdict) or found.cause in tuple(Cause)
 
 
 def test_table_names_are_quoted() -> None:

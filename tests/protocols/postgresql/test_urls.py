@@ -15,7 +15,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from psycopg.conninfo import conninfo_to_dict
 
-from service_precheck.errors import OperatorError
+from service_precheck.core.errors import OperatorError
 from service_precheck.protocols.postgresql.urls import HARMLESS
 from service_precheck.targets.grammar import leaves, parse, parse_all
 

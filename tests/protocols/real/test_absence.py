@@ -10,7 +10,7 @@ from collections.abc import Callable
 import pytest
 
 from service_precheck import check
-from service_precheck.engine import OPEN
+from service_precheck.engine.state import OPEN
 from tests.bed.asking import Ask
 from tests.bed.fixtures import Enter
 from tests.bed.process import Gate

@@ -10,13 +10,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck import net
-from service_precheck.errors import NotReady, OperatorError
-from service_precheck.model import CAUSES, ready
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.core.verdict import ready
 from service_precheck.net.stream import Attempt, Shared, Stream
 from service_precheck.protocols.redis import client, cluster, errors, sentinel, state
 from service_precheck.protocols.redis.client import Client, ServerError
 from service_precheck.protocols.redis.info import Info
+from service_precheck.system import clock
 from service_precheck.targets import grammar
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
@@ -27,7 +28,7 @@ class Replies(Stream):
     """A stream from which the client reads these bytes, and then the end of the connection."""
 
     def __init__(self, replies: bytes) -> None:
-        attempt = Attempt(net.monotonic() + 60, Shared())
+        attempt = Attempt(clock.monotonic() + 60, Shared())
         super().__init__(None, "10.0.0.9:6379", attempt)  # type: ignore[arg-type]
         self._replies = replies
 
@@ -160,7 +161,7 @@ def test_any_reply(reply: bytes) -> None:
     for command in (("PING",), ("AUTH", "pw"), ("SENTINEL", "MASTER", "main")):
         error = ServerError(reply.decode("latin-1"), command)
         cause(partial(cluster.redirection, Client(Replies(b"")), error))
-        assert errors.explain(error, Client(Replies(reply)), "").verdict.cause in CAUSES
+        assert errors.explain(error, Client(Replies(reply)), "").verdict.cause in tuple(Cause)
 
 
 fields = st.sampled_from(

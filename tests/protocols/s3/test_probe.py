@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from service_precheck.errors import OperatorError
+from service_precheck.core.errors import OperatorError
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.http1 import Location
 from service_precheck.net.stream import Shared

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.errors import OperatorError
+from service_precheck.core.errors import OperatorError
 from service_precheck.net import protobuf
 from service_precheck.targets import grammar
 from tests.bed.asking import Ask

@@ -6,11 +6,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.errors import OperatorError
+from service_precheck.core.errors import OperatorError
 from service_precheck.net.stream import Shared
 from service_precheck.protocols.zookeeper.client import ServerError
 from service_precheck.protocols.zookeeper.options import Spec
-from service_precheck.targets import Target, grammar
+from service_precheck.targets import grammar
+from service_precheck.targets.target import Target
 from tests.bed.asking import Ask, probe
 from tests.bed.fixtures import Enter
 from tests.bed.mistakes import reports

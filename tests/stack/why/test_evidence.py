@@ -6,7 +6,7 @@ import copy
 
 import pytest
 
-from service_precheck.errors import OperatorError
+from service_precheck.core.errors import OperatorError
 from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why.test_situations import ago, first_line
 

@@ -6,11 +6,12 @@ Both files are read again when they change. If resolv.conf is missing or lists n
 
 from __future__ import annotations
 
+import os
 import sys
 
-from ... import net
-from ...model import Frozen
-from .. import is_address, os
+from service_precheck.core.frozen import Frozen
+from service_precheck.net.addresses import is_address
+from service_precheck.system.files import file_version
 
 DNS_PORT = 53
 
@@ -73,10 +74,10 @@ class Files:
 
     def config(self) -> Config:
         """Return the resolver's current settings."""
-        version = net.file_version(self.resolv_path)
+        version = file_version(self.resolv_path)
         if self._resolv is None or self._resolv[0] != version:
             text = _read(self.resolv_path)
-            environment = net.environment()
+            environment = os.environ
             parsed = parse_resolv_conf(
                 text or "",
                 environment.get("LOCALDOMAIN"),
@@ -100,7 +101,7 @@ class Files:
 
     def addresses(self, name: str) -> tuple[str, ...]:
         """Return the addresses of a name in `/etc/hosts`."""
-        version = net.file_version(self.hosts_path)
+        version = file_version(self.hosts_path)
         if self._hosts is None or self._hosts[0] != version:
             self._hosts = (version, parse_hosts(_read(self.hosts_path) or ""))
         return self._hosts[1].get(name.rstrip(".").lower(), ())

@@ -9,10 +9,14 @@ the next one. We wait 250 ms, and for the next 30 s we prefer the other servers.
 from __future__ import annotations
 
 import errno
+import os
 
-from ... import net
-from ...errors import NotReady, blocked
-from .. import host_port, os
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.net import sockets
+from service_precheck.net.addresses import host_port
+from service_precheck.system import clock, polling
+
 from . import message
 
 Server = tuple[str, int]
@@ -30,7 +34,7 @@ class _Pending:
 
     __slots__ = ("ident", "sent", "server", "sock")
 
-    def __init__(self, sock: net.Socket, server: Server, ident: int, sent: float) -> None:
+    def __init__(self, sock: sockets.Socket, server: Server, ident: int, sent: float) -> None:
         self.sock = sock
         self.server = server
         self.ident = ident
@@ -62,7 +66,7 @@ class Servers:
         `resolver-failure` if a server reported an error and no other one answered, `resolver-timeout` if
         none answered by the deadline, and `local` if no query could be sent.
         """
-        now = net.monotonic()
+        now = clock.monotonic()
         order = sorted(servers, key=lambda server: self._silent_until.get(server, 0.0) > now)
         failed: dict[Server, tuple[str, str]] = {}
         if tcp:
@@ -81,7 +85,7 @@ class Servers:
         ]
         waiting: list[_Pending] = []
         try:
-            while (now := net.monotonic()) < deadline:
+            while (now := clock.monotonic()) < deadline:
                 # If no query is pending, do not wait for the next server's turn.
                 while due and (due[0][0] <= now or not waiting):
                     server = due.pop(0)[1]
@@ -90,7 +94,7 @@ class Servers:
                 if not waiting:
                     break
                 until = min(deadline, due[0][0]) if due else deadline
-                events = net.wait([pending.sock for pending in waiting], (), until)
+                events = polling.wait([pending.sock for pending in waiting], (), until)
                 for pending in [p for p in waiting if p.sock.fileno() in events]:
                     server = pending.server
                     answer = self._receive(pending, name, rtype, servers, deadline, failed)
@@ -114,7 +118,7 @@ class Servers:
 
     def _distrust(self, waiting: list[_Pending]) -> None:
         """From now on, use servers last if they were silent although they had enough time to answer."""
-        now = net.monotonic()
+        now = clock.monotonic()
         for pending in waiting:
             if pending.sent <= now - HEDGE:
                 self._silent_until[pending.server] = now + DISTRUST
@@ -124,7 +128,10 @@ class Servers:
     ) -> bool:
         """Return False if the server failed, or needs the query again without EDNS."""
         if answer.is_referral():
-            failed[server] = ("resolver-failure", "returned only a referral to other DNS servers")
+            failed[server] = (
+                Cause.RESOLVER_FAILURE,
+                "returned only a referral to other DNS servers",
+            )
             return False
         if answer.rcode in (message.NOERROR, message.NXDOMAIN):
             return True
@@ -133,7 +140,7 @@ class Servers:
         else:
             rcodes = message.RCODES
             rcode = rcodes[answer.rcode] if answer.rcode < len(rcodes) else f"rcode {answer.rcode}"
-            failed[server] = ("resolver-failure", f"returned {rcode}")
+            failed[server] = (Cause.RESOLVER_FAILURE, f"returned {rcode}")
         return False
 
     def _send(
@@ -142,7 +149,7 @@ class Servers:
         ident = int.from_bytes(os.urandom(2), "big")
         query = message.encode_query(ident, name, rtype, server not in self._plain)
         try:
-            sock = net.udp(*server)
+            sock = sockets.udp(*server)
             try:
                 sock.send(query)
             except OSError:
@@ -151,7 +158,7 @@ class Servers:
         except OSError as error:
             failed[server] = _explain(error)
             return []
-        return [_Pending(sock, server, ident, net.monotonic())]
+        return [_Pending(sock, server, ident, clock.monotonic())]
 
     def _receive(
         self,
@@ -192,19 +199,19 @@ class Servers:
         If there are other servers, this waits at most 1 s.
         """
         if len(servers) > 1:
-            deadline = min(deadline, net.monotonic() + AGAIN)
+            deadline = min(deadline, clock.monotonic() + AGAIN)
         ident = int.from_bytes(os.urandom(2), "big")
         query = message.encode_query(ident, name, rtype, server not in self._plain)
         try:
-            sock = net.start_connecting(*server)
+            sock = sockets.start_connecting(*server)
             try:
-                if not net.wait((), (sock,), deadline):
+                if not polling.wait((), (sock,), deadline):
                     raise TimeoutError(errno.ETIMEDOUT, "")
-                code = net.connect_error(sock)
+                code = sockets.connect_error(sock)
                 if code:
                     raise OSError(code, os.strerror(code))
                 # An empty send buffer always has room for one small message.
-                net.send(sock, len(query).to_bytes(2, "big") + query)
+                sockets.send(sock, len(query).to_bytes(2, "big") + query)
                 length = int.from_bytes(_read(sock, 2, deadline), "big")
                 answer = message.decode(_read(sock, length, deadline), ident, name, rtype)
                 if answer.truncated:
@@ -213,17 +220,17 @@ class Servers:
             finally:
                 sock.close()
         except message.BadMessage as error:
-            failed[server] = ("resolver-failure", f"sent an invalid answer over TCP ({error})")
+            failed[server] = (Cause.RESOLVER_FAILURE, f"sent an invalid answer over TCP ({error})")
         except OSError as error:
             cause, phrase = _explain(error)
             failed[server] = (cause, f"{phrase} over TCP")
         return None
 
 
-def _read(sock: net.Socket, count: int, deadline: float) -> bytes:
+def _read(sock: sockets.Socket, count: int, deadline: float) -> bytes:
     got = b""
     while len(got) < count:
-        if not net.readable(sock, deadline):
+        if not sockets.readable(sock, deadline):
             raise TimeoutError(errno.ETIMEDOUT, "")
         piece = sock.recv(count - len(got))
         if not piece:
@@ -233,11 +240,11 @@ def _read(sock: net.Socket, count: int, deadline: float) -> bytes:
 
 
 def _explain(error: OSError) -> tuple[str, str]:
-    cause, phrase = net.explain_errno(error.errno or 0)
+    cause, phrase = sockets.explain_errno(error.errno or 0)
     if error.errno == errno.ECONNREFUSED:
         phrase = "does not listen for DNS queries"
-    causes = {"local": "local", "connect-timeout": "resolver-timeout"}
-    return causes.get(cause, "resolver-failure"), phrase
+    causes = {"local": "local", Cause.CONNECT_TIMEOUT: Cause.RESOLVER_TIMEOUT}
+    return causes.get(cause, Cause.RESOLVER_FAILURE), phrase
 
 
 def shown(server: Server) -> str:
@@ -254,13 +261,15 @@ def _no_answer(name: str, servers: list[Server], failed: dict[Server, tuple[str,
     causes = {cause for cause, _ in failed.values()}
     if silent:
         problems.append(f"{' and '.join(silent)} did not answer")
-    if "resolver-failure" in causes:
-        return blocked("resolver-failure", f"{name} could not be looked up: {', '.join(problems)}")
-    if silent or "resolver-timeout" in causes:
+    if Cause.RESOLVER_FAILURE in causes:
         return blocked(
-            "resolver-timeout",
+            Cause.RESOLVER_FAILURE, f"{name} could not be looked up: {', '.join(problems)}"
+        )
+    if silent or Cause.RESOLVER_TIMEOUT in causes:
+        return blocked(
+            Cause.RESOLVER_TIMEOUT,
             f"{name} could not be looked up: {', '.join(problems)}",
             "check the DNS service, and network policies for port 53",
         )
-    error = blocked("local", f"{name} was not looked up: {', '.join(problems)}")
+    error = blocked(Cause.LOCAL, f"{name} was not looked up: {', '.join(problems)}")
     return NotReady(error.verdict.replace(shortage=True))

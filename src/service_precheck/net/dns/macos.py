@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import _socket
 
-from ... import net
+from service_precheck.system import clock, threads
 
 
 def addresses(name: str, deadline: float) -> tuple[str, ...]:
@@ -23,8 +23,8 @@ def addresses(name: str, deadline: float) -> tuple[str, ...]:
 
     try:
         # Nothing can cancel this look-up, so it has a thread of its own.
-        known: tuple[str, ...] = net.background(look_up, "names").get(
-            max(0.0, deadline - net.monotonic())
+        known: tuple[str, ...] = threads.background(look_up, "names").get(
+            max(0.0, deadline - clock.monotonic())
         )
     except TimeoutError:
         return ()

@@ -7,7 +7,7 @@ raises `BadMessage` and nothing else.
 
 from __future__ import annotations
 
-from ...model import Frozen
+from service_precheck.core.frozen import Frozen
 
 A, NS, CNAME, SOA, TXT, AAAA, SRV, OPT = 1, 2, 5, 6, 16, 28, 33, 41
 TYPES = {"A": A, "AAAA": AAAA, "CNAME": CNAME, "NS": NS, "SRV": SRV, "TXT": TXT}

@@ -11,7 +11,8 @@ If the cluster does not know a name, its DNS server looks the name up on the Int
 
 from __future__ import annotations
 
-from ...model import Frozen
+from service_precheck.core.frozen import Frozen
+
 from .config import Config
 
 # How often a candidate is tried.

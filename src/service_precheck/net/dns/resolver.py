@@ -15,19 +15,21 @@ Between polls, the resolver remembers how often it looked up a name, and when a 
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable, Iterable, Iterator
 
-from ... import net
-from ...errors import NotReady, blocked
-from ...model import Frozen, Verdict
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.verdict import Verdict
+from service_precheck.net import sockets
+from service_precheck.net.addresses import is_address
+from service_precheck.system import clock, threads
+
 from . import message
 from .config import DNS_PORT, Config, Files
 from .denials import NEAR_EXPIRY, Denials
 from .exchange import HEDGE, Server, Servers, shown
 from .plan import EACH, FOURTH, SWEEP, Candidate, plan
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
 
 # The shortest pause between two queries for one name, in seconds.
 SPACING = 0.025
@@ -86,7 +88,7 @@ class _Name:
 
     def __init__(self) -> None:
         # The thread that looks up the name holds this lock.
-        self.lock = net.Lock()
+        self.lock = threads.Lock()
         # The last answer or failure, and the time at which it arrived.
         self.result: tuple[float, Found | Verdict | None] = (0.0, None)
         self.polls = 0
@@ -153,7 +155,7 @@ class Resolver:
         limit = deadline
         if sys.platform == "darwin":
             # Leave time for the system's own look-up.
-            limit -= max(0.0, deadline - net.monotonic()) / 2
+            limit -= max(0.0, deadline - clock.monotonic()) / 2
         poll = _Poll(candidates, memory, self._servers, config, rtypes, limit, wildcard)
         try:
             return poll.run(since)
@@ -185,7 +187,7 @@ class Resolver:
         If `sends_login()` is True, this raises `ambiguous-name` for a public address that may not be the
         server's: a stranger could own the name.
         """
-        if net.is_address(name):
+        if is_address(name):
             return (name,)
         found = self.find(name, (message.A, message.AAAA), deadline, listed=listed, since=since)
         addresses = self._with_ipv6(found, deadline, hold)
@@ -202,13 +204,13 @@ class Resolver:
     def recent(self, name: str) -> tuple[str, ...]:
         """Return the addresses that `addresses` found in the last second, unless their TTL has passed."""
         until, addresses = self._recent.get(name, (0.0, ()))
-        return addresses if net.monotonic() < until else ()
+        return addresses if clock.monotonic() < until else ()
 
     def _with_ipv6(self, found: Found, deadline: float, hold: float) -> tuple[str, ...]:
         if found.source != "DNS" or ":" in found.values[0] or not _has_ipv6():
             return found.values
         config = self.files.config()
-        limit = min(deadline, net.monotonic() + hold)
+        limit = min(deadline, clock.monotonic() + hold)
         try:
             answer = self._servers.ask(
                 found.name, message.AAAA, config.servers, limit, rounds=1, tcp=config.tcp
@@ -248,18 +250,18 @@ class _Poll:
 
     def run(self, since: float) -> Found:
         """Return the result of this look-up, or that of another one if it counts (see `Resolver.find`)."""
-        memory, began = self.memory, net.monotonic()
+        memory, began = self.memory, clock.monotonic()
         each = [candidate for candidate in self.candidates if candidate.when is EACH]
         due: Iterable[Candidate] = self._due()
         while True:
             # Wait until no other thread looks up this name, but not for long: its query may be lost.
-            left = min(HEDGE, self.deadline - net.monotonic())
+            left = min(HEDGE, self.deadline - clock.monotonic())
             locked = memory.lock.acquire(timeout=max(0.0, left))
             try:
                 at, result = memory.result
                 if isinstance(result, Found) and at > began:
                     return result
-                age = net.monotonic() - at
+                age = clock.monotonic() - at
                 if isinstance(result, Verdict) and at > min(since, began) and age < RECENT:
                     raise NotReady(result.replace(age=age))
                 found = self._search(due)
@@ -267,7 +269,7 @@ class _Poll:
                     memory.result = found.at, found
                     return found
                 # If a cached denial is about to expire, wait for that instead of ending the poll.
-                now = net.monotonic()
+                now = clock.monotonic()
                 soon = min(self._useful(candidate) for candidate in each)
                 if not now < soon <= now + NEAR_EXPIRY or soon >= self.deadline:
                     verdict = self._summary(found).verdict.replace(inconclusive=self._may_exist())
@@ -278,7 +280,7 @@ class _Poll:
             finally:
                 if locked:
                     memory.lock.release()
-            net.sleep(soon - now)
+            clock.sleep(soon - now)
             due = each
 
     def _may_exist(self) -> bool:
@@ -292,7 +294,7 @@ class _Poll:
         obstacles: list[tuple[Candidate, NotReady]] = []
         cluster_failed = False
         for candidate in due:
-            if obstacles and net.monotonic() >= self.deadline:
+            if obstacles and clock.monotonic() >= self.deadline:
                 break
             if cluster_failed and candidate.is_foreign:
                 # The cluster may have this name, and then the target means that one.
@@ -303,35 +305,35 @@ class _Poll:
             except NotReady as error:
                 obstacles.append((candidate, error))
                 cause = error.verdict.cause
-                if cause in ("name-not-found", "no-addresses"):
+                if cause in (Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES):
                     self.memory.missing.add(candidate.name)
                 if isinstance(error, _Doubt) or self._is_doubtful(candidate, cause):
                     self.memory.doubt = candidate.name, error
                 else:
                     if (doubt := self.memory.doubt) and doubt[0] == candidate.name:
                         self.memory.doubt = None
-                    if cause in ("name-not-found", "no-addresses") or not candidate.suffix:
+                    if cause in (Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES) or not candidate.suffix:
                         self.denied.add(candidate.name)
                 # A server that fails for one name may still answer for the next one, but a silent server
                 # stays silent.
-                if cause == "resolver-timeout":
+                if cause == Cause.RESOLVER_TIMEOUT:
                     break
-                if cause == "resolver-failure" and candidate.when is EACH and candidate.suffix:
+                if cause == Cause.RESOLVER_FAILURE and candidate.when is EACH and candidate.suffix:
                     cluster_failed |= candidate.trusted
-                if cause != "resolver-failure" and self.memory.answered == candidate.name:
+                if cause != Cause.RESOLVER_FAILURE and self.memory.answered == candidate.name:
                     self.memory.answered = ""
             else:
                 self.memory.answered = candidate.name
                 return found
         return obstacles
 
-    def _is_doubtful(self, candidate: Candidate, cause: str | None) -> bool:
+    def _is_doubtful(self, candidate: Candidate, cause: Cause | None) -> bool:
         """Return True if a candidate may exist, although `cause` prevents that it counts.
 
         If DNS fails for a name outside the cluster, the cluster's denials of that name prove nothing. But if
         the namespace exists, the name can only be that of a Service.
         """
-        if candidate.suffix or cause in ("name-not-found", "no-addresses"):
+        if candidate.suffix or cause in (Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES):
             return False
         if not candidate.service:
             return True
@@ -349,7 +351,7 @@ class _Poll:
         the order is: names that the cluster can contain, the name as written, then the rest.
         """
         candidates, memory = self.candidates, self.memory
-        now = net.monotonic()
+        now = clock.monotonic()
         known = [candidate for candidate in candidates if candidate.name == memory.answered]
         yield from known
         lost = bool(known) and not memory.answered
@@ -387,13 +389,13 @@ class _Poll:
         """Return a candidate's values of the first type that it has. NXDOMAIN rules out all types."""
         limit = self.deadline
         if candidate.when is not EACH and candidate.name != self.memory.answered:
-            limit = min(limit, net.monotonic() + ASIDE)
+            limit = min(limit, clock.monotonic() + ASIDE)
         obstacle: NotReady | None = None
         for rtype in self.rtypes:
             try:
                 return self._look_up_type(candidate, rtype, limit)
             except NotReady as error:
-                if error.verdict.cause != "no-addresses":
+                if error.verdict.cause != Cause.NO_ADDRESSES:
                     raise
                 obstacle = obstacle or error
         assert obstacle is not None
@@ -401,13 +403,13 @@ class _Poll:
 
     def _look_up_type(self, candidate: Candidate, rtype: int, limit: float) -> Found:
         denials = self.memory.denials.setdefault((candidate.name, rtype), Denials())
-        if denials.useful > net.monotonic():
+        if denials.useful > clock.monotonic():
             raise self._denial(candidate, denials)
-        early = self.memory.last_query + SPACING - net.monotonic()
+        early = self.memory.last_query + SPACING - clock.monotonic()
         if early > 0:
-            net.sleep(early)
+            clock.sleep(early)
         answer = self._query(candidate.name, rtype, limit)
-        now = net.monotonic()
+        now = clock.monotonic()
         values, via = answer.values(candidate.name, rtype)
         if values:
             denials.clear()
@@ -424,7 +426,7 @@ class _Poll:
             and self._query(via, rtype, limit).values(via, rtype)[0]
         ):
             missing = f"the DNS server returned no address for its alias {via}"
-            raise blocked("resolver-failure", f"{candidate.name} exists, but {missing}")
+            raise blocked(Cause.RESOLVER_FAILURE, f"{candidate.name} exists, but {missing}")
         denials.last = (answer.rcode, via)
         denials.note(now, answer.denial_ttl())
         raise self._denial(candidate, denials)
@@ -451,7 +453,7 @@ class _Poll:
                 error.verdict.replace(seen=f"{error.verdict.seen} ({config.note})")
             ) from error
         finally:
-            self.memory.last_query = net.monotonic()
+            self.memory.last_query = clock.monotonic()
 
     def _check(self, candidate: Candidate, rtype: int, values: tuple[str, ...], via: str) -> None:
         """Raise `_Doubt` if the answer may not be about the server that the target means."""
@@ -459,7 +461,7 @@ class _Poll:
 
         if self.wildcard and candidate.suffix:
             return
-        now = net.monotonic()
+        now = clock.monotonic()
         genuine, until = self.memory.genuine
         if not self.wildcard and (set(values) != genuine or now >= until):
             try:
@@ -474,7 +476,7 @@ class _Poll:
     def _ask_aside(self, name: str, rtype: int) -> message.Answer | None:
         """Return the answer to a query that must not delay the look-up for long, or None."""
         try:
-            return self._query(name, rtype, min(self.deadline, net.monotonic() + ASIDE))
+            return self._query(name, rtype, min(self.deadline, clock.monotonic() + ASIDE))
         except NotReady:
             return None
 
@@ -482,8 +484,8 @@ class _Poll:
         rcode, via = denials.last
         alias = f"{candidate.name} (an alias for {via})" if via != candidate.name else via
         if rcode == message.NXDOMAIN:
-            return blocked("name-not-found", f"no such name: {alias}")
-        return blocked("no-addresses", f"{alias} exists, but has no {self._wanted()}")
+            return blocked(Cause.NAME_NOT_FOUND, f"no such name: {alias}")
+        return blocked(Cause.NO_ADDRESSES, f"{alias} exists, but has no {self._wanted()}")
 
     def _wanted(self) -> str:
         if message.A in self.rtypes or message.AAAA in self.rtypes:
@@ -498,9 +500,15 @@ class _Poll:
         Problems with a name that exists come first, then a server that failed for a likely candidate. "No
         such name" is reported only if all candidates are denied, and there is no doubt about any of them.
         """
-        rank = ("wildcard", "no-addresses", "resolver-failure", "resolver-timeout", "local")
+        rank = (
+            Cause.WILDCARD,
+            Cause.NO_ADDRESSES,
+            Cause.RESOLVER_FAILURE,
+            Cause.RESOLVER_TIMEOUT,
+            Cause.LOCAL,
+        )
         likely = [pair for pair in obstacles if pair[0].when is EACH] or obstacles
-        now = net.monotonic()
+        now = clock.monotonic()
         useful = min(self._useful(one) for one in self.candidates if one.when is not SWEEP)
         retry_after = useful - now if useful > now else None
         for cause in rank:
@@ -513,7 +521,7 @@ class _Poll:
         servers = ", ".join(shown(server) for server in self.config.servers)
         plural = "s" if len(self.config.servers) > 1 else ""
         return blocked(
-            "name-not-found",
+            Cause.NAME_NOT_FOUND,
             f"no such name: {' or '.join(names)} (DNS server{plural} {servers})",
             retry_after=retry_after,
         )
@@ -542,7 +550,7 @@ def _has_ipv6() -> bool:
     if sys.platform == "darwin":
         try:
             # This sends no packet, but fails without a route to the Internet.
-            net.udp("2000::1", DNS_PORT).close()
+            sockets.udp("2000::1", DNS_PORT).close()
         except OSError:
             return False
         return True

@@ -6,20 +6,19 @@ type of record. It returns None if there is no answer in time.
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from .. import os
+import os
+from collections.abc import Callable
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+
 from . import message
+from .config import Config
+from .plan import Candidate
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from .config import Config
-    from .plan import Candidate
-
-    Ask = Callable[[str, int], message.Answer | None]
-    # The values in an answer, and the end of its CNAME chain.
-    Values = tuple[tuple[str, ...], str]
+Ask = Callable[[str, int], message.Answer | None]
+# The values in an answer, and the end of its CNAME chain.
+Values = tuple[tuple[str, ...], str]
 
 
 def is_outside(service: str, config: Config, ask: Ask) -> bool:
@@ -64,7 +63,7 @@ def refuse_wildcard(candidate: Candidate, rtype: int, found: Values, ask: Ask) -
         answer = ask(random, rtype)
         if answer is None and candidate.suffix:
             raise blocked(
-                "resolver-failure",
+                Cause.RESOLVER_FAILURE,
                 f"{candidate.name} resolves, but DNS failed for a random name under {domain}",
                 f"the address may come from a wildcard record; {advice}",
             )
@@ -81,7 +80,7 @@ def refuse_wildcard(candidate: Candidate, rtype: int, found: Values, ask: Ask) -
             else "the DNS server has an address for every name"
         )
         raise blocked(
-            "wildcard",
+            Cause.WILDCARD,
             f"{candidate.name} resolves, but so does any other name{where}",
             f"{source}; {advice}",
         )
@@ -95,7 +94,7 @@ def _is_same(one: Values, other: Values) -> bool:
 def ambiguous(name: str, service: str, addresses: tuple[str, ...], result: str = "") -> NotReady:
     """Return the error for a name outside the cluster that could be meant to be a Service's."""
     return blocked(
-        "ambiguous-name",
+        Cause.AMBIGUOUS_NAME,
         f"{name} exists only outside the cluster ({addresses[0]}){result}",
         f"write {service} for the one in the cluster, or {name}. with a final dot for the one outside",
     )

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import printable
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.net.stream import Stream
+
 from . import messages
 from .messages import Broker, Fields
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.stream import Stream
 
 # The most bytes that a frame may have. The client announces this limit in the handshake.
 MOST_FRAME = 65_536
@@ -103,7 +102,7 @@ class Client:
                 expected = " or ".join("{}.{}".format(*one) for one in methods)
                 sent = "{}.{}".format(*method)
                 seen = f"{self.peer} sent method {sent} instead of {expected}"
-                raise blocked("protocol", seen)
+                raise blocked(Cause.PROTOCOL, seen)
 
     def _read_method(self, what: str) -> tuple[tuple[int, int], Fields]:
         """Read the next method, and return it with its fields. Heartbeats are skipped."""
@@ -114,10 +113,12 @@ class Client:
                 raise self._another_protocol(head)
             if length > MOST_FRAME:
                 seen = f"{self.peer} announced a frame of {length} bytes; at most {MOST_FRAME} are allowed"
-                raise blocked("protocol", seen)
+                raise blocked(Cause.PROTOCOL, seen)
             payload = self.stream.read_exactly(length + 1, "the whole frame")
             if payload[-1:] != messages.END:
-                raise blocked("protocol", f"{self.peer} sent a frame without the byte that ends it")
+                raise blocked(
+                    Cause.PROTOCOL, f"{self.peer} sent a frame without the byte that ends it"
+                )
             if kind == messages.METHOD:
                 fields = Fields(payload[:-1], self.peer)
                 return (fields.number(2), fields.number(2)), fields
@@ -129,10 +130,10 @@ class Client:
             # 4.2.2).
             version = ".".join(map(str, head[5:] + self.stream.read_exactly(1, "its version")))
             return blocked(
-                "unsupported",
+                Cause.UNSUPPORTED,
                 f"{self.peer} speaks AMQP {version}, not 0-9-1",
                 "use tcp:// or tls:// to check only that it accepts connections",
             )
-        from ...net import unexpected
+        from service_precheck.net import unexpected
 
         return unexpected.explain(self.stream, head, "AMQP", "use amqps://")

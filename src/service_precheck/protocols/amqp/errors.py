@@ -6,24 +6,28 @@ gate loads this module only when the first error occurs.
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import Verdict
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.verdict import Verdict
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import ServerError
+from .client import ServerError
 
 # The causes for reply codes that close the connection. All other codes have the cause `protocol`.
 _CONNECTION = {
-    320: "not-ready",
-    402: "missing-object",
-    403: "auth-refused",
-    506: "overloaded",
-    530: "forbidden",
-    540: "unsupported",
-    541: "not-ready",
+    320: Cause.NOT_READY,
+    402: Cause.MISSING_OBJECT,
+    403: Cause.AUTH_REFUSED,
+    506: Cause.OVERLOADED,
+    530: Cause.FORBIDDEN,
+    540: Cause.UNSUPPORTED,
+    541: Cause.NOT_READY,
 }
-_CHANNEL = {403: "forbidden", 404: "missing-object", 406: "not-ready", 506: "overloaded"}
+_CHANNEL = {
+    403: Cause.FORBIDDEN,
+    404: Cause.MISSING_OBJECT,
+    406: Cause.NOT_READY,
+    506: Cause.OVERLOADED,
+}
 # RabbitMQ also returns 404 for a queue that exists, if its node, its replicas or its process are down. The
 # text of the reply then contains one of these phrases.
 _DOWN = ("is down", "inaccessible", "is stopped", "timed out", "no leader")
@@ -35,17 +39,17 @@ def explain(error: ServerError, user: str = "") -> NotReady:
     `user` is the name of the target's user.
     """
     code, text = error.code, error.text
-    cause, hint = _CONNECTION.get(code, "protocol"), ""
-    if cause == "auth-refused" and user == "guest":
+    cause, hint = _CONNECTION.get(code, Cause.PROTOCOL), ""
+    if cause == Cause.AUTH_REFUSED and user == "guest":
         hint = "use another user: by default, guest may log in only from the broker's own machine"
         if error.peer.startswith(("127.", "[::1]")):
             # Behind a container's published port, the broker sees another address than loopback.
             hint = "check the password; if this port is forwarded to the broker, use another user than guest"
     elif code == 530 and text.endswith("not found"):
-        cause, hint = "missing-object", "create the vhost: `rabbitmqctl add_vhost VHOST`"
+        cause, hint = Cause.MISSING_OBJECT, "create the vhost: `rabbitmqctl add_vhost VHOST`"
     elif code == 530 and ("limit (" in text or "maximum allowed" in text):
-        cause = "overloaded"
-    elif cause == "forbidden":
+        cause = Cause.OVERLOADED
+    elif cause == Cause.FORBIDDEN:
         grant = "`rabbitmqctl set_permissions -p VHOST USER '^$' '^$' '^$'`"
         hint = f"give the user access to the vhost: {grant}"
     elif code == 541 and "is down" in text:
@@ -56,7 +60,7 @@ def explain(error: ServerError, user: str = "") -> NotReady:
 
 def explain_channel(error: ServerError) -> NotReady:
     """Return the exception for a queue or exchange whose check made the broker close the channel."""
-    cause = _CHANNEL.get(error.code, "protocol")
+    cause = _CHANNEL.get(error.code, Cause.PROTOCOL)
     if error.code == 404 and any(words in error.text for words in _DOWN):
-        cause = "not-ready"
+        cause = Cause.NOT_READY
     return blocked(cause, f"{error.peer} returned {error}")

@@ -6,18 +6,17 @@ Connection.Start-Ok to Connection.Tune-Ok.
 
 from __future__ import annotations
 
-from ... import net
-from ...errors import NotReady, blocked
-from ...model import Frozen, printable
-from . import messages
-from .client import MOST_FRAME
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.secrets import printable
+from service_precheck.system import clock
+from service_precheck.targets.target import Target
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...targets import Target
-    from .client import Client
-    from .messages import Broker
-    from .options import Spec
+from . import messages
+from .client import MOST_FRAME, Client
+from .messages import Broker
+from .options import Spec
 
 
 class Login(Frozen):
@@ -42,7 +41,7 @@ def read_login(target: Target, spec: Spec) -> Login | None:
         return Login("EXTERNAL")
     if not spec.user:
         return None
-    from ...targets import credentials
+    from service_precheck.targets import credentials
 
     response = messages.raw(f"\0{spec.user}\0{credentials.password(target)}")
     return Login("PLAIN", response, spec.user)
@@ -56,7 +55,7 @@ def log_in(client: Client, broker: Broker, login: Login) -> None:
     if login.mechanism not in broker.mechanisms:
         accepted = printable(", ".join(broker.mechanisms), 100)
         seen = f"{client.peer} accepts logins by {accepted}, not by {login.mechanism}"
-        raise blocked("unsupported", seen)
+        raise blocked(Cause.UNSUPPORTED, seen)
     extensions = (messages.REPORTS_REFUSAL, messages.REPORTS_ALARMS)
     capabilities = dict.fromkeys(extensions, messages.flag(True))
     properties = {
@@ -74,11 +73,11 @@ def log_in(client: Client, broker: Broker, login: Login) -> None:
         _, tune = client.expect(messages.TUNE)
     except NotReady as error:
         verdict = error.verdict
-        if verdict.cause != "closed-early" or messages.REPORTS_REFUSAL in broker.capabilities:
+        if verdict.cause != Cause.CLOSED_EARLY or messages.REPORTS_REFUSAL in broker.capabilities:
             raise
         # The specification lets a broker refuse a login by closing the connection.
         seen = f"{verdict.seen}, which means that it refused the login"
-        raise NotReady(verdict.replace(cause="auth-refused", seen=seen)) from error
+        raise NotReady(verdict.replace(cause=Cause.AUTH_REFUSED, seen=seen)) from error
     channels, frame = tune.number(2), tune.number(4)
     frame = min(frame or MOST_FRAME, MOST_FRAME)
     client.send(
@@ -96,5 +95,5 @@ def _heartbeat(client: Client) -> int:
     client never sends a heartbeat, and the broker closes a connection that is silent for two intervals. So
     two intervals must last longer than the attempt.
     """
-    left = client.stream.deadline - net.monotonic()
+    left = client.stream.deadline - clock.monotonic()
     return min(int(left / 2) + 1, 60)

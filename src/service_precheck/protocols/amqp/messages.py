@@ -10,8 +10,9 @@ time, so a deeply nested table cannot exhaust the memory.
 
 from __future__ import annotations
 
-from ...errors import blocked
-from ...model import printable
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.core.secrets import printable
 
 HEADER = b"AMQP\x00\x00\x09\x01"
 # RabbitMQ's names for two extensions. With the first, a server reports that it refused a login. With the
@@ -137,7 +138,7 @@ class Fields:
         """Read the next `size` bytes."""
         taken = self._raw[self._at : self._at + size]
         if len(taken) < size:
-            raise blocked("protocol", f"{self.peer} sent a method that ends too early")
+            raise blocked(Cause.PROTOCOL, f"{self.peer} sent a method that ends too early")
         self._at += size
         return taken
 
@@ -163,6 +164,6 @@ class Fields:
             name = self.short()
             kind = chr(self.number(1))
             if kind not in _SIZES and kind not in _WITH_LENGTH:
-                raise blocked("protocol", f"{self.peer} sent a field of unknown type {kind!r}")
+                raise blocked(Cause.PROTOCOL, f"{self.peer} sent a field of unknown type {kind!r}")
             values[name] = self.long() if kind in _WITH_LENGTH else self.take(_SIZES[kind])
         return values

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from ...model import Frozen, percent_decoded
-from ...targets import FLAG, TEXT, Option, Target, choice, second_query
-from ...targets.security import (
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.text import percent_decoded
+from service_precheck.targets.security import (
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
     TLS_OPTIONS,
@@ -12,6 +12,8 @@ from ...targets.security import (
     check_needs_login,
     check_unknown_tls,
 )
+from service_precheck.targets.target import Option, Target, second_query
+from service_precheck.targets.values import FLAG, TEXT, choice
 
 OPTIONS = (
     *LOGIN_OPTIONS,

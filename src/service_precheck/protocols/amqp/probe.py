@@ -19,22 +19,20 @@ to Connection.Close arrives there.
 
 from __future__ import annotations
 
-from ... import net
-from ...errors import NotReady, blocked
-from ...model import Verdict, printable, ready
-from ...net.stream import Stream
-from ...targets import NOBODY, Scheme, Target
-from ...targets.security import NO_LOGIN, connect, try_tls_files
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net.stream import Attempt, Stream
+from service_precheck.system import clock
+from service_precheck.targets.security import NO_LOGIN, connect, try_tls_files
+from service_precheck.targets.target import NOBODY, Scheme, Target
+
 from . import messages
 from .client import CHANNEL, Client, ServerError
-from .login import log_in, read_login
+from .login import Login, log_in, read_login
+from .messages import Broker
 from .options import OPTIONS, QUERY, TLS_ONLY, Spec, check
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.stream import Attempt
-    from .login import Login
-    from .messages import Broker
 
 GOODBYE = messages.method(
     0, messages.CLOSE, messages.number(200, 2), messages.short("done"), bytes(4)
@@ -76,7 +74,7 @@ def _wait_for_alarm(connection: Stream, attempt: Attempt) -> None:
             # A new connection will show why the broker closed this one.
             return
         except NotReady as error:
-            if error.verdict.cause == "no-reply":
+            if error.verdict.cause == Cause.NO_REPLY:
                 raise connection.keep(connection.obstacle or error) from error
 
 
@@ -86,7 +84,7 @@ def _start(client: Client, target: Target) -> Broker:
         return client.start()
     except NotReady as error:
         scheme = target.scheme
-        if error.verdict.cause != "no-reply" or target.port == scheme.port:
+        if error.verdict.cause != Cause.NO_REPLY or target.port == scheme.port:
             raise
         hint = f"check the port: {scheme.name}:// usually uses {scheme.port}; if the port is right, the broker may be stuck"
         raise NotReady(error.verdict.replace(hint=hint)) from error
@@ -125,13 +123,13 @@ def _find(client: Client, kind: str, name: str, opened: str) -> str:
     try:
         method, fields = client.expect(declared, messages.CHANNEL_CLOSE)
     except NotReady as failure:
-        if failure.verdict.cause != "no-reply":
+        if failure.verdict.cause != Cause.NO_REPLY:
             raise
         limit = client.stream.attempt.limit()
         seen = f"{opened} but did not answer the request for {kind} {name} within {limit}"
         # The broker asks the queue's own node, but it looks up an exchange itself.
         hint = "the queue's node may be down or cut off: run `rabbitmqctl cluster_status`"
-        raise blocked("no-reply", seen, hint if kind == "queue" else "") from failure
+        raise blocked(Cause.NO_REPLY, seen, hint if kind == "queue" else "") from failure
     if method == messages.CHANNEL_CLOSE:
         client.confirm_channel_close()
         error = ServerError(fields)
@@ -156,14 +154,14 @@ def _check_alarm(client: Client, broker: Broker, spec: Spec, opened: str) -> tup
         return (f"publishers are blocked: {alarm}",) if alarm else ()
     if alarm is None:
         raise blocked(
-            "unsupported",
+            Cause.UNSUPPORTED,
             f"{opened} but cannot report whether an alarm is active",
             "remove #alarms",
         )
     if alarm:
         seen = f"{opened} but blocks publishers: {alarm}"
         hint = "free memory or disk space on the node that `rabbitmq-diagnostics alarms` names"
-        raise client.stream.keep(blocked("alarm", seen, hint))
+        raise client.stream.keep(blocked(Cause.ALARM, seen, hint))
     return ("no alarm",)
 
 
@@ -183,7 +181,7 @@ def _leave(client: Client, broker: Broker) -> str | None:
     method, fields = client.expect(messages.CLOSE_OK, messages.BLOCKED)
     if method == messages.BLOCKED:
         return printable(fields.short(), 200) or "the broker gives no reason"
-    client.stream.deadline = min(client.stream.deadline, net.monotonic() + LINGER)
+    client.stream.deadline = min(client.stream.deadline, clock.monotonic() + LINGER)
     try:
         client.stream.read_some()
     except NotReady:
@@ -193,7 +191,7 @@ def _leave(client: Client, broker: Broker) -> str | None:
 
 def _hang_up(client: Client) -> None:
     """Close the AMQP connection. Ignore any error, because the verdict is already known."""
-    client.stream.deadline = min(client.stream.deadline, net.monotonic() + PATIENCE)
+    client.stream.deadline = min(client.stream.deadline, clock.monotonic() + PATIENCE)
     try:
         client.send(GOODBYE)
         client.expect(messages.CLOSE_OK)
@@ -212,15 +210,15 @@ _AMQP = Scheme(
     cost="one connection, one channel, and three lines in the broker's log",
     logins=("PLAIN",),
     causes=(
-        "alarm",
-        "auth-refused",
-        "forbidden",
-        "missing-object",
-        "not-ready",
-        "overloaded",
-        "unsupported",
+        Cause.ALARM,
+        Cause.AUTH_REFUSED,
+        Cause.FORBIDDEN,
+        Cause.MISSING_OBJECT,
+        Cause.NOT_READY,
+        Cause.OVERLOADED,
+        Cause.UNSUPPORTED,
     ),
-    gone=(*NOBODY, "missing-object"),
+    gone=(*NOBODY, Cause.MISSING_OBJECT),
     objects=("queue", "exchange"),
     options=OPTIONS,
     query=QUERY,

@@ -5,7 +5,7 @@ See "URLs" under "Connections and transports" in kombu's documentation.
 
 from __future__ import annotations
 
-from ...targets.drivers import Address, pairs, split
+from service_precheck.targets.drivers import Address, pairs, split
 
 
 def read(_scheme: str, _driver: str, url: str) -> Address:

@@ -7,18 +7,16 @@ the connection.
 
 from __future__ import annotations
 
-from ...errors import blocked
-from ...model import printable
-from ...net.fields import Reader, blob, integer, text
+from collections.abc import Sequence
+from typing import Self
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-    from typing import Self
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.net.fields import Reader, blob, integer, text
+from service_precheck.net.stream import Stream
 
-    from ...errors import NotReady
-    from ...net.stream import Stream
-    from .frames import Frames
+from .frames import Frames
 
 # The supported versions of the protocol. Every server in use supports version 4, unless its operator has
 # disabled all old versions.
@@ -183,7 +181,7 @@ class Client:
         first = self._connection.read_exactly(1, "a reply")
         version = first[0] - _REPLY
         if not OLDEST <= version <= NEWEST:
-            from ...net import unexpected
+            from service_precheck.net import unexpected
 
             raise unexpected.explain(self._stream, first, "Cassandra", "add #tls")
         head = Reader(self._connection.read_exactly(8, "the whole reply"))
@@ -210,7 +208,7 @@ class Client:
         return self._invalid(f"a message of type {kind} is not expected here")
 
     def _invalid(self, why: object) -> NotReady:
-        return blocked("protocol", f"{self.peer} sent an invalid reply: {why}")
+        return blocked(Cause.PROTOCOL, f"{self.peer} sent an invalid reply: {why}")
 
 
 def _rows(body: Reader, columns: int) -> list[list[bytes]]:

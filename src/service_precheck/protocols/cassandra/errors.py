@@ -5,8 +5,10 @@ See section 9 of `native_protocol_v4.spec`.
 
 from __future__ import annotations
 
-from ...errors import NotReady
-from ...model import Verdict
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady
+from service_precheck.core.verdict import Verdict
+
 from .client import (
     BAD_CREDENTIALS,
     BOOTSTRAPPING,
@@ -16,23 +18,20 @@ from .client import (
     READ_TIMEOUT,
     UNAUTHORIZED,
     UNAVAILABLE,
+    ServerError,
 )
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import ServerError
-    from .options import Spec
+from .options import Spec
 
 # The cause for each error. All other errors mean that the node does not work properly.
 _CAUSES = {
-    PROTOCOL_ERROR: "unsupported",
-    BAD_CREDENTIALS: "auth-refused",
-    UNAVAILABLE: "no-quorum",
-    OVERLOADED: "overloaded",
-    BOOTSTRAPPING: "starting",
-    READ_TIMEOUT: "no-quorum",
-    UNAUTHORIZED: "forbidden",
-    INVALID: "missing-object",
+    PROTOCOL_ERROR: Cause.UNSUPPORTED,
+    BAD_CREDENTIALS: Cause.AUTH_REFUSED,
+    UNAVAILABLE: Cause.NO_QUORUM,
+    OVERLOADED: Cause.OVERLOADED,
+    BOOTSTRAPPING: Cause.STARTING,
+    READ_TIMEOUT: Cause.NO_QUORUM,
+    UNAUTHORIZED: Cause.FORBIDDEN,
+    INVALID: Cause.MISSING_OBJECT,
 }
 
 
@@ -42,7 +41,7 @@ def explain(error: ServerError, spec: Spec, doing: str = "") -> NotReady:
     If the error concerns a read from the target's table, `doing` completes the sentence "The node cannot ...".
     Otherwise, the error itself is the sentence.
     """
-    cause, hint = _CAUSES.get(error.code, "not-ready"), ""
+    cause, hint = _CAUSES.get(error.code, Cause.NOT_READY), ""
     seen = f"{error.peer} cannot {doing}: {error}" if doing else f"{error.peer} returned {error}"
     if error.required:
         state = "up" if error.code == UNAVAILABLE else "replied"
@@ -50,13 +49,13 @@ def explain(error: ServerError, spec: Spec, doing: str = "") -> NotReady:
     # Besides the target's table, only the accounts and the permissions need replicas on other nodes.
     if "Unable to perform auth" in error.message or (error.code == UNAVAILABLE and not doing):
         # The node could not read the accounts or the permissions. They are in the keyspace system_auth.
-        cause = "no-quorum"
+        cause = Cause.NO_QUORUM
         hint = "start the missing nodes: `nodetool status system_auth` lists them"
-    elif cause == "no-quorum" and doing:
+    elif cause == Cause.NO_QUORUM and doing:
         hint = f"start the missing nodes: `nodetool status {spec.keyspace}` lists them"
         if spec.consistency.startswith("local_"):
             hint += "; the keyspace must have replicas in this node's data center"
-    elif cause == "forbidden" and spec.table:
+    elif cause == Cause.FORBIDDEN and spec.table:
         hint = f"GRANT SELECT ON {spec.keyspace}.{spec.table} TO {spec.user}"
     # A query can be invalid although its table exists. Only the schema proves that a table is gone.
     return NotReady(Verdict(cause, seen, hint, inconclusive=error.code == INVALID))

@@ -8,11 +8,9 @@ from __future__ import annotations
 
 from binascii import crc32
 
-from ...errors import blocked
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.stream import Stream
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.net.stream import Stream
 
 # The longest payload of a frame. The bit after the 17 bits of the length marks a frame with whole messages.
 _LONGEST, _WHOLE = (1 << 17) - 1, 1 << 17
@@ -57,7 +55,7 @@ class Frames:
         rest = self._stream.read_exactly(length + 4, what)
         payload = rest[:length]
         if head[3:] != _crc24(head[:3]) or rest[length:] != _crc32(payload) or not payload:
-            raise blocked("protocol", f"{self._stream.peer} sent a damaged frame")
+            raise blocked(Cause.PROTOCOL, f"{self._stream.peer} sent a damaged frame")
         return payload
 
 

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from ...model import Frozen
-from ...targets import Kind, Option, Target, Wrong, choice
-from ...targets.security import (
+from service_precheck.core.frozen import Frozen
+from service_precheck.targets.security import (
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
     TLS,
     TLS_OPTIONS,
     check_login,
 )
+from service_precheck.targets.target import Option, Target
+from service_precheck.targets.values import Kind, Wrong, choice
+
 from .client import LEVELS
 
 _LEVEL = choice(*LEVELS)

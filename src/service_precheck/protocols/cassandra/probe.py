@@ -11,16 +11,17 @@ this token. There is rarely such a row, so the reads are cheap, but each of them
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import Verdict, printable, ready
-from ...targets import NOBODY, Scheme, Target, hosts
-from ...targets.security import NO_LOGIN, connect, try_tls_files, wants_tls
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net.stream import Attempt
+from service_precheck.targets import hosts
+from service_precheck.targets.security import NO_LOGIN, connect, try_tls_files, wants_tls
+from service_precheck.targets.target import NOBODY, Scheme, Target
+
 from .client import INVALID, PROTOCOL_ERROR, USUAL, Client, ServerError, elements
 from .options import OPTIONS, Spec, check
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.stream import Attempt
 
 # The most parts of a table that one attempt reads. A cluster of three nodes with Cassandra's default settings has
 # this many parts.
@@ -28,8 +29,8 @@ MOST_PARTS = 48
 _MOST_PEERS = 20
 # Every node would report these causes. So after the first such reply, the probe does not try the other hosts.
 _OF_THE_CLUSTER = (
-    *("auth-required", "auth-refused", "forbidden"),
-    *("no-such-database", "missing-object"),
+    *(Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN),
+    *(Cause.NO_SUCH_DATABASE, Cause.MISSING_OBJECT),
 )
 
 
@@ -42,7 +43,13 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             target,
             attempt,
             lambda *host: _check_host(target, spec, *host),
-            priority=("no-quorum", "starting", "overloaded", "not-ready", "no-reply"),
+            priority=(
+                Cause.NO_QUORUM,
+                Cause.STARTING,
+                Cause.OVERLOADED,
+                Cause.NOT_READY,
+                Cause.NO_REPLY,
+            ),
             final=_OF_THE_CLUSTER,
         )
     )
@@ -63,7 +70,7 @@ def _check_host(
             # The node has refused this version of the protocol, and replied in one that it supports.
             other = error.version
         except NotReady as error:
-            if error.verdict.cause != "closed-early" or wants_tls(target):
+            if error.verdict.cause != Cause.CLOSED_EARLY or wants_tls(target):
                 raise
             hint = "if this port requires TLS, add #tls"
             raise NotReady(error.verdict.replace(hint=hint)) from error
@@ -75,7 +82,7 @@ def _check(target: Target, spec: Spec, client: Client) -> str:
     if checker and not spec.user:
         seen = f"{client.peer} requires a login"
         if spec.keyspace:
-            raise blocked("auth-required", seen, "log in with #user= and #password-file=")
+            raise blocked(Cause.AUTH_REQUIRED, seen, "log in with #user= and #password-file=")
         return f"{seen} ({NO_LOGIN})"
     proven = "answers queries"
     if spec.user:
@@ -91,14 +98,14 @@ def _check(target: Target, spec: Spec, client: Client) -> str:
 
 def _log_in(target: Target, spec: Spec, client: Client, checker: str) -> str:
     """Log in if the node requires it, and return a description of the result."""
-    from ...targets import credentials
+    from service_precheck.targets import credentials
 
     password = credentials.password(target)
     if not checker:
         return "requires no login"
     if not client.log_in(spec.user, password):
         seen = f"{client.peer} does not accept a password alone: {printable(checker, 100)} checks the logins"
-        raise blocked("unsupported", seen)
+        raise blocked(Cause.UNSUPPORTED, seen)
     return f"accepts the login of {printable(spec.user, 60)}"
 
 
@@ -106,7 +113,7 @@ def _describe(client: Client) -> tuple[str, bytes]:
     """Return a description of the node, and the encoded set of the tokens that it owns."""
     rows = client.query("SELECT release_version, data_center, tokens FROM system.local", 3)
     if len(rows) != 1:
-        raise blocked("protocol", f"{client.peer} does not describe itself in system.local")
+        raise blocked(Cause.PROTOCOL, f"{client.peer} does not describe itself in system.local")
     release, data_center, tokens = rows[0]
     shown = (printable(_text(value), 60) for value in (release, data_center))
     return "release {}, data center {}".format(*shown), tokens
@@ -120,7 +127,7 @@ def _use_keyspace(spec: Spec, client: Client) -> None:
         if error.code != INVALID:
             raise
         seen = f"{client.peer} has no keyspace {spec.keyspace}"
-        raise blocked("no-such-database", seen, _lower_case(spec.keyspace)) from error
+        raise blocked(Cause.NO_SUCH_DATABASE, seen, _lower_case(spec.keyspace)) from error
 
 
 def _read_table(spec: Spec, client: Client, own: bytes) -> str:
@@ -138,7 +145,7 @@ def _read_table(spec: Spec, client: Client, own: bytes) -> str:
     key = sorted(column[1:] for column in columns if column[0] == b"partition_key")
     if not key:
         seen = f"{client.peer} has no table {table}"
-        raise blocked("missing-object", seen, _lower_case(spec.table))
+        raise blocked(Cause.MISSING_OBJECT, seen, _lower_case(spec.table))
     names = ", ".join('"' + _text(name).replace('"', '""') + '"' for _, name in key)
     parts, complete = _parts(client, own)
     if not complete:
@@ -164,7 +171,7 @@ def _parts(client: Client, own: bytes) -> tuple[list[int], bool]:
         )
     except ValueError as error:
         seen = f"{client.peer} uses a partitioner whose tokens are not numbers"
-        raise blocked("unsupported", seen, "remove #table=") from error
+        raise blocked(Cause.UNSUPPORTED, seen, "remove #table=") from error
     complete = len(tokens) <= MOST_PARTS and len(others) < _MOST_PEERS
     return tokens[:: max(1, -(-len(tokens) // MOST_PARTS))] or [0], complete
 
@@ -192,10 +199,17 @@ SCHEMES = (
         cost="a few small reads; with `table`, up to 48 more; a login adds a bcrypt check",
         logins=("PLAIN",),
         causes=(
-            *("starting", "no-quorum", "overloaded", "not-ready", "auth-required", "auth-refused"),
-            *("no-such-database", "missing-object", "forbidden", "unsupported"),
+            *(
+                Cause.STARTING,
+                Cause.NO_QUORUM,
+                Cause.OVERLOADED,
+                Cause.NOT_READY,
+                Cause.AUTH_REQUIRED,
+                Cause.AUTH_REFUSED,
+            ),
+            *(Cause.NO_SUCH_DATABASE, Cause.MISSING_OBJECT, Cause.FORBIDDEN, Cause.UNSUPPORTED),
         ),
-        gone=(*NOBODY, "missing-object"),
+        gone=(*NOBODY, Cause.MISSING_OBJECT),
         options=OPTIONS,
         port=9042,
         databases=True,

@@ -5,13 +5,11 @@ See "Aliases" and "Data streams" in the Elasticsearch Guide. The gate loads this
 
 from __future__ import annotations
 
-from ...errors import blocked
-from ...model import printable
-from .client import MOST_STATE, nested, quoted
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.core.secrets import printable
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import Client, Json
+from .client import MOST_STATE, Client, Json, nested, quoted
 
 
 def write_indexes(client: Client, name: str, indexes: Json) -> list[str]:
@@ -37,7 +35,7 @@ def write_indexes(client: Client, name: str, indexes: Json) -> list[str]:
         if mark is True:
             return _newest_of_stream(member, indexes) or list(indexes)
     seen = f"{client.peer}: alias {printable(name, 80)} has no write index"
-    raise blocked("read-only", seen, "set `is_write_index` to true for one index of the alias")
+    raise blocked(Cause.READ_ONLY, seen, "set `is_write_index` to true for one index of the alias")
 
 
 def _newest_of_stream(name: str, indexes: Json) -> list[str]:

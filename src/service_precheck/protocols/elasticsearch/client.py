@@ -5,18 +5,16 @@ See "REST APIs" in the Elasticsearch Guide, and "REST API reference" in the Open
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import percent_encoded
-from ...net import http1
-from ...targets.security import connect, wants_tls
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.text import percent_encoded
+from service_precheck.net import http1
+from service_precheck.net.http1 import Response
+from service_precheck.net.stream import Attempt
+from service_precheck.targets.security import connect, wants_tls
+from service_precheck.targets.target import Target
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.http1 import Response
-    from ...net.stream import Attempt
-    from ...targets import Target
-
-    Headers = tuple[tuple[str, str], ...]
+Headers = tuple[tuple[str, str], ...]
 
 # The most bytes that a reply may have. MOST_STATE is the limit for a reply with the state of the cluster.
 MOST, MOST_STATE = 65_536, 1 << 20
@@ -72,8 +70,8 @@ class Client:
             size = f"{_MOST_VALUES} values" if whole else f"{most >> 10} KiB"
             seen = f"{self.peer} returned more than {size} for {name}"
             if most == MOST_STATE:
-                raise blocked("unsupported", seen, "use a narrower pattern or fewer indexes")
-            raise blocked("protocol", seen)
+                raise blocked(Cause.UNSUPPORTED, seen, "use a narrower pattern or fewer indexes")
+            raise blocked(Cause.PROTOCOL, seen)
         reply = _parse(body)
         # If a server waits for an index in vain, it returns the health of the cluster with the status 408.
         if reply is not None and (
@@ -106,7 +104,7 @@ class Client:
                 return response, *http1.read_body(connection, response, most)
             except NotReady as error:
                 verdict = error.verdict
-                if tls or not (verdict.cause == "closed-early" or "TLS" in verdict.seen):
+                if tls or not (verdict.cause == Cause.CLOSED_EARLY or "TLS" in verdict.seen):
                     raise
                 raise NotReady(verdict.replace(hint=_ADD_TLS)) from error
 
@@ -118,7 +116,7 @@ def quoted(name: str) -> str:
 
 def _parse(body: bytes) -> Json | None:
     """Return the JSON object in the body of a reply, or None if the body is not a JSON object."""
-    from ...net import json
+    from service_precheck.net import json
 
     try:
         value = json.parse(body)
@@ -142,7 +140,7 @@ def count(reply: Json, name: str, peer: str) -> int:
     value = reply.get(name, 0)
     if isinstance(value, int) and 0 <= value < _MOST_COUNTED:
         return value
-    raise blocked("protocol", f"{peer} returned an invalid number for {name}")
+    raise blocked(Cause.PROTOCOL, f"{peer} returned an invalid number for {name}")
 
 
 def text(reply: Json, name: str) -> str:

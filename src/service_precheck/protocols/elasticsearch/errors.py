@@ -5,14 +5,12 @@ The gate loads this module only when the first error occurs.
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import printable
-from ...net import http1
-from .client import nested, text
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.net import http1
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import ServerError
+from .client import ServerError, nested, text
 
 LONGEST = 200
 # Wait this many seconds after a request without a login. OpenSearch counts such a request as a failed
@@ -26,10 +24,10 @@ def explain(error: ServerError, *, logged_in: bool, has_path: bool = False) -> N
     seen = f"{error.seen}: {message}" if message else error.seen
     status = error.response.status
     cause, hint = http1.cause_of(status, logged_in=logged_in), ""
-    if cause == "auth-required":
+    if cause == Cause.AUTH_REQUIRED:
         hint = "log in with #user= and #password-file=, or with #api-key-file= or #token-file="
         return blocked(cause, seen, hint, RETRY_WITHOUT_LOGIN)
-    if cause == "auth-refused":
+    if cause == Cause.AUTH_REFUSED:
         # By default, OpenSearch sends this text only to an address that it blocks.
         if "finally failed" in message:
             hint = (
@@ -37,36 +35,36 @@ def explain(error: ServerError, *, logged_in: bool, has_path: bool = False) -> N
             )
         return blocked(cause, seen, hint)
     if status == 403 and kind == "cluster_block_exception":
-        return blocked("read-only", seen)
-    if cause == "forbidden" and error.seen.endswith("/_alias"):
+        return blocked(Cause.READ_ONLY, seen)
+    if cause == Cause.FORBIDDEN and error.seen.endswith("/_alias"):
         hint = (
             "to let #writable find the write index, grant the user `view_index_metadata` (Elasticsearch) "
             "or `indices:admin/aliases/get` (OpenSearch) on the alias"
         )
         return blocked(cause, seen, hint)
-    if cause == "forbidden":
+    if cause == Cause.FORBIDDEN:
         hint = "grant the user the cluster privilege `monitor`"
         if message.startswith("security_exception: no permissions for"):
             hint = "give one of the user's roles the cluster permission `cluster_monitor`"
         return blocked(cause, seen, hint)
     if status == 503 and "not_discovered" in kind:
         hint = "check that most master-eligible nodes are running and can reach each other"
-        return blocked("no-leader", seen, hint)
+        return blocked(Cause.NO_LEADER, seen, hint)
     if status == 503 and "Security not initialized" in message:
         hint = "if this lasts, load the security configuration with `securityadmin.sh`"
-        return blocked("starting", seen, hint)
+        return blocked(Cause.STARTING, seen, hint)
     if status == 503 and ("not recovered" in message or "not initialized" in message):
-        return blocked("starting", seen)
+        return blocked(Cause.STARTING, seen)
     if status in (502, 504):
         hint = "check the service behind the proxy that returned this"
     if cause or status >= 500:
-        return error.response.blocked(cause or "not-ready", seen, hint)
+        return error.response.blocked(cause or Cause.NOT_READY, seen, hint)
     if has_path:
         hint = (
             "the target's path must be the root of the API; for an index, write #index=NAME instead"
         )
-        return blocked("protocol", seen, hint)
-    return blocked("protocol", f"{seen}, which is not a reply of Elasticsearch")
+        return blocked(Cause.PROTOCOL, seen, hint)
+    return blocked(Cause.PROTOCOL, f"{seen}, which is not a reply of Elasticsearch")
 
 
 def _message(error: ServerError) -> tuple[str, str]:

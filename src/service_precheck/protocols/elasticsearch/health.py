@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-from ...errors import blocked
-from ...model import printable
-from .client import count, nested, text
-from .options import is_pattern
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.core.secrets import printable
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import Json
-    from .options import Spec
+from .client import Json, count, nested, text
+from .options import Spec, is_pattern
 
 # A cluster sets these two blocks on itself. The IDs come from the classes GatewayService and
 # NoMasterBlockService.
@@ -25,12 +22,12 @@ def check_state(spec: Spec, state: Json, name: str, peer: str) -> str:
     """
     blocks = nested(state, "blocks", "global")
     if NO_MASTER in blocks:
-        raise blocked("no-leader", f"{peer} has no master")
+        raise blocked(Cause.NO_LEADER, f"{peer} has no master")
     if NOT_RECOVERED in blocks:
-        raise blocked("starting", f"{peer} is still recovering the state of the cluster")
+        raise blocked(Cause.STARTING, f"{peer} is still recovering the state of the cluster")
     indexes = nested(state, "metadata", "indices")
     if name and not indexes:
-        raise blocked("missing-object", f"{peer} has no index {name}")
+        raise blocked(Cause.MISSING_OBJECT, f"{peer} has no index {name}")
     closed = [index for index in indexes if nested(indexes, index).get("state") == "close"]
     if not closed:
         return ""
@@ -38,7 +35,7 @@ def check_state(spec: Spec, state: Json, name: str, peer: str) -> str:
     # A search with a pattern skips closed indexes.
     if spec.writable or not is_pattern(name) or len(closed) == len(indexes):
         hint = f"open it with `POST /{shown}/_open`"
-        raise blocked("not-ready", f"{peer}: index {shown} is closed", hint)
+        raise blocked(Cause.NOT_READY, f"{peer}: index {shown} is closed", hint)
     if len(closed) == 1:
         return f"index {shown} is closed"
     return f"index {shown} and {len(closed) - 1} more are closed"
@@ -81,7 +78,7 @@ def check_writes(spec: Spec, state: Json, name: str, written: list[str], peer: s
     hint = ""
     if "read_only_allow_delete" in seen:
         hint = "free disk space: the server sets this block when a disk is nearly full"
-    raise blocked("read-only", f"{peer}: {seen}", hint)
+    raise blocked(Cause.READ_ONLY, f"{peer}: {seen}", hint)
 
 
 def check_health(spec: Spec, health: Json, peer: str) -> str:
@@ -92,7 +89,7 @@ def check_health(spec: Spec, health: Json, peer: str) -> str:
     status = health.get("status")
     if status not in ("green", "yellow", "red"):
         hint = "check the port: this may be another service"
-        raise blocked("protocol", f"{peer} returned no cluster status", hint)
+        raise blocked(Cause.PROTOCOL, f"{peer} returned no cluster status", hint)
     status = printable(status)
     subject = f"cluster {printable(text(health, 'cluster_name'), 60)}"
     if len(spec.indexes) == 1:
@@ -105,20 +102,20 @@ def check_health(spec: Spec, health: Json, peer: str) -> str:
     shards = active + starting + unassigned
     nodes = count(health, "number_of_nodes", peer)
     if spec.indexes and health.get("timed_out") is True and not shards:
-        raise blocked("missing-object", f"{peer}: {subject} does not exist")
+        raise blocked(Cause.MISSING_OBJECT, f"{peer}: {subject} does not exist")
     seen = f"{peer}: {subject} is {status} ({active} of {shards} shards active, {_nodes(nodes)})"
     if status == "red" or (status == "yellow" and spec.status == "green"):
         required = "green" if spec.status == "green" else "yellow or green"
         seen = f"{seen}; {required} is required"
         if starting:
-            raise blocked("starting", seen)
+            raise blocked(Cause.STARTING, seen)
         hint = "`GET /_cluster/allocation/explain` shows why a shard is unassigned"
         if status == "yellow":
             hint = "add a node for the replicas, or use #status=yellow"
-        raise blocked("not-ready", seen, hint)
+        raise blocked(Cause.NOT_READY, seen, hint)
     if nodes < spec.nodes:
         verb = "is" if spec.nodes == 1 else "are"
-        raise blocked("too-few", f"{seen}; {_nodes(spec.nodes)} {verb} required")
+        raise blocked(Cause.TOO_FEW, f"{seen}; {_nodes(spec.nodes)} {verb} required")
     return seen
 
 

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from ...errors import blocked
-from ...net import http1
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...targets import Target
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.net import http1
+from service_precheck.targets.target import Target
 
 
 def read_login(target: Target) -> tuple[tuple[str, str], ...]:
@@ -20,13 +18,13 @@ def read_login(target: Target) -> tuple[tuple[str, str], ...]:
     if not (user or key or token):
         return ()
     if user:
-        from ...targets import credentials
+        from service_precheck.targets import credentials
 
         value = credentials.basic(user, credentials.password(target))
     else:
-        from ...files import read_secret
+        from service_precheck.system.files import read_secret
 
         value = f"ApiKey {read_secret(key)}" if key else f"Bearer {read_secret(token)}"
     if error := http1.check_header("Authorization", value):
-        raise blocked("local", error)
+        raise blocked(Cause.LOCAL, error)
     return (("Authorization", value),)

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from ...model import Frozen
-from ...targets import FLAG, NUMBER, TEXT, Option, Target, choice
-from ...targets.security import (
+from service_precheck.core.frozen import Frozen
+from service_precheck.targets.security import (
     COLON_IN_USER,
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
@@ -12,7 +11,8 @@ from ...targets.security import (
     TLS_OPTIONS,
     check_login,
 )
-from ...targets.values import SECRET_PATH
+from service_precheck.targets.target import Option, Target
+from service_precheck.targets.values import FLAG, NUMBER, SECRET_PATH, TEXT, choice
 
 OPTIONS = (
     *LOGIN_OPTIONS,

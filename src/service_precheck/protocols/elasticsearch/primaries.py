@@ -6,12 +6,10 @@ this module only if the status is yellow.
 
 from __future__ import annotations
 
-from ...errors import blocked
-from .client import MOST_STATE, count, nested
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import Client
+from .client import MOST_STATE, Client, count, nested
 
 # This reply has two values for each index, like the reply with the state of the indexes.
 _COUNTS = "level=indices&filter_path=status,active_primary_shards,indices.*.number_of_shards"
@@ -31,7 +29,9 @@ def check_primaries(client: Client, health_path: str, seen: str) -> None:
     # The reply has no indexes if somebody has just deleted them.
     if active < total or not total:
         hint = "if this lasts, `GET /_cat/shards` shows the state of each shard"
-        raise blocked("starting", f"{seen}; {active} of {total} primary shards are active", hint)
+        raise blocked(
+            Cause.STARTING, f"{seen}; {active} of {total} primary shards are active", hint
+        )
 
 
 def check_restores(client: Client, seen: str) -> None:
@@ -42,4 +42,4 @@ def check_restores(client: Client, seen: str) -> None:
     """
     if nested(client.get(_RESTORES), "restore").get("snapshots"):
         hint = "to wait only for the indexes that you need, add #index=NAME"
-        raise blocked("starting", f"{seen}; it is restoring a snapshot", hint)
+        raise blocked(Cause.STARTING, f"{seen}; it is restoring a snapshot", hint)

@@ -19,18 +19,16 @@ reply to it with the status 200 even while shards are missing.
 
 from __future__ import annotations
 
-from ...model import Verdict, ready
-from ...targets import NOBODY, Scheme, Target
-from ...targets.security import try_tls_files, wants_tls
-from .client import MOST_STATE, Client, ServerError, nested, quoted
+from service_precheck.core.causes import Cause
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net.stream import Attempt
+from service_precheck.targets.security import try_tls_files, wants_tls
+from service_precheck.targets.target import NOBODY, Scheme, Target
+
+from .client import MOST_STATE, Client, Json, ServerError, nested, quoted
 from .health import check_health, check_state, check_writes, note_reads
 from .login import read_login
 from .options import OPTIONS, Spec, check, is_pattern
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.stream import Attempt
-    from .client import Json
 
 _FIELDS = "blocks.global,metadata.indices.*.state,metadata.indices.*.settings.index.blocks"
 
@@ -109,19 +107,19 @@ SCHEMES = (
         "`writable` adds one request; it also adds one for each alias; the status yellow adds one",
         logins=("Basic", "ApiKey", "Bearer", "client certificate"),
         causes=(
-            "auth-refused",
-            "auth-required",
-            "forbidden",
-            "missing-object",
-            "no-leader",
-            "not-ready",
-            "overloaded",
-            "read-only",
-            "starting",
-            "too-few",
-            "unsupported",
+            Cause.AUTH_REFUSED,
+            Cause.AUTH_REQUIRED,
+            Cause.FORBIDDEN,
+            Cause.MISSING_OBJECT,
+            Cause.NO_LEADER,
+            Cause.NOT_READY,
+            Cause.OVERLOADED,
+            Cause.READ_ONLY,
+            Cause.STARTING,
+            Cause.TOO_FEW,
+            Cause.UNSUPPORTED,
         ),
-        gone=(*NOBODY, "missing-object"),
+        gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=("index",),
         options=OPTIONS,
         port=9200,

@@ -7,17 +7,15 @@ Without this metadata, the call would wait for a leader.
 
 from __future__ import annotations
 
-from ...errors import blocked
-from ...model import Frozen, keep_secret
-from ...net import protobuf
-from ...net.grpc import Metadata, StatusError
-from ...net.protobuf import Message
+from collections.abc import Iterable
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable
-
-    from ...net import grpc
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.secrets import keep_secret
+from service_precheck.net import grpc, protobuf
+from service_precheck.net.grpc import Metadata, StatusError
+from service_precheck.net.protobuf import Message
 
 _NEEDS_LEADER = (("hasleader", "true"),)
 # The start of each message of etcd itself.
@@ -85,7 +83,7 @@ class Client:
         reply = self._call("KV/Range", request, (*_NEEDS_LEADER, *self._token), within)
         # This number is the revision of the store. It is at least 1, even if the store is empty.
         if not reply.message(1).number(3):
-            raise blocked("protocol", f"{self.peer} replied to a read without a revision")
+            raise blocked(Cause.PROTOCOL, f"{self.peer} replied to a read without a revision")
         return reply.number(4) > 0
 
     def status(self) -> Status:
@@ -112,7 +110,7 @@ class Client:
             self._grpc.call(f"/etcdserverpb.{path}", request, metadata, within), self.peer
         )
         if not reply.messages(1):
-            raise blocked("protocol", f"{self.peer} sent a reply without etcd's header")
+            raise blocked(Cause.PROTOCOL, f"{self.peer} sent a reply without etcd's header")
         header = reply.message(1)
         self.cluster, self.member = header.number(1), header.number(2)
         return reply

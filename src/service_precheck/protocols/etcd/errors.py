@@ -6,39 +6,38 @@ first such call fails.
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import seconds
-from ...net.grpc import PERMISSION_DENIED, UNAUTHENTICATED, UNIMPLEMENTED, StatusError
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.text import seconds
+from service_precheck.net.grpc import PERMISSION_DENIED, UNAUTHENTICATED, UNIMPLEMENTED, StatusError
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import Client
+from .client import Client
 
 # Each row has a part of a server's message, the cause that it stands for, and a hint.
 _MESSAGES = (
-    ("no leader", "no-leader", "check that more than half of the members run; if so, wait"),
-    ("leader changed", "no-leader", ""),
+    ("no leader", Cause.NO_LEADER, "check that more than half of the members run; if so, wait"),
+    ("leader changed", Cause.NO_LEADER, ""),
     (
         "not supported for learner",
-        "not-ready",
+        Cause.NOT_READY,
         "promote the learner with `etcdctl member promote`: it does not serve before that",
     ),
     # This message comes from kine.
-    ("alarm is not supported", "unsupported", "remove #alarms"),
-    ("not capable", "starting", ""),
+    ("alarm is not supported", Cause.UNSUPPORTED, "remove #alarms"),
+    ("not capable", Cause.STARTING, ""),
     # etcd 3.4 sends this message with the status UNKNOWN.
-    ("deadline exceeded", "no-reply", ""),
-    ("request timed out", "no-quorum", ""),
-    ("unhealthy cluster", "no-quorum", ""),
-    ("corrupt cluster", "alarm", "find the member with corrupt data: `etcdctl alarm list`"),
+    ("deadline exceeded", Cause.NO_REPLY, ""),
+    ("request timed out", Cause.NO_QUORUM, ""),
+    ("unhealthy cluster", Cause.NO_QUORUM, ""),
+    ("corrupt cluster", Cause.ALARM, "find the member with corrupt data: `etcdctl alarm list`"),
     (
         "permission denied",
-        "forbidden",
+        Cause.FORBIDDEN,
         "allow the read: `etcdctl role grant-permission ROLE read KEY`",
     ),
-    ("user name is empty", "auth-required", "log in with #user= and #password-file="),
-    ("authentication failed", "auth-refused", ""),
-    ("invalid auth token", "auth-refused", ""),
+    ("user name is empty", Cause.AUTH_REQUIRED, "log in with #user= and #password-file="),
+    ("authentication failed", Cause.AUTH_REFUSED, ""),
+    ("invalid auth token", Cause.AUTH_REFUSED, ""),
 )
 
 
@@ -49,13 +48,13 @@ def explain(error: NotReady, client: Client, within: float) -> NotReady:
     """
     if isinstance(error, StatusError):
         error = _explain_status(error)
-    return _explain_silence(client, within) if error.verdict.cause == "no-reply" else error
+    return _explain_silence(client, within) if error.verdict.cause == Cause.NO_REPLY else error
 
 
 def _explain_status(error: StatusError) -> StatusError:
     if error.code == UNIMPLEMENTED:
         seen = f"{error.verdict.seen}: it speaks gRPC, but it is not etcd"
-        return StatusError(error.verdict.replace(cause="protocol", seen=seen), error.code, "")
+        return StatusError(error.verdict.replace(cause=Cause.PROTOCOL, seen=seen), error.code, "")
     for part, cause, hint in _MESSAGES:
         if part in error.message:
             verdict = error.verdict.replace(cause=cause, hint=hint)
@@ -75,9 +74,9 @@ def _explain_silence(client: Client, within: float) -> NotReady:
     try:
         leader = client.status().leader
     except StatusError:
-        return blocked("no-quorum", f"{seen} and does not report its leader")
+        return blocked(Cause.NO_QUORUM, f"{seen} and does not report its leader")
     if not leader:
-        return blocked("no-leader", f"{seen}: it has no leader")
+        return blocked(Cause.NO_LEADER, f"{seen}: it has no leader")
     hint = "check that more than half of the members run and can reach each other"
     seen = f"{seen}: its leader {leader:x} hangs or has lost its majority"
-    return blocked("no-quorum", seen, hint)
+    return blocked(Cause.NO_QUORUM, seen, hint)

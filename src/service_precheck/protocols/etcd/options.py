@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from ...model import Frozen
-from ...targets import FLAG, TEXT, Option, Target
-from ...targets.security import (
+from service_precheck.core.frozen import Frozen
+from service_precheck.targets.security import (
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
     TLS,
@@ -12,6 +11,8 @@ from ...targets.security import (
     check_data_key,
     check_login,
 )
+from service_precheck.targets.target import Option, Target
+from service_precheck.targets.values import FLAG, TEXT
 
 OPTIONS = (
     Option(

@@ -8,32 +8,46 @@ and because checking the password with bcrypt takes about 0.1 s of CPU time.
 
 from __future__ import annotations
 
-from ... import net
-from ...errors import NotReady, blocked, for_shell
-from ...model import Verdict, printable, ready
-from ...net import grpc
-from ...net.grpc import StatusError
-from ...targets import NOBODY, Scheme, Target, hosts
-from ...targets.security import NO_LOGIN, connect, try_tls_files, wants_tls
+from collections.abc import Callable
+from typing import TypeVar
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked, for_shell
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net import grpc
+from service_precheck.net.grpc import StatusError
+from service_precheck.net.stream import Attempt, Stream
+from service_precheck.system import clock
+from service_precheck.targets import hosts
+from service_precheck.targets.security import NO_LOGIN, connect, try_tls_files, wants_tls
+from service_precheck.targets.target import NOBODY, Scheme, Target
+
 from .client import OWN_MESSAGE, Client
 from .options import OPTIONS, Spec, check
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from typing import TypeVar
-
-    from ...net.stream import Attempt, Stream
-
-    T = TypeVar("T")
+T = TypeVar("T")
 
 # The key that etcd's own health check reads. It need not exist.
 _ANY_KEY = "health"
 # Every member would report these causes. So after the first such reply, the probe does not try the other
 # members.
-_OF_THE_CLUSTER = ("alarm", "auth-required", "auth-refused", "forbidden", "missing-object")
+_OF_THE_CLUSTER = (
+    Cause.ALARM,
+    Cause.AUTH_REQUIRED,
+    Cause.AUTH_REFUSED,
+    Cause.FORBIDDEN,
+    Cause.MISSING_OBJECT,
+)
 # If several members do not serve, the error has the cause that comes first in this list.
-_PRIORITY = ("no-quorum", "no-leader", "starting", "not-ready", "overloaded", "no-reply")
+_PRIORITY = (
+    Cause.NO_QUORUM,
+    Cause.NO_LEADER,
+    Cause.STARTING,
+    Cause.NOT_READY,
+    Cause.OVERLOADED,
+    Cause.NO_REPLY,
+)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -71,10 +85,10 @@ def _check_all(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
     for client, _ in found:
         if not client.cluster:
             seen = f"{client.peer} does not report which cluster it belongs to"
-            raise blocked("unsupported", seen, "remove #member if one serving host is enough")
+            raise blocked(Cause.UNSUPPORTED, seen, "remove #member if one serving host is enough")
         if client.cluster != first.cluster:
             raise blocked(
-                "not-ready",
+                Cause.NOT_READY,
                 f"{first.peer} belongs to the cluster {first.cluster:x}, but {client.peer} to "
                 f"{client.cluster:x}",
                 "use one target for each cluster",
@@ -82,7 +96,7 @@ def _check_all(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
         same = members.setdefault(client.member, client)
         if same is not client:
             raise blocked(
-                "not-ready",
+                Cause.NOT_READY,
                 f"{same.peer} and {client.peer} are the same member, {client.member:x}",
                 "list each member once, with its own address instead of a load balancer's",
             )
@@ -106,7 +120,7 @@ def _check_host(
             "`etcdctl alarm list` shows which members raised it; "
             "for NOSPACE, free space in the database, then disarm the alarm"
         )
-        raise blocked("alarm", f"{client.peer} {raised}", hint)
+        raise blocked(Cause.ALARM, f"{client.peer} {raised}", hint)
     if version:
         proven += f" (etcd {version})"
     if login:
@@ -122,7 +136,7 @@ def _connect(target: Target, attempt: Attempt, host: str, port: int) -> Stream:
     try:
         return connect(target, attempt, host, port, alpn="h2")
     except NotReady as error:
-        if error.verdict.cause != "no-reply":
+        if error.verdict.cause != Cause.NO_REPLY:
             raise
         # Until a member has joined its cluster, it accepts connections but does not even start TLS.
         raise NotReady(error.verdict.replace(hint=_hint(target))) from error
@@ -134,7 +148,7 @@ def _with_majority(client: Client, attempt: Attempt, call: Callable[[float], T])
     `call` gets half of the remaining time as its limit. The other half is left for finding the reason if
     the call fails.
     """
-    within = max(0.0, attempt.deadline - net.monotonic()) / 2
+    within = max(0.0, attempt.deadline - clock.monotonic()) / 2
     try:
         return call(within)
     except NotReady as error:
@@ -147,7 +161,7 @@ def _log_in(target: Target, spec: Spec, client: Client, attempt: Attempt) -> str
     """Log in if the target has a user. Return a description of the result for the verdict."""
     if not spec.user:
         return ""
-    from ...targets import credentials
+    from service_precheck.targets import credentials
 
     password = credentials.password(target)
     if _with_majority(client, attempt, lambda within: client.log_in(spec.user, password, within)):
@@ -170,20 +184,20 @@ def _read(spec: Spec, client: Client, attempt: Attempt) -> str:
         cause = error.verdict.cause
         if not error.message.startswith(OWN_MESSAGE):
             raise
-        if must_read and cause == "forbidden":
+        if must_read and cause == Cause.FORBIDDEN:
             command = f"`etcdctl role grant-permission ROLE read {for_shell(printable(key, 100))}`"
             reason = "" if spec.key else ", which #member needs to compare the clusters"
             hint = f"allow the read: {command}{reason}"
             raise NotReady(error.verdict.replace(hint=hint)) from error
-        if must_read or cause not in ("forbidden", "auth-required"):
+        if must_read or cause not in (Cause.FORBIDDEN, Cause.AUTH_REQUIRED):
             raise
-        login = f", requires a login ({NO_LOGIN})" if cause == "auth-required" else ""
+        login = f", requires a login ({NO_LOGIN})" if cause == Cause.AUTH_REQUIRED else ""
         return f"has a majority for reads{login}"
     if not spec.key:
         return "serves linearizable reads"
     shown = printable(key, 100)
     if not exists:
-        raise blocked("missing-object", f"{client.peer} has no key {shown}")
+        raise blocked(Cause.MISSING_OBJECT, f"{client.peer} has no key {shown}")
     return f"has the key {shown}"
 
 
@@ -219,10 +233,23 @@ SCHEMES = (
         cost="one read and one status request; a login adds a bcrypt check and an entry in the cluster's log",
         logins=("password", "client certificate"),
         causes=(
-            *("no-leader", "no-quorum", "starting", "not-ready", "overloaded", "alarm"),
-            *("auth-required", "auth-refused", "forbidden", "missing-object", "unsupported"),
+            *(
+                Cause.NO_LEADER,
+                Cause.NO_QUORUM,
+                Cause.STARTING,
+                Cause.NOT_READY,
+                Cause.OVERLOADED,
+                Cause.ALARM,
+            ),
+            *(
+                Cause.AUTH_REQUIRED,
+                Cause.AUTH_REFUSED,
+                Cause.FORBIDDEN,
+                Cause.MISSING_OBJECT,
+                Cause.UNSUPPORTED,
+            ),
         ),
-        gone=(*NOBODY, "missing-object"),
+        gone=(*NOBODY, Cause.MISSING_OBJECT),
         options=OPTIONS,
         port=2379,
         floor=0.1,

@@ -5,12 +5,9 @@ The gate loads this module only when the first call fails.
 
 from __future__ import annotations
 
-from ...errors import NotReady
-from ...net.grpc import NOT_FOUND, UNAUTHENTICATED, UNIMPLEMENTED
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.grpc import StatusError
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady
+from service_precheck.net.grpc import NOT_FOUND, UNAUTHENTICATED, UNIMPLEMENTED, StatusError
 
 
 def explain(error: StatusError, subject: str, *, logged_in: bool) -> NotReady:
@@ -35,7 +32,7 @@ def explain_login(error: StatusError, *, logged_in: bool) -> NotReady:
     """Return the exception for a call that failed, perhaps because of the login."""
     verdict = error.verdict
     if error.code == UNAUTHENTICATED and logged_in:
-        return NotReady(verdict.replace(cause="auth-refused"))
+        return NotReady(verdict.replace(cause=Cause.AUTH_REFUSED))
     if error.code == UNAUTHENTICATED:
         return NotReady(verdict.replace(hint="log in with #token-file= or #metadata-file="))
     return error

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from ...errors import blocked
-from ...model import keep_secret
-from ...targets import TEXT, Kind, Option, Target, Wrong
-from ...targets.security import ON_AUTH_REFUSED, mask_header
-from ...targets.values import SECRET_PATH, read_secret_path
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.grpc import Metadata
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.core.secrets import keep_secret
+from service_precheck.net.grpc import Metadata
+from service_precheck.targets.security import ON_AUTH_REFUSED, mask_header
+from service_precheck.targets.target import Option, Target
+from service_precheck.targets.values import SECRET_PATH, TEXT, Kind, Wrong, read_secret_path
 
 # The characters that the name of a metadata entry may contain. See "Custom-Metadata" in gRPC's
 # PROTOCOL-HTTP2.md.
@@ -98,17 +96,17 @@ def metadata(target: Target) -> Metadata:
         name, _, value = text.partition(":")
         fields.append((name, value.strip()))
     for text in target.texts("metadata-file"):
-        from ...files import read_secret
+        from service_precheck.system.files import read_secret
 
         name, _, path = text.partition("=")
         fields.append((name, mask_header(read_secret(path))))
     if path := target.text("token-file"):
-        from ...files import read_secret
+        from service_precheck.system.files import read_secret
 
         fields.append(("authorization", f"Bearer {read_secret(path)}"))
     for name, value in fields:
         if mistake := _mistake(name, value):
-            raise blocked("local", mistake)
+            raise blocked(Cause.LOCAL, mistake)
         if name.endswith("-bin"):
             _keep_decoded_secret(value)
     return tuple(fields)

@@ -7,18 +7,18 @@ of `grpc.health.v1.Health/Check`, which most servers answer from memory.
 
 from __future__ import annotations
 
-from ...errors import NotReady
-from ...model import Verdict, printable, ready
-from ...net import grpc, protobuf
-from ...targets import Scheme, Target
-from ...targets.security import TLS_OPTIONS, connect, try_tls_files, wants_tls
+from collections.abc import Callable
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net import grpc, protobuf
+from service_precheck.net.stream import Attempt
+from service_precheck.targets.security import TLS_OPTIONS, connect, try_tls_files, wants_tls
+from service_precheck.targets.target import Scheme, Target
+
 from .options import OPTIONS, check, metadata
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from ...net.stream import Attempt
 
 _CHECK = "/grpc.health.v1.Health/Check"
 # The number of the field `service` in HealthCheckRequest, and of the field `status` in HealthCheckResponse.
@@ -67,7 +67,7 @@ def check_health(
         state = _STATES[number] if number < len(_STATES) else f"status {number}"
         seen = f"{client.peer} reports {state} for {subject}"
         if state != "SERVING":
-            cause = "missing-object" if state == "SERVICE_UNKNOWN" else "not-ready"
+            cause = Cause.MISSING_OBJECT if state == "SERVICE_UNKNOWN" else Cause.NOT_READY
             # A server that is still starting may not know the service yet, so this does not prove that it is gone.
             raise NotReady(Verdict(cause, seen, inconclusive=True))
         if further is not None:
@@ -94,8 +94,8 @@ _GRPC = Scheme(
     cost="one connection and one call of the health service",
     logins=("metadata", "Bearer token"),
     causes=(
-        *("not-ready", "missing-object", "unsupported", "overloaded"),
-        *("auth-required", "auth-refused", "forbidden"),
+        *(Cause.NOT_READY, Cause.MISSING_OBJECT, Cause.UNSUPPORTED, Cause.OVERLOADED),
+        *(Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN),
     ),
     # The probe reads no query, but the advice for `?service=NAME` must show the name.
     query=("service",),

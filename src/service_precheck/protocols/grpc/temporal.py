@@ -7,17 +7,18 @@ temporal/api/workflowservice/v1 in the repository temporalio/api.
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import Verdict, percent_decoded, printable
-from ...net import grpc, protobuf
-from ...targets import NOBODY, Scheme, Target
-from ...targets.security import TLS, TLS_OPTIONS
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.text import percent_decoded
+from service_precheck.core.verdict import Verdict
+from service_precheck.net import grpc, protobuf
+from service_precheck.net.stream import Attempt
+from service_precheck.targets.security import TLS, TLS_OPTIONS
+from service_precheck.targets.target import NOBODY, Scheme, Target
+
 from . import options
 from .probe import check_health
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.stream import Attempt
 
 _WORKFLOWS = "temporal.api.workflowservice.v1.WorkflowService"
 # The values of NamespaceState. Clients can start workflows only in a registered namespace.
@@ -53,11 +54,11 @@ def _check_exists(client: grpc.Client, fields: grpc.Metadata, name: str) -> None
         raise NotReady(error.verdict.replace(hint=hint)) from error
     information = protobuf.Message(reply, client.peer).message(1)
     if information.text(1) != name:
-        raise blocked("protocol", f"{client.peer} described another namespace")
+        raise blocked(Cause.PROTOCOL, f"{client.peer} described another namespace")
     if (state := information.number(2)) != _REGISTERED:
         shown = _STATES.get(state, f"in the state {state}")
         seen = f"{client.peer} has the namespace {printable(name)}, but it is {shown}"
-        raise blocked("not-ready", seen)
+        raise blocked(Cause.NOT_READY, seen)
 
 
 def _check_usable(client: grpc.Client, fields: grpc.Metadata, name: str) -> None:
@@ -74,7 +75,7 @@ def _check_usable(client: grpc.Client, fields: grpc.Metadata, name: str) -> None
     except grpc.StatusError as error:
         if error.code == grpc.NOT_FOUND:
             seen = f"{client.peer} has the namespace {printable(name)}, but does not serve it yet"
-            raise blocked("not-ready", seen) from error
+            raise blocked(Cause.NOT_READY, seen) from error
         if error.code != grpc.INVALID_ARGUMENT:
             raise
 
@@ -100,10 +101,10 @@ SCHEMES = (
         cost="one connection and one call of the health service; a namespace adds two calls",
         logins=("Bearer token", "metadata", "client certificate"),
         causes=(
-            *("not-ready", "missing-object", "unsupported", "overloaded"),
-            *("auth-required", "auth-refused", "forbidden"),
+            *(Cause.NOT_READY, Cause.MISSING_OBJECT, Cause.UNSUPPORTED, Cause.OVERLOADED),
+            *(Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN),
         ),
-        gone=(*NOBODY, "missing-object"),
+        gone=(*NOBODY, Cause.MISSING_OBJECT),
         options=(
             *(row for row in options.OPTIONS if row.name != "service"),
             TLS,

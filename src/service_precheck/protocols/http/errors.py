@@ -5,15 +5,13 @@ The gate loads this module only when the first such response arrives.
 
 from __future__ import annotations
 
-from ... import net
-from ...errors import NotReady, blocked
-from ...model import printable
-from ...net import http1
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.http1 import Response
-    from ...net.stream import Stream
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.net import http1
+from service_precheck.net.http1 import Response
+from service_precheck.net.stream import Stream
+from service_precheck.system import clock
 
 # To find the first line of a page, read at most this many bytes, for at most this many seconds.
 MOST, PATIENCE = 2048, 0.25
@@ -38,28 +36,28 @@ def explain(
     line = _first_line(start)
     seen = f"{request} returned {response}{line and f' ({line})'}"
     if response.status == 400 and any(mark in start.lower() for mark in _PLAIN_TO_TLS):
-        return blocked("protocol", f"{stream.peer} requires TLS: {seen}", "use https://")
+        return blocked(Cause.PROTOCOL, f"{stream.peer} requires TLS: {seen}", "use https://")
     cause = http1.cause_of(response.status, logged_in=logged_in)
-    if cause == "auth-refused":
+    if cause == Cause.AUTH_REFUSED:
         return blocked(cause, f"{seen}: the server refused the credentials")
-    if cause == "auth-required":
+    if cause == Cause.AUTH_REQUIRED:
         scheme = printable(response.header("www-authenticate").partition(" ")[0], 40)
         required = f": the server requires a login ({scheme})" if scheme else ""
         hint = "log in with #user= and #password-file= (Basic), or with #token-file= (Bearer)"
         return blocked(cause, f"{seen}{required}", hint)
-    if cause == "forbidden":
+    if cause == Cause.FORBIDDEN:
         return blocked(cause, seen)
     seen = f"{seen}, expected {expected}"
     if response.status in (404, 410):
-        return blocked("missing-object", seen, "check the path")
+        return blocked(Cause.MISSING_OBJECT, seen, "check the path")
     if cause:
         return response.blocked(cause, seen)
-    return blocked("unexpected-status", seen, _HINTS.get(response.status, ""))
+    return blocked(Cause.UNEXPECTED_STATUS, seen, _HINTS.get(response.status, ""))
 
 
 def _start(stream: Stream, response: Response) -> bytes:
     """Return the beginning of the page, as far as it arrives within PATIENCE."""
-    stream.deadline = min(stream.deadline, net.monotonic() + PATIENCE)
+    stream.deadline = min(stream.deadline, clock.monotonic() + PATIENCE)
     return http1.read_start(stream, response, MOST)
 
 

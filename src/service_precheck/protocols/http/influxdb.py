@@ -10,22 +10,23 @@ that the login can use. This request also checks a password, which both pages ig
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import Verdict, percent_decoded, printable, ready
-from ...targets import Scheme, Target
-from ...targets.security import (
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.text import percent_decoded
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net.stream import Attempt
+from service_precheck.targets.security import (
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
     TLS,
     TLS_OPTIONS,
     wants_tls,
 )
+from service_precheck.targets.target import Scheme, Target
+
 from . import options
 from . import probe as http
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.stream import Attempt
 
 _HTTP, _HTTPS = http.SCHEMES
 _DATABASES = "q=SHOW+DATABASES"
@@ -43,7 +44,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         started = _get(target, attempt, "/ping", ("status", (204, 204)))
         ignores_token = True
     except NotReady as error:
-        if error.verdict.cause != "unexpected-status":
+        if error.verdict.cause != Cause.UNEXPECTED_STATUS:
             raise
         # InfluxDB 3 returns its version in JSON.
         started = _get(target, attempt, "/ping", ("json", "version"))
@@ -54,11 +55,11 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         try:
             _get(target, attempt, "/query", ("contains", f'["{database}"]'), query=_DATABASES)
         except NotReady as error:
-            if error.verdict.cause != "unexpected-body":
+            if error.verdict.cause != Cause.UNEXPECTED_BODY:
                 raise
             seen = f"InfluxDB lists no database {printable(database)}"
             hint = "create it, or grant the login access to it"
-            raise blocked("missing-object", seen, hint) from error
+            raise blocked(Cause.MISSING_OBJECT, seen, hint) from error
         return ready(f"{started.seen}, and the database {printable(database)} exists")
     if target.user or target.text("user"):
         _get(target, attempt, "/query", ("json", "results"), query=_DATABASES)
@@ -75,7 +76,7 @@ def _get(
     try:
         return http.probe(_page(target, page, *expected, query=query), attempt)
     except NotReady as error:
-        hint = _REDIRECT if error.verdict.cause == "redirect" else error.verdict.hint
+        hint = _REDIRECT if error.verdict.cause == Cause.REDIRECT else error.verdict.hint
         raise NotReady(error.verdict.replace(hint=_HINTS.get(hint, hint))) from error
 
 
@@ -117,8 +118,14 @@ SCHEMES = (
         cost="two or three requests that the server answers from memory; a user or a database adds one request",
         logins=("password", "Bearer token", "client certificate"),
         causes=(
-            *("not-ready", "missing-object", "unexpected-status", "unexpected-body", "redirect"),
-            *("auth-required", "auth-refused", "forbidden", "overloaded"),
+            *(
+                Cause.NOT_READY,
+                Cause.MISSING_OBJECT,
+                Cause.UNEXPECTED_STATUS,
+                Cause.UNEXPECTED_BODY,
+                Cause.REDIRECT,
+            ),
+            *(Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN, Cause.OVERLOADED),
         ),
         options=(
             *LOGIN_OPTIONS,

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from ...errors import blocked
-from ...model import Frozen, keep_secret
-from ...net import http1
-from ...net.http1 import Location
-from ...targets import JSON, PATH, SHORT, TEXT, Kind, Option, Target, Wrong, choice
-from ...targets.security import (
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.secrets import keep_secret
+from service_precheck.net import http1
+from service_precheck.net.http1 import Location
+from service_precheck.targets.security import (
     COLON_IN_USER,
     HARMLESS_HEADERS,
     LOGIN_OPTIONS,
@@ -15,7 +16,17 @@ from ...targets.security import (
     check_login,
     mask_header,
 )
-from ...targets.values import SECRET_PATH, read_secret_path
+from service_precheck.targets.target import SHORT, Option, Target
+from service_precheck.targets.values import (
+    JSON,
+    PATH,
+    SECRET_PATH,
+    TEXT,
+    Kind,
+    Wrong,
+    choice,
+    read_secret_path,
+)
 
 # The names of other methods are case-sensitive.
 _METHODS = frozenset(("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"))
@@ -190,7 +201,7 @@ def _proxy_location(text: str) -> Location | None:
     """Return the location of a proxy, or None if `text` is not the URL of an HTTP proxy."""
     if not text.startswith("http://"):
         return None
-    from ...net.location import follow
+    from service_precheck.net.location import follow
 
     # Remove the login first. A `/` or `?` in the password would turn the user into the host.
     address = text.removeprefix("http://").rpartition("@")[2]
@@ -209,21 +220,21 @@ def extra_headers(target: Target) -> list[tuple[str, str]]:
         name, _, value = text.partition(":")
         headers.append((name, value.strip()))
     for text in target.texts("header-file"):
-        from ...files import read_secret
+        from service_precheck.system.files import read_secret
 
         name, _, path = text.partition("=")
         headers.append((name, _mask_header(name, read_secret(path))))
     if path := target.text("token-file"):
-        from ...files import read_secret
+        from service_precheck.system.files import read_secret
 
         headers.append(("Authorization", f"Bearer {read_secret(path)}"))
     if user := target.text("user") or target.user:
-        from ...targets import credentials
+        from service_precheck.targets import credentials
 
         headers.append(("Authorization", credentials.basic(user, credentials.password(target))))
     for name, value in headers:
         if mistake := http1.check_header(name, value):
-            raise blocked("local", mistake)
+            raise blocked(Cause.LOCAL, mistake)
     return headers
 
 

@@ -5,15 +5,15 @@ Only the first 64 KiB of the page are kept.
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import Verdict, printable
-from ...net import http1
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict
+from service_precheck.net import http1
+from service_precheck.net.http1 import Response
+from service_precheck.net.stream import Stream
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.http1 import Response
-    from ...net.stream import Stream
-    from .options import Spec
+from .options import Spec
 
 MOST = 65_536
 
@@ -56,7 +56,7 @@ def _compare(
     if not complete:
         long = f"{seen}, but the page is longer than {MOST >> 10} KiB"
         raise _unreadable(long, "use #json= with a shorter page")
-    from ...net import json_rules
+    from service_precheck.net import json_rules
 
     try:
         values = json_rules.values(page, expectations)
@@ -71,7 +71,9 @@ def _compare(
         state = f"{rule.path} is {printable(value, 80) or 'empty'}"
         if not accepted:
             seen = f"{seen}, but {state}, expected {rule.expected()}"
-            raise _unreadable(seen, "") if accepted is None else blocked("unexpected-body", seen)
+            raise (
+                _unreadable(seen, "") if accepted is None else blocked(Cause.UNEXPECTED_BODY, seen)
+            )
         found.append(state)
     return ", ".join(found)
 
@@ -94,9 +96,9 @@ def _unexpected(response: Response, page: bytes | bytearray, seen: str) -> NotRe
         return _unreadable(seen, hint)
     start = bytes(page[:120]).decode("utf-8", "replace").strip()
     begins = f"it begins with '{printable(start, 60)}'" if start else "it is empty"
-    return blocked("unexpected-body", f"{seen}; {begins}")
+    return blocked(Cause.UNEXPECTED_BODY, f"{seen}; {begins}")
 
 
 def _unreadable(seen: str, hint: str) -> NotReady:
     """Return the exception for a page whose content is unknown, so that it does not prove anything."""
-    return NotReady(Verdict("unexpected-body", seen, hint, inconclusive=True))
+    return NotReady(Verdict(Cause.UNEXPECTED_BODY, seen, hint, inconclusive=True))

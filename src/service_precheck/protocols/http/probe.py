@@ -11,19 +11,23 @@ names, even if a redirect leads to another one. It ignores proxy settings in the
 
 from __future__ import annotations
 
-from ... import net
-from ...errors import NotReady, blocked, for_shell
-from ...model import Verdict, printable, ready
-from ...net import http1, stream
-from ...targets import NOBODY, Scheme, Target
-from ...targets.security import TLS_OPTIONS, tls_settings, try_tls_files
+from typing import TYPE_CHECKING
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked, for_shell
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net import http1, stream
+from service_precheck.net.http1 import Location, Response
+from service_precheck.net.stream import Attempt, Stream
+from service_precheck.system import clock
+from service_precheck.targets.security import TLS_OPTIONS, tls_settings, try_tls_files
+from service_precheck.targets.target import NOBODY, Scheme, Target
+
 from .options import OPTIONS, Spec, check, extra_headers, is_secret
 
-TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from ...net.http1 import Location, Response
-    from ...net.stream import Attempt, Stream
-    from ...net.tls import Settings
+    from service_precheck.net.tls import Settings
 
 MOST_REDIRECTS = 10
 # Even if only the status matters, read at most this many bytes of the page, for at most this many seconds.
@@ -63,11 +67,11 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             method = "HEAD" if method == "HEAD" else "GET"
         if (method, redirect) in visited:
             raise blocked(
-                "redirect", f"the redirects form a loop: {request} leads back to {redirect}"
+                Cause.REDIRECT, f"the redirects form a loop: {request} leads back to {redirect}"
             )
         if len(visited) > MOST_REDIRECTS:
             seen = f"more than {MOST_REDIRECTS} redirects, the last one to {redirect}"
-            raise blocked("redirect", seen)
+            raise blocked(Cause.REDIRECT, seen)
         location = redirect
 
 
@@ -99,13 +103,13 @@ def _start_tls(
         tunnel = printable(location.tunnel)
         if not 200 <= response.status < 300:
             seen = f"{connection.peer} returned {response} to CONNECT {tunnel}"
-            raise blocked("unreachable", seen)
+            raise blocked(Cause.UNREACHABLE, seen)
         connection.peer = f"{tunnel} (through {connection.peer})"
     try:
         connection.upgrade(_tls_settings(target, trusted), location.host)
     except NotReady as error:
         hint = error.verdict.hint
-        if error.verdict.cause == "tls-plaintext":
+        if error.verdict.cause == Cause.TLS_PLAINTEXT:
             # After a redirect, the server has chosen the scheme.
             hint = "use http://" if trusted else ""
         elif "#" in hint and not trusted:
@@ -115,7 +119,7 @@ def _start_tls(
 
 
 def _tls_settings(target: Target, trusted: bool) -> Settings:
-    from ...net.tls import Settings
+    from service_precheck.net.tls import Settings
 
     if target.scheme.name != "https":
         return Settings(alpn=("http/1.1",), alpn_optional=True)
@@ -152,14 +156,14 @@ def _proxy_login(spec: Spec) -> list[tuple[str, str]]:
     """
     if not spec.proxy_login:
         return []
-    from ...targets import credentials
+    from service_precheck.targets import credentials
 
     user, _, password = spec.proxy_login.partition(":")
     return [("Proxy-Authorization", credentials.basic(user, password))]
 
 
 def _proxy_refusal(spec: Spec, response: Response) -> NotReady:
-    cause = "auth-refused" if spec.proxy_login else "auth-required"
+    cause = Cause.AUTH_REFUSED if spec.proxy_login else Cause.AUTH_REQUIRED
     hint = "log in to the proxy with #proxy=http://USER:PASSWORD@HOST:PORT"
     return blocked(cause, f"the proxy returned {response}", hint)
 
@@ -174,13 +178,13 @@ def _redirect(spec: Spec, response: Response, location: Location, request: str) 
         return None
     if spec.expects(response.status):
         return None
-    from ...net.location import follow
+    from service_precheck.net.location import follow
 
     # Headers are read as Latin-1, but the next request must contain the bytes that the server sent.
     found = follow(location, reference.encode("latin-1").decode("utf-8", "surrogateescape"))
     if found is None:
         seen = f"{request} returned {response}, and its Location is not an HTTP URL"
-        raise blocked("redirect", seen)
+        raise blocked(Cause.REDIRECT, seen)
     if spec.redirects == "any":
         return found
     if spec.redirects == "same-origin" and found.origin == spec.location.origin:
@@ -190,7 +194,7 @@ def _redirect(spec: Spec, response: Response, location: Location, request: str) 
     if spec.redirects == "same-origin":
         hint = f"use {for_shell(str(found))} as the target"
         hint += ", or add #redirects=any to follow redirects without credentials"
-    raise blocked("redirect", f"{request} returned {response}, a redirect to {found}", hint)
+    raise blocked(Cause.REDIRECT, f"{request} returned {response}, a redirect to {found}", hint)
 
 
 def _judge(
@@ -211,7 +215,7 @@ def _judge(
 
         found = page.check(connection, response, request, spec)
         return ready(f"{request} returned {response.status}, {found}")
-    connection.deadline = min(connection.deadline, net.monotonic() + LINGER)
+    connection.deadline = min(connection.deadline, clock.monotonic() + LINGER)
     http1.read_start(connection, response, MOST_READ)
     return ready(f"{request} returned {response.status}")
 
@@ -223,7 +227,7 @@ _HTTP = Scheme(
     proves="the page returns an expected status and the content that the options require",
     not_proves="that the services behind the page work, unless the page checks them",
     example="http://api.shop.svc/healthz#json=status:UP",
-    gone=(*NOBODY, "missing-object", "unexpected-body"),
+    gone=(*NOBODY, Cause.MISSING_OBJECT, Cause.UNEXPECTED_BODY),
     options=OPTIONS,
     port=80,
     floor=0.05,

@@ -6,19 +6,18 @@ message starts with its length. To end the exchange, the client just closes the 
 
 from __future__ import annotations
 
-from ...errors import blocked
-from ...model import printable
-from ...net import fields
+from collections.abc import Callable, Iterable
+from typing import Self, TypeVar
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.core.secrets import printable
+from service_precheck.net import fields
+from service_precheck.net.stream import Stream
+
 from . import messages
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
-    from typing import Self, TypeVar
-
-    from ...net.stream import Stream
-
-    T = TypeVar("T")
+T = TypeVar("T")
 
 CLIENT = "service-precheck"
 # The most bytes that a reply may have. This is enough for the metadata of about 20,000 partitions.
@@ -107,7 +106,7 @@ class Client:
         head = self._connection.read_exactly(4, f"a reply to {name}")
         length = int.from_bytes(head, "big")
         if not _LEAST_REPLY <= length <= MOST_REPLY:
-            from ...net import unexpected
+            from service_precheck.net import unexpected
 
             raise unexpected.explain(self._connection, head, "Kafka", "add #tls")
         reader = fields.Reader(self._connection.read_exactly(length, f"the whole reply to {name}"))
@@ -115,10 +114,10 @@ class Client:
             number, reply = reader.integer(4), read(reader)
         except ValueError as error:
             seen = f"{self.peer} sent an invalid reply to {name}: {error}"
-            raise blocked("protocol", seen) from error
+            raise blocked(Cause.PROTOCOL, seen) from error
         if number != self._count:
             seen = f"{self.peer} sent a reply to {name} with the wrong correlation ID"
-            raise blocked("protocol", seen)
+            raise blocked(Cause.PROTOCOL, seen)
         return reply
 
     def load_versions(self) -> None:
@@ -131,7 +130,7 @@ class Client:
             raise ServerError(self.peer, messages.API_VERSIONS, error)
         if messages.METADATA not in self.versions:
             raise blocked(
-                "protocol",
+                Cause.PROTOCOL,
                 f"{self.peer} speaks Kafka but does not support Metadata",
                 "use a broker's port: this may be a controller's, which does not serve clients",
             )
@@ -148,7 +147,7 @@ class Client:
             return newest >= 0
         name = messages.NAMES[api]
         raise blocked(
-            "unsupported",
+            Cause.UNSUPPORTED,
             f"{self.peer} supports versions {oldest} to {newest} of {name}, not version {version}",
         )
 

@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import printable
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict
+
 from . import messages
 from .errors import explain_topic
+from .messages import Cluster, Topic
+from .options import Spec
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...model import Verdict
-    from .messages import Cluster, Topic
-    from .options import Spec
-
-    # The partitions that one broker leads, as a list of indexes for each topic.
-    Led = dict[str, list[int]]
+# The partitions that one broker leads, as a list of indexes for each topic.
+Led = dict[str, list[int]]
 
 
 def check_cluster(peer: str, cluster: Cluster, spec: Spec) -> None:
@@ -25,7 +24,7 @@ def check_cluster(peer: str, cluster: Cluster, spec: Spec) -> None:
     """
     brokers = count(len(cluster.brokers), "broker")
     if cluster.controller < 0:
-        raise blocked("no-leader", f"{peer} lists {brokers} but no controller")
+        raise blocked(Cause.NO_LEADER, f"{peer} lists {brokers} but no controller")
     if len(cluster.brokers) < max(1, spec.brokers):
         raise _too_few(f"{peer} lists {brokers}", max(1, spec.brokers))
 
@@ -36,21 +35,21 @@ def find_leaders(peer: str, cluster: Cluster, spec: Spec) -> dict[int, Led]:
     topics = {topic.name: topic for topic in cluster.topics}
     for name in spec.topics:
         if name not in topics:
-            raise blocked("protocol", f"{peer} left topic {name} out of its reply to Metadata")
+            raise blocked(Cause.PROTOCOL, f"{peer} left topic {name} out of its reply to Metadata")
         _check_topic(peer, topics[name], spec)
         for partition in topics[name].partitions:
             leaders.setdefault(partition.leader, {}).setdefault(name, []).append(partition.index)
     unknown = leaders.keys() - {broker.node for broker in cluster.brokers}
     if unknown:
         seen = f"{peer} names broker {min(unknown)} as a leader but does not list it"
-        raise blocked("no-leader", seen)
+        raise blocked(Cause.NO_LEADER, seen)
     return leaders
 
 
 def _check_topic(peer: str, topic: Topic, spec: Spec) -> None:
     name = printable(topic.name)
     if topic.error == messages.UNKNOWN_TOPIC_OR_PARTITION:
-        raise blocked("missing-object", f"{peer} has no topic {name}")
+        raise blocked(Cause.MISSING_OBJECT, f"{peer} has no topic {name}")
     if topic.error:
         raise explain_topic(peer, topic.error, f"topic {name}")
     if len(topic.partitions) < max(1, spec.partitions):
@@ -60,7 +59,7 @@ def _check_topic(peer: str, topic: Topic, spec: Spec) -> None:
         subject = f"partition {partition.index} of {name}"
         if partition.leader < 0 and partition.error in (0, *messages.NO_LEADER):
             reason = f": {messages.error_name(partition.error)}" if partition.error else ""
-            raise blocked("no-leader", f"{subject} has no leader{reason}")
+            raise blocked(Cause.NO_LEADER, f"{subject} has no leader{reason}")
         # According to the protocol guide, clients must ignore a missing replica.
         if partition.error not in (0, messages.REPLICA_NOT_AVAILABLE):
             raise explain_topic(peer, partition.error, subject)
@@ -99,7 +98,7 @@ def check_in_sync(
             error = _too_few(replicas, spec.min_isr)
             if nodes := failed.keys() & partition.in_sync:
                 reason = failed[min(nodes)]
-                raise blocked("too-few", f"{error.verdict.seen}: {reason.seen}", reason.hint)
+                raise blocked(Cause.TOO_FEW, f"{error.verdict.seen}: {reason.seen}", reason.hint)
             raise error
 
 
@@ -109,7 +108,7 @@ def answering(number: int) -> str:
 
 
 def _too_few(seen: str, required: int) -> NotReady:
-    return blocked("too-few", f"{seen}; {required} {'is' if required == 1 else 'are'} required")
+    return blocked(Cause.TOO_FEW, f"{seen}; {required} {'is' if required == 1 else 'are'} required")
 
 
 def count(number: int, thing: str) -> str:

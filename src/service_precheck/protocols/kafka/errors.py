@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import printable
-from . import messages
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import ServerError
+from . import messages
+from .client import ServerError
 
 _LOOPBACK = ("localhost", "127.0.0.1", "::1")
 _ADVERTISE = "set advertised.listeners to an address that clients can reach"
@@ -16,12 +15,12 @@ _ADVERTISE = "set advertised.listeners to an address that clients can reach"
 _IF_RUNNING = f"if this broker is running, {_ADVERTISE}"
 # With these causes, the problem is the login, a certificate or the gate's own machine.
 _NOT_THE_ADDRESS = (
-    "auth-refused",
-    "unsupported",
-    "tls-expired",
-    "tls-untrusted",
-    "tls-client-cert",
-    "local",
+    Cause.AUTH_REFUSED,
+    Cause.UNSUPPORTED,
+    Cause.TLS_EXPIRED,
+    Cause.TLS_UNTRUSTED,
+    Cause.TLS_CLIENT_CERT,
+    Cause.LOCAL,
 )
 
 
@@ -31,18 +30,18 @@ def explain(error: ServerError) -> NotReady:
         others = " or ".join(f"#mechanism={name}" for name in error.mechanisms)
         # The account may exist only for another login mechanism.
         hint = f"if the account is for another mechanism, add {others}" if others else ""
-        return blocked("auth-refused", f"{error.peer} refused the login: {error}", hint)
-    cause = "unsupported" if error.code == messages.UNSUPPORTED_VERSION else "protocol"
+        return blocked(Cause.AUTH_REFUSED, f"{error.peer} refused the login: {error}", hint)
+    cause = Cause.UNSUPPORTED if error.code == messages.UNSUPPORTED_VERSION else Cause.PROTOCOL
     return blocked(cause, f"{error.peer} returned {error} for {error.api}")
 
 
 def explain_topic(peer: str, code: int, subject: str) -> NotReady:
     """Return the exception for an error of the topic or partition that `subject` names."""
-    cause, hint = "protocol", ""
+    cause, hint = Cause.PROTOCOL, ""
     if code in messages.NO_LEADER:
-        cause = "no-leader"
+        cause = Cause.NO_LEADER
     elif code in messages.FORBIDDEN:
-        cause, hint = "forbidden", "grant the user Describe on the topic"
+        cause, hint = Cause.FORBIDDEN, "grant the user Describe on the topic"
     return blocked(cause, f"{peer} returned {messages.error_name(code)} for {subject}", hint)
 
 
@@ -58,16 +57,16 @@ def explain_advertised(advertised: str, host: str, first_host: str, error: NotRe
         hint = verdict.hint
     elif host in _LOOPBACK and first_host not in _LOOPBACK:
         hint = f"{_ADVERTISE}: {printable(host)} is the client's own machine"
-    elif verdict.cause == "tls-name":
+    elif verdict.cause == Cause.TLS_NAME:
         # #server-name= does not apply to this broker.
         hint = f"issue a certificate with the SAN {printable(host)}, or advertise a name from the certificate"
-    elif verdict.cause == "no-reply":
+    elif verdict.cause == Cause.NO_REPLY:
         hint = f"check whether this broker is frozen or overloaded; if it is not, {_ADVERTISE}"
-    elif verdict.cause == "tls-plaintext":
+    elif verdict.cause == Cause.TLS_PLAINTEXT:
         hint = "advertise the port of a listener that uses TLS"
-    elif verdict.cause == "closed-early":
+    elif verdict.cause == Cause.CLOSED_EARLY:
         hint = _IF_RUNNING
-    elif verdict.cause in ("refused", "unreachable", "connect-timeout"):
+    elif verdict.cause in (Cause.REFUSED, Cause.UNREACHABLE, Cause.CONNECT_TIMEOUT):
         hint = verdict.hint or _IF_RUNNING
     else:
         hint = verdict.hint or _ADVERTISE

@@ -7,20 +7,20 @@ mechanism. Each message of the login then travels in a SaslAuthenticate request.
 
 from __future__ import annotations
 
-from ...errors import blocked
-from ...model import printable
-from ...net import fields, host_port
-from ...targets import Target, hosts
-from ...targets.security import connect, wants_tls
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.core.secrets import printable
+from service_precheck.net import fields
+from service_precheck.net.addresses import host_port
+from service_precheck.net.stream import Attempt
+from service_precheck.targets import hosts
+from service_precheck.targets.security import connect, wants_tls
+from service_precheck.targets.target import Target
+
 from . import messages
 from .client import Client, ServerError
 from .errors import explain
-from .options import MECHANISMS
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.stream import Attempt
-    from .options import Spec
+from .options import MECHANISMS, Spec
 
 
 class Connector:
@@ -41,7 +41,7 @@ class Connector:
         self.address = target.hosts[0]
         self.mechanism = spec.mechanism
         if spec.user:
-            from ...targets import credentials
+            from service_precheck.targets import credentials
 
             self._password = credentials.password(target)
 
@@ -58,7 +58,7 @@ class Connector:
 
         # All brokers have the same accounts, and may lock an account after several failed logins. So do not
         # try another broker after a refused login.
-        client = hosts.first(self._target, attempt, connect_to, final=("auth-refused",))
+        client = hosts.first(self._target, attempt, connect_to, final=(Cause.AUTH_REFUSED,))
         client.set_deadline(attempt.deadline)
         return client
 
@@ -132,7 +132,7 @@ class Connector:
         error, accepted = self._handshake(client)
         if error == messages.ILLEGAL_SASL_STATE:
             raise blocked(
-                "unsupported",
+                Cause.UNSUPPORTED,
                 f"{client.peer} does not accept logins",
                 "remove the user, or use the port of a listener with SASL",
             )
@@ -150,7 +150,7 @@ class Connector:
             token = f"\0{self._spec.user}\0{self._password}".encode()
             self._authenticate(client, token, others)
             return True
-        from ...net.scram import Scram
+        from service_precheck.net.scram import Scram
 
         scram = Scram(self.mechanism, self._spec.user, self._password, client.peer)
         challenge = self._authenticate(client, scram.first(), others)
@@ -165,14 +165,14 @@ class Connector:
         listed = printable(", ".join(accepted), 200) or "no mechanism"
         if self.mechanism:
             seen = f"{client.peer} accepts logins by {listed}, not by {self.mechanism}"
-            raise blocked("unsupported", seen)
+            raise blocked(Cause.UNSUPPORTED, seen)
         common = [mechanism for mechanism in MECHANISMS if mechanism in accepted]
         if common and (common[0] != "PLAIN" or self._tls):
             return common[0]
         hint = f"use a listener that accepts one of {', '.join(MECHANISMS)}"
         if common:
             hint = "add #tls, or #mechanism=PLAIN to send the password unencrypted"
-        raise blocked("unsupported", f"{client.peer} accepts logins by {listed} only", hint)
+        raise blocked(Cause.UNSUPPORTED, f"{client.peer} accepts logins by {listed} only", hint)
 
     def _authenticate(self, client: Client, token: bytes, others: tuple[str, ...]) -> bytes:
         """Send one message of the login, and return the broker's reply.

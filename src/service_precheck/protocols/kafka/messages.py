@@ -18,12 +18,10 @@ Every function that reads a reply raises ValueError if the reply is invalid.
 
 from __future__ import annotations
 
-from ...model import Frozen
-from ...net.fields import Reader, blob, integer, text
+from collections.abc import Iterable
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable
+from service_precheck.core.frozen import Frozen
+from service_precheck.net.fields import Reader, blob, integer, text
 
 LIST_OFFSETS, METADATA, SASL_HANDSHAKE, API_VERSIONS, SASL_AUTHENTICATE = 2, 3, 17, 18, 36
 NAMES = {

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from ...model import Frozen
-from ...targets import NUMBER, Kind, Option, Target, Wrong, choice, security
+from service_precheck.core.frozen import Frozen
+from service_precheck.targets import security
+from service_precheck.targets.target import Option, Target
+from service_precheck.targets.values import NUMBER, Kind, Wrong, choice
 
 # The supported login mechanisms, from the strongest to the weakest.
 MECHANISMS = ("SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN")

@@ -15,24 +15,31 @@ An attempt costs each of these brokers a connection and a few small requests. It
 
 from __future__ import annotations
 
-from ... import net
-from ...errors import NotReady, blocked
-from ...model import Verdict, printable, ready
-from ...net import host_port, is_address, is_name
-from ...targets import NOBODY, Scheme, Target
-from ...targets.security import NO_LOGIN, try_tls_files
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net.addresses import host_port, is_address, is_name
+from service_precheck.net.stream import Attempt
+from service_precheck.system import clock
+from service_precheck.targets.security import NO_LOGIN, try_tls_files
+from service_precheck.targets.target import NOBODY, Scheme, Target
+
 from . import messages
-from .cluster import answering, check_cluster, check_in_sync, count, find_followers, find_leaders
+from .client import Client
+from .cluster import (
+    Led,
+    answering,
+    check_cluster,
+    check_in_sync,
+    count,
+    find_followers,
+    find_leaders,
+)
 from .errors import explain_advertised, explain_topic
 from .login import Connector
+from .messages import Broker
 from .options import MECHANISMS, OPTIONS, Spec, check
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.stream import Attempt
-    from .client import Client
-    from .cluster import Led
-    from .messages import Broker
 
 # If other brokers could be checked instead, a broker gets at most a third of the remaining time.
 _SHARE = 3
@@ -61,7 +68,7 @@ def _without_login(client: Client, spec: Spec) -> Verdict:
     mechanisms = printable(", ".join(client.required_login), 200)
     if spec.topics or spec.brokers:
         raise blocked(
-            "auth-required", f"{seen} ({mechanisms})", "log in with #user= and #password-file="
+            Cause.AUTH_REQUIRED, f"{seen} ({mechanisms})", "log in with #user= and #password-file="
         )
     return ready(f"{seen} ({mechanisms}; {NO_LOGIN})")
 
@@ -110,10 +117,10 @@ def _check_brokers(
             failures += 1
             failed[broker.node] = error.verdict
             # As with the target's own hosts, do not repeat a refused login on another broker.
-            refused = error.verdict.cause == "auth-refused"
+            refused = error.verdict.cause == Cause.AUTH_REFUSED
             if refused or leads or len(brokers) - failures < required:
                 raise
-            if failures >= max(MOST_FAILED, required) or net.monotonic() >= attempt.deadline:
+            if failures >= max(MOST_FAILED, required) or clock.monotonic() >= attempt.deadline:
                 check_in_sync(first.cluster, answered, failed, spec)
                 raise
         else:
@@ -124,7 +131,7 @@ def _check_brokers(
     if len(nodes) < required:
         seen = f"{first.peer} advertises both {shared}, so the gate counts only {count(len(nodes), 'broker')}"
         hint = "give each broker its own address in advertised.listeners; if a proxy serves them all, remove #brokers="
-        raise blocked("too-few", f"{seen}; {required} are required", hint)
+        raise blocked(Cause.TOO_FEW, f"{seen}; {required} are required", hint)
     return answered
 
 
@@ -139,7 +146,7 @@ def _check_broker(
     advertised = f"{first.peer} advertises broker {broker.node} at {address}"
     valid = is_address(broker.host) or is_name(broker.host)
     if not valid or not 0 < broker.port < 65_536:
-        raise blocked("protocol", f"{advertised}, which is not a valid address")
+        raise blocked(Cause.PROTOCOL, f"{advertised}, which is not a valid address")
     if (broker.host, broker.port) == connector.address:
         _check_identity(first, first.cluster.cluster_id, broker, advertised)
         _check_leader(first, broker, led)
@@ -156,7 +163,7 @@ def _check_broker(
 def _check_identity(client: Client, cluster_id: str, broker: Broker, advertised: str) -> None:
     if not client.is_broker(cluster_id, broker.node):
         hint = "give each broker its own address: brokers cannot share the address of a proxy or a Service"
-        raise blocked("not-ready", f"{advertised}, but another broker answers there", hint)
+        raise blocked(Cause.NOT_READY, f"{advertised}, but another broker answers there", hint)
 
 
 def _check_leader(client: Client, broker: Broker, led: Led) -> None:
@@ -168,7 +175,7 @@ def _check_leader(client: Client, broker: Broker, led: Led) -> None:
         return
     if not client.supports(messages.LIST_OFFSETS):
         seen = f"{client.peer} does not support ListOffsets, so the gate cannot check which partitions it leads"
-        raise blocked("unsupported", seen)
+        raise blocked(Cause.UNSUPPORTED, seen)
     reply = client.request(
         messages.LIST_OFFSETS, messages.offsets_request(led.items()), messages.read_offsets
     )
@@ -206,10 +213,16 @@ SCHEMES = (
         cost="a connection to each checked broker, and a few small requests",
         logins=MECHANISMS,
         causes=(
-            *("no-leader", "not-ready", "too-few", "missing-object", "forbidden"),
-            *("auth-required", "auth-refused", "unsupported"),
+            *(
+                Cause.NO_LEADER,
+                Cause.NOT_READY,
+                Cause.TOO_FEW,
+                Cause.MISSING_OBJECT,
+                Cause.FORBIDDEN,
+            ),
+            *(Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.UNSUPPORTED),
         ),
-        gone=(*NOBODY, "missing-object"),
+        gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=("topic",),
         options=OPTIONS,
         port=9092,

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from ...kubernetes.objects import part
-from ...kubernetes.rules import condition
-from ...kubernetes.status import MAX_REASON_LENGTH, contents, options_for
-from ...model import Verdict, printable, ready
-from ...net.json_rules import Rule, shown
-from ...targets.values import JSON, Wrong
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...kubernetes.objects import Json
+from service_precheck.core.causes import Cause
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.kubernetes.objects import Json, part
+from service_precheck.kubernetes.rules import condition
+from service_precheck.kubernetes.status import MAX_REASON_LENGTH, contents, options_for
+from service_precheck.net.json_rules import Rule, shown
+from service_precheck.targets.values import JSON, Wrong
 
 
 def read_condition(text: str) -> str:
@@ -56,10 +54,10 @@ def compare_fields(
         if not status:
             seen = f"exists, but has no condition {name}; {contents(thing)}"
             hint = f"if it never gets this condition, write {options_for(thing)}"
-            return Verdict("not-ready", seen, hint, urgent=bool(part(thing, "status")))
+            return Verdict(Cause.NOT_READY, seen, hint, urgent=bool(part(thing, "status")))
         if status.lower() != value.lower():
             actual = f"{status}{reason and f' ({reason})'}"
-            return Verdict("not-ready", f"exists, but {name} is {actual}, not {value}")
+            return Verdict(Cause.NOT_READY, f"exists, but {name} is {actual}, not {value}")
         found.append(f"{name} is {status}")
     for expected in paths:
         rule = Rule(expected)
@@ -68,12 +66,12 @@ def compare_fields(
         except LookupError:
             field = None
         if field is None:
-            return Verdict("not-ready", f"exists, but has no field {rule.path}")
+            return Verdict(Cause.NOT_READY, f"exists, but has no field {rule.path}")
         seen = "***" if hidden else printable(shown(field), 80) or "empty"
         # Like kubectl, accept any value if the target names none. Even false may be what the user expects.
         if rule.sign and not rule.accepts(field):
             difference = "has another value" if hidden else f"is {seen}, expected {rule.expected()}"
-            return Verdict("not-ready", f"exists, but {rule.path} {difference}")
+            return Verdict(Cause.NOT_READY, f"exists, but {rule.path} {difference}")
         found.append(f"{rule.path} is {seen}")
     return ready(f"exists, and {', '.join(found)}")
 
@@ -83,7 +81,7 @@ def compare_keys(thing: Json, keys: tuple[str, ...]) -> Verdict:
     known = {*part(thing, "data"), *part(thing, "binaryData")}
     missing = [key for key in keys if key not in known]
     if missing:
-        return Verdict("missing-object", f"exists, but has no key {printable(missing[0], 100)}")
+        return Verdict(Cause.MISSING_OBJECT, f"exists, but has no key {printable(missing[0], 100)}")
     return ready(
         f"has the key{'s' * (len(keys) > 1)} {printable(', '.join(keys), MAX_REASON_LENGTH)}"
     )

@@ -6,14 +6,11 @@ count after their deletion. Other pods do not, because their controller may no l
 
 from __future__ import annotations
 
-from ...kubernetes.objects import parts, text
+from collections.abc import Container, Iterator
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Container, Iterator
-
-    from ...kubernetes.objects import Json
-    from ...model import Verdict
+from service_precheck.core.causes import Cause
+from service_precheck.core.verdict import Verdict
+from service_precheck.kubernetes.objects import Json, parts, text
 
 _INDEX = "batch.kubernetes.io/job-completion-index"
 # If a target has this many records, no further results outlast their objects.
@@ -58,7 +55,7 @@ class History:
     def note_job(self, name: str, job: Json, verdict: Verdict) -> None:
         """Record the current state of a job."""
         one = self._records[name] = Record(name, job)
-        if verdict.cause == "failed":
+        if verdict.cause == Cause.FAILED:
             times = (
                 text(each, "lastTransitionTime") for each in parts(job, "status", "conditions")
             )

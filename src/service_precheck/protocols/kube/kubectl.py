@@ -8,10 +8,11 @@ from __future__ import annotations
 import re
 import shlex
 
-from ...kubernetes.kinds import built_in
-from ...kubernetes.known_kinds import group_of
-from ...net.json_rules import Rule
-from ...targets import quoted
+from service_precheck.kubernetes.kinds import built_in
+from service_precheck.kubernetes.known_kinds import group_of
+from service_precheck.net.json_rules import Rule
+from service_precheck.targets.target import quoted
+
 from .mistakes import full_kind
 
 # The options of kubectl that a target can express, and their short forms.

@@ -5,11 +5,12 @@ The gate loads this module only when a target is wrong.
 
 from __future__ import annotations
 
-from ...errors import closest, suggestion
-from ...kubernetes import kinds
-from ...kubernetes.known_kinds import group_of
-from ...model import printable
-from ...targets import Target
+from service_precheck.core.errors import closest, suggestion
+from service_precheck.core.secrets import printable
+from service_precheck.kubernetes import kinds
+from service_precheck.kubernetes.known_kinds import group_of
+from service_precheck.targets.target import Target
+
 from .options import is_kind, is_word
 
 _FORM = "kube://[NAMESPACE/]KIND"

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from ...kubernetes import kinds
-from ...kubernetes.kinds import Kind, Query, built_in
-from ...kubernetes.locate import own_namespace
-from ...kubernetes.rules import has_rule
-from ...kubernetes.selector import check_selector
-from ...model import Frozen
-from ...targets import FLAG, JSON, NUMBER, PATH, TEXT, Option, Target, choice, values
-from ...targets.values import Wrong
+from service_precheck.core.frozen import Frozen
+from service_precheck.kubernetes import kinds
+from service_precheck.kubernetes.kinds import Kind, Query, built_in
+from service_precheck.kubernetes.locate import own_namespace
+from service_precheck.kubernetes.rules import has_rule
+from service_precheck.kubernetes.selector import check_selector
+from service_precheck.targets import values
+from service_precheck.targets.target import Option, Target
+from service_precheck.targets.values import FLAG, JSON, NUMBER, PATH, TEXT, Wrong, choice
+
 from .fields import read_condition, read_path
 
 

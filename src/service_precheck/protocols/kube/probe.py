@@ -12,26 +12,27 @@ list: the command `precheck check`, and a gate that has no thread left for a wat
 
 from __future__ import annotations
 
-from ... import net
-from ...errors import NotReady, blocked
-from ...kubernetes.client import Client, Gone
-from ...kubernetes.discovery import forget, kind_of, missing_kind
-from ...kubernetes.kinds import is_always_served
-from ...kubernetes.locate import locate
-from ...kubernetes.objects import part, text
-from ...model import Verdict, printable, seconds
-from ...targets import Scheme, Target
+import os
+from collections.abc import Iterator
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.text import seconds
+from service_precheck.core.verdict import Verdict
+from service_precheck.kubernetes.access import Access
+from service_precheck.kubernetes.client import Client, Gone
+from service_precheck.kubernetes.discovery import forget, kind_of, missing_kind
+from service_precheck.kubernetes.kinds import Query, is_always_served
+from service_precheck.kubernetes.locate import locate
+from service_precheck.kubernetes.objects import part, text
+from service_precheck.net.stream import Attempt
+from service_precheck.system import clock
+from service_precheck.targets.target import Scheme, Target
+
 from .history import History
 from .options import NODE_NAME_HINT, OPTIONS, Spec, check
 from .view import View
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from ...kubernetes.access import Access
-    from ...kubernetes.kinds import Query
-    from ...net.stream import Attempt
 
 # The shortest time between the starts of two watches, in seconds. A server may end each watch immediately.
 LEAST = 1.0
@@ -45,7 +46,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             objects.list(client)
         except Gone as error:
             raise blocked(
-                "overloaded", f"the list of {objects.what} expired before it was complete"
+                Cause.OVERLOADED, f"the list of {objects.what} expired before it was complete"
             ) from error
         except NotReady as error:
             raise objects.explain(error) from error
@@ -59,8 +60,8 @@ def watch(target: Target, attempt: Attempt) -> Iterator[Verdict]:
         began = float("-inf")
         while True:
             try:
-                net.sleep(max(0.0, began + LEAST - net.monotonic()))
-                began = net.monotonic()
+                clock.sleep(max(0.0, began + LEAST - clock.monotonic()))
+                began = clock.monotonic()
                 attempt.restart()
                 with Client(access, attempt) as client:
                     if not objects.version:
@@ -69,7 +70,7 @@ def watch(target: Target, attempt: Attempt) -> Iterator[Verdict]:
                     version = objects.version
                     for _ in objects.watch(client):
                         yield from objects.news()
-                    if objects.version == version and net.monotonic() - began < LEAST:
+                    if objects.version == version and clock.monotonic() - began < LEAST:
                         # The watch ended before it sent anything, and the next one might do the same. So
                         # list the objects again.
                         objects.version = ""
@@ -101,7 +102,7 @@ class _Objects:
         self._history = History(attempt.memory)
         self._query: Query | None = None
         self._view: View | None = None
-        self._last_contact = net.monotonic()
+        self._last_contact = clock.monotonic()
         self._last_news: Verdict | None = None
         self.version = ""
 
@@ -129,22 +130,23 @@ class _Objects:
         try:
             self.version = client.list(query, view.take)
         except NotReady as error:
-            if error.verdict.cause != "missing-object":
+            if error.verdict.cause != Cause.MISSING_OBJECT:
                 raise
             raise self._not_served(query, client, error) from error
         view.drop_replaced()
-        self._last_contact = net.monotonic()
+        self._last_contact = clock.monotonic()
 
     def watch(self, client: Client) -> Iterator[None]:
         """Apply the changes that the server reports, one after the other, until it ends the watch."""
         query, view = self._prepare(client)
         for event in client.watch(query, self.version):
-            self._last_contact = net.monotonic()
+            self._last_contact = clock.monotonic()
             thing = part(event, "object")
             kind = event.get("type")
             if kind not in ("ADDED", "MODIFIED", "DELETED", "BOOKMARK"):
                 raise blocked(
-                    "protocol", f"the API server sent an unknown event {printable(str(kind), 60)!r}"
+                    Cause.PROTOCOL,
+                    f"the API server sent an unknown event {printable(str(kind), 60)!r}",
                 )
             if kind != "BOOKMARK":
                 view.take(thing, gone=kind == "DELETED")
@@ -161,7 +163,7 @@ class _Objects:
             kind = kind_of(spec.kind, client)
             if spec.namespace and not kind.namespaced:
                 hint = f"remove {spec.namespace}/ from the target"
-                raise blocked("unsupported", f"a {kind.name} has no namespace", hint)
+                raise blocked(Cause.UNSUPPORTED, f"a {kind.name} has no namespace", hint)
             self._query = spec.query(kind, self._namespace, _node() if spec.same_node else "")
             self._view = View(spec, kind, self._query, self._history)
         return self._query, self._view
@@ -173,7 +175,7 @@ class _Objects:
             # Every API server has this kind. So this is not an API server, and its reply proves nothing
             # about the object.
             hint = "check the path of the server in the kubeconfig file"
-            return NotReady(error.verdict.replace(cause="unexpected-status", hint=hint))
+            return NotReady(error.verdict.replace(cause=Cause.UNEXPECTED_STATUS, hint=hint))
         forget(self._spec.kind, client)
         return missing_kind(f"{kind.name}.{kind.group}")
 
@@ -184,14 +186,14 @@ class _Objects:
         known state of the objects.
         """
         verdict = error.verdict
-        if verdict.cause == "forbidden":
+        if verdict.cause == Cause.FORBIDDEN:
             return NotReady(verdict.replace(hint=self._grant(verdict.seen)))
-        if verdict.cause == "missing-object":
+        if verdict.cause == Cause.MISSING_OBJECT:
             # Only a list proves that an object is gone. It may exist under another spelling of its kind.
             return NotReady(verdict.replace(inconclusive=True))
-        if verdict.cause in ("local", "unsupported"):
+        if verdict.cause in (Cause.LOCAL, Cause.UNSUPPORTED):
             return error
-        ago = seconds(net.monotonic() - self._last_contact)
+        ago = seconds(clock.monotonic() - self._last_contact)
         if self._last_news is not None:
             known = f"last known state, {ago} ago: {self._last_news.seen}"
         else:
@@ -207,7 +209,7 @@ class _Objects:
 
         `refusal` is the server's message, which contains the name of the user.
         """
-        from ...kubernetes import rights
+        from service_precheck.kubernetes import rights
 
         if self._query is None:
             return ""
@@ -223,9 +225,9 @@ def _translate(text: str) -> str:
 
 def _node() -> str:
     """Return the name of this pod's node."""
-    name = net.environment().get("NODE_NAME", "")
+    name = os.environ.get("NODE_NAME", "")
     if not name:
-        raise blocked("local", "the environment variable NODE_NAME is not set", NODE_NAME_HINT)
+        raise blocked(Cause.LOCAL, "the environment variable NODE_NAME is not set", NODE_NAME_HINT)
     return name
 
 
@@ -241,18 +243,18 @@ SCHEMES = (
         cost="one request for a list, then one watch that stays open",
         logins=("service account token", "client certificate", "token", "exec plugin"),
         causes=(
-            "missing-object",
-            "not-ready",
-            "too-few",
-            "failed",
-            "forbidden",
-            "auth-required",
-            "auth-refused",
-            "overloaded",
-            "unexpected-status",
-            "unsupported",
+            Cause.MISSING_OBJECT,
+            Cause.NOT_READY,
+            Cause.TOO_FEW,
+            Cause.FAILED,
+            Cause.FORBIDDEN,
+            Cause.AUTH_REQUIRED,
+            Cause.AUTH_REFUSED,
+            Cause.OVERLOADED,
+            Cause.UNEXPECTED_STATUS,
+            Cause.UNSUPPORTED,
         ),
-        gone=("missing-object",),
+        gone=(Cause.MISSING_OBJECT,),
         # Without it, the probe may check something other than the object, such as the endpoints of a service.
         not_implies="exists",
         options=OPTIONS,

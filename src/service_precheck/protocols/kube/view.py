@@ -5,20 +5,19 @@ To save memory, this module keeps only the verdict on each object, not the objec
 
 from __future__ import annotations
 
-from ... import net
-from ...kubernetes.locate import own_namespace
-from ...kubernetes.objects import part, parts, text
-from ...kubernetes.rules import is_past_deadline, judge
-from ...model import Verdict, printable, ready
-from .fields import compare_fields, compare_keys
-from .options import ABSENT, ENDPOINTS, EXISTS, FIELDS, KEYS, RULES
+import os
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...kubernetes.kinds import Kind, Query
-    from ...kubernetes.objects import Json
-    from .history import History
-    from .options import Spec
+from service_precheck.core.causes import Cause
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.kubernetes.kinds import Kind, Query
+from service_precheck.kubernetes.locate import own_namespace
+from service_precheck.kubernetes.objects import Json, part, parts, text
+from service_precheck.kubernetes.rules import is_past_deadline, judge
+
+from .fields import compare_fields, compare_keys
+from .history import History
+from .options import ABSENT, ENDPOINTS, EXISTS, FIELDS, KEYS, RULES, Spec
 
 # Somebody may have deleted a missing job while it ran, or Kubernetes may have deleted it after its time to live.
 _MISSING_JOB = (
@@ -104,7 +103,7 @@ class View:
         elif ends and self._spec.exists:
             self._seen[name] = ready("exists, but is being deleted")
         elif ends:
-            self._seen[name] = Verdict("not-ready", "is being deleted")
+            self._seen[name] = Verdict(Cause.NOT_READY, "is being deleted")
         else:
             self._seen[name] = verdict = self._judge(thing)
             kind = self._query.kind.name if self._judged_by == RULES else ""
@@ -120,7 +119,7 @@ class View:
 
     def _judge(self, thing: Json) -> Verdict:
         if self._judged_by == ABSENT:
-            return Verdict("not-ready", "still exists")
+            return Verdict(Cause.NOT_READY, "still exists")
         if self._judged_by == EXISTS:
             return ready("exists")
         if self._judged_by in (FIELDS, KEYS):
@@ -130,7 +129,7 @@ class View:
             return compare_fields(thing, self._spec.conditions, self._spec.paths, hidden=hidden)
         verdict = judge(self._query.kind, thing)
         if self._spec.failed == "fail" and is_past_deadline(thing):
-            return verdict.replace(cause="failed", final=True)
+            return verdict.replace(cause=Cause.FAILED, final=True)
         if verdict.final and not verdict.ready:
             if self._spec.failed == "wait":
                 return verdict.replace(final=False)
@@ -160,11 +159,11 @@ class View:
             return ready(f"there {self._are} no {self.what}")
         if not seen and self._ending:
             return Verdict(
-                "not-ready", f"the last {self.what} are being deleted", inconclusive=True
+                Cause.NOT_READY, f"the last {self.what} are being deleted", inconclusive=True
             )
         if not seen:
             hint = _MISSING_JOB if self._kind.name == "job" else ""
-            return Verdict("missing-object", f"there {self._are} no {self.what} yet", hint)
+            return Verdict(Cause.MISSING_OBJECT, f"there {self._are} no {self.what} yet", hint)
         if self._spec.name and not self._spec.same_node:
             one = next(iter(seen.values()))
             return one.replace(seen=f"{self.what} {one.seen}")
@@ -197,14 +196,14 @@ class View:
         summary = "; ".join((f"{counted}{needed}", *reasons))
         if (own := self._own_pod()) and own in bad:
             hint = f"{own} is the gate's own pod, so exclude it by its labels"
-            return Verdict("too-few", summary, hint)
+            return Verdict(Cause.TOO_FEW, summary, hint)
         hint = next((verdict.hint for verdict in bad.values() if verdict.urgent), "")
-        return Verdict("too-few", summary, hint, urgent=bool(hint))
+        return Verdict(Cause.TOO_FEW, summary, hint, urgent=bool(hint))
 
     def _own_pod(self) -> str:
         """Return the name of the gate's own pod if the target may select it, else ""."""
         # In a pod, the host's name is the name of the pod.
-        own = net.environment().get("HOSTNAME", "")
+        own = os.environ.get("HOSTNAME", "")
         if self._query.kind.name != "pod" or not own:
             return ""
         namespace = own_namespace()
@@ -223,13 +222,13 @@ class View:
                 "check that the service exists and that its selector matches pods; "
                 "an ExternalName service has no endpoints, so wait for its HOST:PORT"
             )
-            return Verdict("missing-object", f"{self.what} has no endpoints", hint)
+            return Verdict(Cause.MISSING_OBJECT, f"{self.what} has no endpoints", hint)
         count = len(frozenset().union(*slices))
         seen = f"{self.what} has {count} ready endpoint{'s' * (count != 1)}"
         least = self._spec.least or 1
         if count >= least:
             return ready(seen)
-        return Verdict("too-few", f"{seen}, but needs {least}")
+        return Verdict(Cause.TOO_FEW, f"{seen}, but needs {least}")
 
 
 def _ready_endpoints(thing: Json) -> frozenset[str]:

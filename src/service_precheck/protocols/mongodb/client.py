@@ -6,15 +6,14 @@ OP_MSG, which all servers since MongoDB 3.6 support.
 
 from __future__ import annotations
 
-from ...errors import blocked
-from ...model import printable
+from collections.abc import Mapping
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.core.secrets import printable
+from service_precheck.net.stream import Stream
+
 from . import bson
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Mapping
-
-    from ...net.stream import Stream
 
 # The most bytes that a reply may have. The replies to the probe's commands have a few KiB at most.
 MOST = 65_536
@@ -80,7 +79,7 @@ class Client:
         start = self.stream.read_exactly(4, "a reply")
         length = int.from_bytes(start, "little")
         if not _LEAST <= length <= MOST:
-            from ...net import unexpected
+            from service_precheck.net import unexpected
 
             raise unexpected.explain(self.stream, start, "MongoDB", "add #tls")
         rest = self.stream.read_exactly(length - 4, "the whole reply")
@@ -89,9 +88,9 @@ class Client:
         )
         if opcode != _OP_MSG or request != _REQUEST or rest[16]:
             seen = f"{self.peer} sent a message that is not a MongoDB reply (OP_MSG)"
-            raise blocked("protocol", seen)
+            raise blocked(Cause.PROTOCOL, seen)
         try:
             return bson.decode(rest[17 : len(rest) - 4 if flags & _CHECKSUM else len(rest)])
         except ValueError as error:
             seen = f"{self.peer} sent a reply that is not valid BSON: {error}"
-            raise blocked("protocol", seen) from error
+            raise blocked(Cause.PROTOCOL, seen) from error

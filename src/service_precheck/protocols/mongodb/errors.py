@@ -6,32 +6,31 @@ occurs.
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import printable
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import ServerError
+from .client import ServerError
 
 _BAD_VALUE, _UNAUTHORIZED = 2, 13
 _CAUSES = {
-    1: "not-ready",
-    11: "auth-refused",
-    18: "auth-refused",
+    1: Cause.NOT_READY,
+    11: Cause.AUTH_REFUSED,
+    18: Cause.AUTH_REFUSED,
     # MongoDB Atlas uses this code for a refused login.
-    8000: "auth-refused",
-    334: "unsupported",
+    8000: Cause.AUTH_REFUSED,
+    334: Cause.UNSUPPORTED,
     # The server requires an API version (requireApiVersion).
-    498870: "unsupported",
-    91: "not-ready",
-    94: "not-ready",
-    11600: "not-ready",
-    11602: "starting",
-    13436: "starting",
-    189: "no-leader",
-    10107: "no-leader",
-    13435: "no-leader",
-    462: "overloaded",
+    498870: Cause.UNSUPPORTED,
+    91: Cause.NOT_READY,
+    94: Cause.NOT_READY,
+    11600: Cause.NOT_READY,
+    11602: Cause.STARTING,
+    13436: Cause.STARTING,
+    189: Cause.NO_LEADER,
+    10107: Cause.NO_LEADER,
+    13435: Cause.NO_LEADER,
+    462: Cause.OVERLOADED,
 }
 
 
@@ -44,12 +43,12 @@ def explain(error: ServerError, peer: str, source: str) -> NotReady:
     if error.command in ("hello", "isMaster"):
         source = ""
     if error.code == _UNAUTHORIZED:
-        cause = "forbidden" if source else "auth-required"
+        cause = Cause.FORBIDDEN if source else Cause.AUTH_REQUIRED
     elif error.code == _BAD_VALUE and source:
-        cause = "unsupported"
+        cause = Cause.UNSUPPORTED
     else:
-        cause = _CAUSES.get(error.code, "protocol")
-    if cause != "auth-refused":
+        cause = _CAUSES.get(error.code, Cause.PROTOCOL)
+    if cause != Cause.AUTH_REFUSED:
         return blocked(cause, f"{peer} answered {error.command} with {error}")
     hint = ""
     # $external stands for LDAP. Its users cannot be in another database.

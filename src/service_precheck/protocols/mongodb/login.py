@@ -7,16 +7,14 @@ PLAIN (RFC 4616) is for LDAP, and requires TLS. Each login costs the server abou
 
 from __future__ import annotations
 
-from ...errors import blocked
-from ...model import keep_secret, printable
-from ...net import digests
-from .options import MECHANISMS
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.core.secrets import keep_secret, printable
+from service_precheck.net import digests
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import Client
-    from .member import Member
-    from .options import Spec
+from .client import Client
+from .member import Member
+from .options import MECHANISMS, Spec
 
 # Some servers do not skip the empty exchange at the end of a login, and so send one more reply.
 _MOST_STEPS = 3
@@ -32,7 +30,7 @@ def log_in(client: Client, spec: Spec, password: str, member: Member) -> str:
         payload = keep_secret(f"\0{spec.user}\0{password}").encode()
         _finish(client, spec, _start(client, spec, mechanism, payload))
         return mechanism
-    from ...net.scram import Scram
+    from service_precheck.net.scram import Scram
 
     if mechanism == "SCRAM-SHA-1":
         password = keep_secret(digests.md5(f"{spec.user}:mongo:{password}".encode()).hex())
@@ -47,7 +45,7 @@ def log_in(client: Client, spec: Spec, password: str, member: Member) -> str:
 
 
 def _prepared(password: str) -> str:
-    from ...net.saslprep import prepared
+    from service_precheck.net.saslprep import prepared
 
     try:
         return keep_secret(prepared(password))
@@ -69,7 +67,7 @@ def _choose_mechanism(member: Member) -> str:
     seen = f"{member.peer} offers this user no login with SCRAM"
     if member.mechanisms:
         seen += f", only with {printable(', '.join(member.mechanisms), 100)}"
-    raise blocked("unsupported", seen, f"allow {MECHANISMS[0]} for this user")
+    raise blocked(Cause.UNSUPPORTED, seen, f"allow {MECHANISMS[0]} for this user")
 
 
 def _start(client: Client, spec: Spec, mechanism: str, payload: bytes) -> dict[str, object]:
@@ -87,7 +85,7 @@ def _continue(
 ) -> dict[str, object]:
     number = reply.get("conversationId")
     if not isinstance(number, int):
-        raise blocked("protocol", f"{client.peer} sent no conversationId in the login")
+        raise blocked(Cause.PROTOCOL, f"{client.peer} sent no conversationId in the login")
     command = {"saslContinue": 1, "conversationId": number, "payload": payload}
     return client.run(command, spec.source)
 
@@ -97,7 +95,7 @@ def _finish(client: Client, spec: Spec, reply: dict[str, object]) -> None:
         if reply.get("done") is True:
             return
         reply = _continue(client, spec, reply, b"")
-    raise blocked("protocol", f"{client.peer} does not finish the login")
+    raise blocked(Cause.PROTOCOL, f"{client.peer} does not finish the login")
 
 
 def _payload(reply: dict[str, object]) -> bytes:

@@ -6,12 +6,11 @@ specifications for MongoDB drivers.
 
 from __future__ import annotations
 
-from ...model import Frozen, printable
-from ...net import is_address, read_port
+from collections.abc import Mapping, Sequence
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.secrets import printable
+from service_precheck.net.addresses import is_address, read_port
 
 PORT = 27017
 # The most members that a replica set can have.

@@ -5,10 +5,15 @@ The error has one cause, and describes the state of each server.
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import Verdict, printable
-from ...net import host_port
-from ...targets import NOBODY
+from collections.abc import Sequence
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict
+from service_precheck.net.addresses import host_port
+from service_precheck.targets.target import NOBODY
+
 from .member import (
     ARBITER,
     HIDDEN,
@@ -21,14 +26,9 @@ from .member import (
     Member,
     serving,
 )
+from .options import Spec
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from .options import Spec
-
-    Failure = tuple[HostPort, NotReady]
+Failure = tuple[HostPort, NotReady]
 
 _MOST_SHOWN = 4
 _NOT_LISTED = (
@@ -39,19 +39,19 @@ _NO_TLS = "add #tls if the server requires TLS; if this is a proxy, check the se
 _NO_CERTIFICATE = "if the server requires a client certificate, set one that it trusts with #cert="
 # If servers have different causes, the error has the one that comes first in this list. Failed connections
 # usually come last, because a member's own report explains more.
-_RANKS = ("no-leader", "starting", "not-ready", "read-only")
+_RANKS = (Cause.NO_LEADER, Cause.STARTING, Cause.NOT_READY, Cause.READ_ONLY)
 _FIRST, _LATER, _LAST = -1, len(_RANKS), len(_RANKS) + 1
 _CONNECTING = (
-    "name-not-found",
-    "no-addresses",
-    "resolver-failure",
-    "resolver-timeout",
-    "refused",
-    "mesh",
-    "unreachable",
-    "connect-timeout",
-    "closed-early",
-    "no-reply",
+    Cause.NAME_NOT_FOUND,
+    Cause.NO_ADDRESSES,
+    Cause.RESOLVER_FAILURE,
+    Cause.RESOLVER_TIMEOUT,
+    Cause.REFUSED,
+    Cause.MESH,
+    Cause.UNREACHABLE,
+    Cause.CONNECT_TIMEOUT,
+    Cause.CLOSED_EARLY,
+    Cause.NO_REPLY,
 )
 
 # The rank of an obstacle, its cause, a description of it, and a hint.
@@ -78,11 +78,11 @@ def too_few(spec: Spec, members: Sequence[Member], failures: Sequence[Failure]) 
     seen = [f"{printable(host_port(*member.address))} is {member}" for member in members]
     seen += [error.verdict.seen for _, error in failures]
     count = f"{len(serving(members, spec.uses_discovery))} of {spec.min_members}"
-    return blocked("too-few", f"{count} members serve clients: {'; '.join(seen[:8])}")
+    return blocked(Cause.TOO_FEW, f"{count} members serve clients: {'; '.join(seen[:8])}")
 
 
 def _unsuitable(member: Member, spec: Spec) -> _Obstacle:
-    cause, detail, hint = "not-ready", "", ""
+    cause, detail, hint = Cause.NOT_READY, "", ""
     if member.kind == UNCONFIGURED:
         detail = f": {member.info}" if member.info else ""
         hint = (
@@ -90,7 +90,7 @@ def _unsuitable(member: Member, spec: Spec) -> _Obstacle:
             "otherwise, check that rs.conf() on the primary has this member's current name"
         )
     elif member.kind == STARTING:
-        cause = "starting"
+        cause = Cause.STARTING
     elif member.kind == ARBITER:
         detail = " and has no data"
     elif member.kind == HIDDEN:
@@ -101,7 +101,7 @@ def _unsuitable(member: Member, spec: Spec) -> _Obstacle:
     elif spec.role == SECONDARY and member.kind != SECONDARY:
         detail = ", not a secondary"
     elif spec.role == PRIMARY and member.kind == SECONDARY and not member.primary:
-        cause, detail = "no-leader", ", which has no primary"
+        cause, detail = Cause.NO_LEADER, ", which has no primary"
     elif spec.role == PRIMARY and member.kind == SECONDARY and member.primary:
         cause, detail = "read-only", f", whose primary is {printable(host_port(*member.primary))}"
     elif spec.role == PRIMARY and not member.writable:
@@ -127,6 +127,6 @@ def _failed(address: HostPort, error: NotReady, members: Sequence[Member], spec:
         role = "its primary" if is_primary else "a member"
         seen = f"{lister.set_name} lists {printable(host_port(*address))} as {role}, but {seen}"
         hint = hint if address in spec.hosts else _OUT_OF_REACH
-    elif verdict.cause == "closed-early":
+    elif verdict.cause == Cause.CLOSED_EARLY:
         hint = (hint or _NO_CERTIFICATE) if spec.tls else _NO_TLS
     return rank, str(verdict.cause), seen, hint

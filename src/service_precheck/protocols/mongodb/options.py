@@ -7,8 +7,12 @@ connect, such as `w`.
 
 from __future__ import annotations
 
-from ...model import Frozen, percent_decoded
-from ...targets import FLAG, NUMBER, PATH, TEXT, Option, Target, choice, second_query, security
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.text import percent_decoded
+from service_precheck.targets import security
+from service_precheck.targets.target import Option, Target, second_query
+from service_precheck.targets.values import FLAG, NUMBER, PATH, TEXT, choice
+
 from .member import MOST_MEMBERS, PRIMARY, SECONDARY, HostPort, comparable
 
 # The parameters that the gate uses. Drivers ignore the case of their names, and so does the gate.

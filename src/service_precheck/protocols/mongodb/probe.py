@@ -12,11 +12,14 @@ the probe reached it by its name in that configuration.
 
 from __future__ import annotations
 
-from ... import net
-from ...errors import NotReady
-from ...model import Verdict, ready
-from ...targets import NOBODY, Scheme, Target
-from ...targets.security import NO_LOGIN, connect, try_tls_files
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net.stream import Attempt
+from service_precheck.system import clock
+from service_precheck.targets.security import NO_LOGIN, connect, try_tls_files
+from service_precheck.targets.target import NOBODY, Scheme, Target
+
 from .client import Client, ServerError
 from .member import (
     PORT,
@@ -31,10 +34,6 @@ from .member import (
 )
 from .options import OPTIONS, QUERY, Spec, check
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.stream import Attempt
-
 # If the target already seems ready, wait at most this many seconds for each remaining host. Such a host
 # could still belong to another replica set.
 PATIENCE = 0.25
@@ -42,7 +41,7 @@ PATIENCE = 0.25
 MOST_SERVERS = 100
 # Every other member would report these causes, too, so the probe does not try the others. In particular, it
 # must not repeat a refused login on each member.
-_FINAL = ("auth-refused", "unsupported", "missing-object")
+_FINAL = (Cause.AUTH_REFUSED, Cause.UNSUPPORTED, Cause.MISSING_OBJECT)
 _COMMAND_NOT_FOUND = 59
 
 
@@ -71,7 +70,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
                 break
         share = attempt.share(len(waiting))
         if is_proven:
-            share.deadline = min(share.deadline, net.monotonic() + PATIENCE)
+            share.deadline = min(share.deadline, clock.monotonic() + PATIENCE)
         address, *waiting = waiting
         tried.add(address)
         where = () if target.text("unix-socket") else address
@@ -118,7 +117,7 @@ def _hello(client: Client, address: HostPort, spec: Spec) -> Member:
     if spec.set_name not in ("", member.set_name) and member.kind != UNCONFIGURED:
         seen = f"{member.peer} is {member}, not a member of {spec.set_name}"
         # The other hosts may be members of the set.
-        raise NotReady(Verdict("missing-object", seen, inconclusive=True))
+        raise NotReady(Verdict(Cause.MISSING_OBJECT, seen, inconclusive=True))
     return member
 
 
@@ -148,7 +147,8 @@ def _prove(target: Target, spec: Spec, client: Client, member: Member) -> str:
         role, "answers commands"
     )
     if spec.user:
-        from ...targets import credentials
+        from service_precheck.targets import credentials
+
         from .login import log_in
 
         mechanism = log_in(client, spec, credentials.password(target), member)
@@ -200,19 +200,19 @@ SCHEMES = (
         cost="a connection to each member that the probe needs, and a login on one of them",
         logins=("SCRAM-SHA-256", "SCRAM-SHA-1", "PLAIN (with TLS)"),
         causes=(
-            "missing-object",
-            "not-ready",
-            "starting",
-            "no-leader",
-            "read-only",
-            "too-few",
-            "auth-required",
-            "auth-refused",
-            "forbidden",
-            "unsupported",
-            "overloaded",
+            Cause.MISSING_OBJECT,
+            Cause.NOT_READY,
+            Cause.STARTING,
+            Cause.NO_LEADER,
+            Cause.READ_ONLY,
+            Cause.TOO_FEW,
+            Cause.AUTH_REQUIRED,
+            Cause.AUTH_REFUSED,
+            Cause.FORBIDDEN,
+            Cause.UNSUPPORTED,
+            Cause.OVERLOADED,
         ),
-        gone=(*NOBODY, "missing-object"),
+        gone=(*NOBODY, Cause.MISSING_OBJECT),
         query=QUERY,
         options=OPTIONS,
         port=PORT,

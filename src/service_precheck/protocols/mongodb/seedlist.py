@@ -6,16 +6,14 @@ a TXT record contains parameters for the connection string.
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import Verdict
-from ...net.dns import message
-from ...net.dns.plan import plan
-from ...targets import Target
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.dns.config import Config
-    from ...net.stream import Attempt
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.verdict import Verdict
+from service_precheck.net.dns import message
+from service_precheck.net.dns.config import Config
+from service_precheck.net.dns.plan import plan
+from service_precheck.net.stream import Attempt
+from service_precheck.targets.target import Target
 
 # A TXT record may set only these parameters.
 _IN_TXT = ("authsource", "replicaset", "loadbalanced")
@@ -29,7 +27,7 @@ def refuse_ambiguous(host: str, config: Config) -> None:
     for candidate in plan(host, config):
         if candidate.service:
             raise blocked(
-                "ambiguous-name",
+                Cause.AMBIGUOUS_NAME,
                 f"{host} could be a Service, but the gate would look for its SRV record outside the cluster",
                 f"write {candidate.service}.{config.zone} for the one in the cluster, "
                 f"or {host}. with a final dot for the one outside",
@@ -50,7 +48,7 @@ def resolved(target: Target, attempt: Attempt) -> Target:
             since=attempt.since,
         ).values
     except NotReady as error:
-        if error.verdict.cause != "name-not-found" or not name.lower().endswith(".svc"):
+        if error.verdict.cause != Cause.NAME_NOT_FOUND or not name.lower().endswith(".svc"):
             raise
         full = f"{name}.{config.zone or 'cluster.local'}"
         hint = f"mongodb+srv:// does not use the search list; write the full name, such as {full}"
@@ -89,7 +87,7 @@ def _parameters(name: str, attempt: Attempt) -> str:
             name, (message.TXT,), attempt.deadline, absolute=True, since=attempt.since
         )
     except NotReady as error:
-        if error.verdict.cause in ("name-not-found", "no-addresses"):
+        if error.verdict.cause in (Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES):
             return ""
         raise
     text = found.values[0]
@@ -103,4 +101,4 @@ def _parameters(name: str, attempt: Attempt) -> str:
 
 def _invalid(seen: str, hint: str) -> NotReady:
     """Return the exception for a record that drivers refuse. It does not prove that the servers are gone."""
-    return NotReady(Verdict("missing-object", seen, hint, inconclusive=True))
+    return NotReady(Verdict(Cause.MISSING_OBJECT, seen, hint, inconclusive=True))

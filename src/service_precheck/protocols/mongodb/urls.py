@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from ...targets import Wrong
-from ...targets.drivers import Address, pairs, split
+from service_precheck.targets.drivers import Address, pairs, split
+from service_precheck.targets.values import Wrong
 
 
 def read(_scheme: str, _driver: str, url: str) -> Address:

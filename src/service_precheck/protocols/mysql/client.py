@@ -8,15 +8,16 @@ comes the payload. Numbers are little-endian.
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import Frozen, printable
+from typing import TYPE_CHECKING, Self
 
-TYPE_CHECKING = False
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.secrets import printable
+from service_precheck.net.stream import Stream
+
 if TYPE_CHECKING:
-    from typing import Self
-
-    from ...net.stream import Stream
-    from ...net.tls import Session, Settings, TlsClient
+    from service_precheck.net.tls import Session, Settings, TlsClient
 
 # Capability flags.
 LONG_PASSWORD = 0x1
@@ -192,7 +193,7 @@ class Client:
         size = self._read_header()
         if size > limit:
             raise blocked(
-                "protocol", f"{self.peer} sent a packet of {size} bytes, which is too long"
+                Cause.PROTOCOL, f"{self.peer} sent a packet of {size} bytes, which is too long"
             )
         return self._read_payload(size)
 
@@ -341,7 +342,7 @@ class Client:
             raise self._invalid("an incomplete greeting") from error
         if not capabilities & PROTOCOL_41 or not capabilities & SECURE_CONNECTION:
             seen = f"{self.peer} only speaks the protocol from before MySQL 4.1"
-            raise blocked("unsupported", seen)
+            raise blocked(Cause.UNSUPPORTED, seen)
         return Greeting(version, capabilities, nonce, fields.until_nul().decode("ascii", "replace"))
 
     def _server_error(self, payload: bytes) -> ServerError:
@@ -358,7 +359,7 @@ class Client:
 
         `_read_header` took these bytes for the header of a packet that has `size` bytes.
         """
-        from ...net import unexpected
+        from service_precheck.net import unexpected
 
         first = size.to_bytes(3, "little") + bytes((self._sequence - 1 & 0xFF,))
         return unexpected.explain(self._stream, first, "MySQL")
@@ -366,7 +367,7 @@ class Client:
     def _invalid(self, what: str) -> NotReady:
         """Return the error for a message that breaks the protocol."""
         return blocked(
-            "protocol", f"{self.peer} sent {what}, which is not valid in MySQL's protocol"
+            Cause.PROTOCOL, f"{self.peer} sent {what}, which is not valid in MySQL's protocol"
         )
 
 

@@ -5,34 +5,33 @@ See "Server Error Message Reference" in MySQL's documentation, and "Error Codes"
 
 from __future__ import annotations
 
-from ...errors import NotReady
-from ...model import Verdict
-from ...targets.security import USER_ALONE
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady
+from service_precheck.core.verdict import Verdict
+from service_precheck.targets.security import USER_ALONE
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import ServerError
+from .client import ServerError
 
-REFUSED = "auth-refused"
+REFUSED = Cause.AUTH_REFUSED
 NEEDS_TLS = 3159
 # MySQL picks a login method at random for an unknown user. In version 8.4, this can be one that is turned off.
 PLUGIN_NOT_LOADED = 1524
 _CAUSES = {
     # The server has run out of connections, threads or memory, or the account has reached a limit.
-    1037: "overloaded",
-    1038: "overloaded",
-    1040: "overloaded",
-    1041: "overloaded",
-    1135: "overloaded",
-    1203: "overloaded",
-    1226: "overloaded",
+    1037: Cause.OVERLOADED,
+    1038: Cause.OVERLOADED,
+    1040: Cause.OVERLOADED,
+    1041: Cause.OVERLOADED,
+    1135: Cause.OVERLOADED,
+    1203: Cause.OVERLOADED,
+    1226: Cause.OVERLOADED,
     # The server rejects the client's address, or a connection without TLS.
-    1129: "forbidden",
-    1130: "forbidden",
-    NEEDS_TLS: "forbidden",
+    1129: Cause.FORBIDDEN,
+    1130: Cause.FORBIDDEN,
+    NEEDS_TLS: Cause.FORBIDDEN,
     # The server refuses the login, for example because the password has expired or the account is locked.
     1045: REFUSED,
-    1251: "unsupported",
+    1251: Cause.UNSUPPORTED,
     1698: REFUSED,
     1820: REFUSED,
     1862: REFUSED,
@@ -41,58 +40,58 @@ _CAUSES = {
     4150: REFUSED,
     4151: REFUSED,
     # The user lacks a privilege for a database, a table, a column or a command.
-    1044: "forbidden",
-    1142: "forbidden",
-    1143: "forbidden",
-    1227: "forbidden",
-    1370: "forbidden",
+    1044: Cause.FORBIDDEN,
+    1142: Cause.FORBIDDEN,
+    1143: Cause.FORBIDDEN,
+    1227: Cause.FORBIDDEN,
+    1370: Cause.FORBIDDEN,
     # A database, table, column, function or sequence does not exist.
-    1049: "no-such-database",
-    1051: "missing-object",
-    1054: "missing-object",
-    1109: "missing-object",
-    1146: "missing-object",
-    1176: "missing-object",
-    1305: "missing-object",
-    1630: "missing-object",
-    4091: "missing-object",
+    1049: Cause.NO_SUCH_DATABASE,
+    1051: Cause.MISSING_OBJECT,
+    1054: Cause.MISSING_OBJECT,
+    1109: Cause.MISSING_OBJECT,
+    1146: Cause.MISSING_OBJECT,
+    1176: Cause.MISSING_OBJECT,
+    1305: Cause.MISSING_OBJECT,
+    1630: Cause.MISSING_OBJECT,
+    4091: Cause.MISSING_OBJECT,
     # The file or the storage engine of a table is missing, or a view uses a table that does not exist.
-    1017: "not-ready",
-    1030: "not-ready",
-    1194: "not-ready",
-    1286: "not-ready",
-    1356: "not-ready",
-    1814: "not-ready",
-    1932: "not-ready",
+    1017: Cause.NOT_READY,
+    1030: Cause.NOT_READY,
+    1194: Cause.NOT_READY,
+    1286: Cause.NOT_READY,
+    1356: Cause.NOT_READY,
+    1814: Cause.NOT_READY,
+    1932: Cause.NOT_READY,
     # The server is shutting down, accepts only administrators, or has lost its Galera cluster.
-    1047: "not-ready",
-    1053: "not-ready",
-    1927: "not-ready",
-    3032: "not-ready",
-    4031: "not-ready",
+    1047: Cause.NOT_READY,
+    1053: Cause.NOT_READY,
+    1927: Cause.NOT_READY,
+    3032: Cause.NOT_READY,
+    4031: Cause.NOT_READY,
     # The statements in `init_connect` have failed.
-    1184: "not-ready",
+    1184: Cause.NOT_READY,
     # A subquery returns more than one row. This depends on the data.
-    1242: "not-ready",
+    1242: Cause.NOT_READY,
     # ProxySQL cannot reach a server.
-    9001: "not-ready",
+    9001: Cause.NOT_READY,
     # A lock or a query exceeded the time limit. The probe sets this limit so that both end with the
     # attempt.
-    1205: "no-reply",
-    1969: "no-reply",
-    3024: "no-reply",
+    1205: Cause.NO_REPLY,
+    1969: Cause.NO_REPLY,
+    3024: Cause.NO_REPLY,
     # The query tries to write, or it is invalid. For example, its syntax is wrong, no database is selected,
     # a column is ambiguous, or a GROUP BY or JOIN is not allowed.
-    1792: "failed",
-    1046: "failed",
-    1052: "failed",
-    1064: "failed",
-    1111: "failed",
-    1221: "failed",
+    1792: Cause.FAILED,
+    1046: Cause.FAILED,
+    1052: Cause.FAILED,
+    1064: Cause.FAILED,
+    1111: Cause.FAILED,
+    1221: Cause.FAILED,
 }
 # If the code of an error is not in _CAUSES, one of these classes of SQLSTATE shows that the query is
 # invalid. Other errors of a query may be temporary.
-_INVALID_QUERY = {"21": "failed", "3D": "failed", "42": "failed"}
+_INVALID_QUERY = {"21": Cause.FAILED, "3D": Cause.FAILED, "42": Cause.FAILED}
 _HINTS = {
     1040: "raise max_connections, or close connections that nobody uses",
     1044: "run GRANT SELECT ON DATABASE.* TO USER; the error is the same if the database does not exist",
@@ -122,7 +121,7 @@ def refuses_login(error: ServerError) -> bool:
     Such a refusal proves that the server handles logins.
     """
     cause = _CAUSES.get(error.code) or _cause_by_state(error)
-    return cause in (REFUSED, "unsupported") or error.code in (NEEDS_TLS, PLUGIN_NOT_LOADED)
+    return cause in (REFUSED, Cause.UNSUPPORTED) or error.code in (NEEDS_TLS, PLUGIN_NOT_LOADED)
 
 
 def explain(
@@ -135,12 +134,12 @@ def explain(
     comes from reading a table or a view.
     """
     cause = _CAUSES.get(error.code) or (
-        _INVALID_QUERY.get(error.state[:2], "not-ready") if of_query else _cause_by_state(error)
+        _INVALID_QUERY.get(error.state[:2], Cause.NOT_READY) if of_query else _cause_by_state(error)
     )
     hint = _HINTS.get(error.code, "")
     if error.code == 1045 and (of_query or of_table):
         # The login has succeeded, so this is about another account or a missing privilege.
-        cause = "forbidden"
+        cause = Cause.FORBIDDEN
         hint = "check the user's privileges, and that the DEFINER of each view or function exists"
     elif tls_off and error.code == 1045:
         hint = "if the account requires TLS, use #tls=prefer"
@@ -156,11 +155,11 @@ def explain(
         action = "run the query" if of_query else "read the table"
         hint = f"{action} yourself to see the server's message, which may contain data"
     # A query with a wrong name in it does not prove that its rows are gone.
-    return NotReady(Verdict(cause, seen, hint, final=cause == "failed", inconclusive=of_query))
+    return NotReady(Verdict(cause, seen, hint, final=cause == Cause.FAILED, inconclusive=of_query))
 
 
 def _cause_by_state(error: ServerError) -> str:
     # SQL calls this state "invalid authorization specification".
     if error.state == "28000":
         return REFUSED
-    return "not-ready" if error.code else "protocol"
+    return Cause.NOT_READY if error.code else Cause.PROTOCOL

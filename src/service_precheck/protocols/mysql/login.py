@@ -16,9 +16,11 @@ count that as an error of the client's address (`max_connect_errors`).
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import printable
-from ...net import digests
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.net import digests
+
 from .client import (
     CONNECT_ATTRS,
     LONG_PASSWORD,
@@ -27,14 +29,11 @@ from .client import (
     PLUGIN_AUTH,
     PROTOCOL_41,
     SECURE_CONNECTION,
+    Client,
     Fields,
     ServerError,
     login_header,
 )
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import Client
 
 NATIVE = "mysql_native_password"
 CACHING = "caching_sha2_password"
@@ -82,7 +81,7 @@ def log_in_as_unknown_user(server: Client, user: str = UNKNOWN_USER) -> ServerEr
     except ServerError as refusal:
         return refusal
     except NotReady as error:
-        if error.verdict.cause != "unsupported":
+        if error.verdict.cause != Cause.UNSUPPORTED:
             raise
     return None
 
@@ -162,7 +161,7 @@ class Login:
             if reply is not None:
                 self._server.send(reply)
         seen = f"{self._server.peer} did not finish the login within {_MAX_MESSAGES} messages"
-        raise blocked("protocol", seen)
+        raise blocked(Cause.PROTOCOL, seen)
 
     def _switch_method(self, message: bytes) -> bytes:
         """Return the reply to a request for another login method."""
@@ -210,7 +209,7 @@ class Login:
                     f"sent an unusable key to encrypt the password with: {error}", hint
                 )
         raise self._obstacle or blocked(
-            "protocol",
+            Cause.PROTOCOL,
             f"{self._server.peer} sent unexpected data for the login method {self._name}",
         )
 
@@ -243,7 +242,7 @@ class Login:
     def _give_up(self, what: str, hint: str) -> bytes:
         """Store the reason why this login method is not possible, and return an empty proof."""
         seen = f"{self._server.peer} {what}"
-        self._obstacle = blocked("unsupported", seen, hint, retry_after=_RETRY_UNSUPPORTED)
+        self._obstacle = blocked(Cause.UNSUPPORTED, seen, hint, retry_after=_RETRY_UNSUPPORTED)
         return _EMPTY_PROOFS.get(self._plugin, b"")
 
 

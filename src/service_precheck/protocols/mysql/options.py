@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from ...model import Frozen, percent_decoded
-from ...targets import DURATION, FLAG, PATH, TEXT, Kind, Option, Target, Wrong, choice
-from ...targets.security import (
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.text import percent_decoded
+from service_precheck.targets.security import (
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
     STARTTLS,
@@ -13,6 +13,8 @@ from ...targets.security import (
     check_needs_login,
     wants_tls,
 )
+from service_precheck.targets.target import Option, Target
+from service_precheck.targets.values import DURATION, FLAG, PATH, TEXT, Kind, Wrong, choice
 
 _READING = ("select", "show", "with", "table", "values", "(")
 

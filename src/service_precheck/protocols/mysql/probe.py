@@ -20,24 +20,26 @@ it logs in again.
 
 from __future__ import annotations
 
-from ... import net
-from ...errors import NotReady, blocked
-from ...model import Verdict, printable, ready
-from ...net import stream
-from ...targets import NOBODY, Scheme, Target
-from ...targets.security import BEHIND_PROXY, NO_LOGIN, connect, try_tls_files
+import os
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net import stream
+from service_precheck.net.stream import Attempt, Stream
+from service_precheck.system import clock
+from service_precheck.targets.security import BEHIND_PROXY, NO_LOGIN, connect, try_tls_files
+from service_precheck.targets.target import NOBODY, Scheme, Target
+
 from .client import Client, ServerError
 from .login import LOGINS, UNKNOWN_USER, Login, log_in_as_unknown_user
 from .options import OPTIONS, Spec, check
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.stream import Attempt, Stream
-
 # For each server, the number of successive logins that ended without a result.
 _unfinished_logins: dict[tuple[str, int | None], int] = {}
 # Makes the user names of this process differ from those of earlier processes at the same address.
-_OWN = net.os.urandom(3).hex()
+_OWN = os.urandom(3).hex()
 # The longest delay after a login without a result, in seconds. With this delay, a hundred such logins take
 # an hour and a half.
 MAX_DELAY = 60.0
@@ -61,7 +63,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     spec = Spec(target)
     password = ""
     if spec.user:
-        from ...targets import credentials
+        from service_precheck.targets import credentials
 
         password = credentials.password(target)
     with _connect(target, attempt) as connection:
@@ -83,7 +85,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             cause = str(error.verdict.cause)
             if not login_finished and cause.startswith("tls-"):
                 raise _with_growing_delay(target, error, MAX_DELAY_TLS) from error
-            if login_finished or cause != "no-reply":
+            if login_finished or cause != Cause.NO_REPLY:
                 raise
             if not connection.received:
                 # The server has not sent its greeting yet. The next attempt keeps waiting for it.
@@ -137,7 +139,7 @@ def _check_without_login(target: Target, spec: Spec, server: Client) -> Verdict:
             raise refusal
         if "ProxySQL Error" in str(refusal):
             seen = f"{server.peer} is a proxy, and may refuse logins without a server: {refusal}"
-            raise blocked("auth-required", seen, BEHIND_PROXY)
+            raise blocked(Cause.AUTH_REQUIRED, seen, BEHIND_PROXY)
     return ready(f"{server.peer} handles logins ({server.greeting.product}; {NO_LOGIN})")
 
 
@@ -205,7 +207,7 @@ def _check(spec: Spec, server: Client, attempt: Attempt) -> str:
     # A server may accept a login and then refuse every statement, for example if the password has expired. A
     # proxy may accept the login and the name of the database without asking a server.
     if not proven and [[*row.values()] for row in server.query("SELECT 1")] != [["1"]]:
-        raise blocked("protocol", f"{server.peer} does not return 1 for SELECT 1")
+        raise blocked(Cause.PROTOCOL, f"{server.peer} does not return 1 for SELECT 1")
     if spec.database:
         proven.insert(0, f"has the database {printable(spec.database)}")
     return ", ".join(proven) or "accepts the login and answers a query"
@@ -221,9 +223,9 @@ def _check_table(server: Client, table: str) -> None:
 
 
 def _check_query(server: Client, query: str, limit: float) -> None:
-    from ...net.sql import check_row
+    from service_precheck.net.sql import check_row
 
-    started = net.monotonic()
+    started = clock.monotonic()
     try:
         row = server.first_row(query)
     except ServerError as error:
@@ -232,8 +234,10 @@ def _check_query(server: Client, query: str, limit: float) -> None:
         raise errors.explain(error, of_query=True) from error
     # If the limit interrupts SLEEP() or GET_LOCK(), the server may return a value instead of an error. The
     # server's clock may run slightly faster than this one.
-    if net.monotonic() - started >= 0.99 * limit:
-        raise blocked("no-reply", f"{server.peer} did not finish the query within the time limit")
+    if clock.monotonic() - started >= 0.99 * limit:
+        raise blocked(
+            Cause.NO_REPLY, f"{server.peer} did not finish the query within the time limit"
+        )
     check_row(server.peer, row)
 
 
@@ -242,7 +246,7 @@ def _limit_statements(server: Client, attempt: Attempt) -> float:
 
     Return the time limit for each statement, in seconds.
     """
-    left = attempt.deadline - net.monotonic()
+    left = attempt.deadline - clock.monotonic()
     left = round(max(0.05, left - min(SPARE, left / 2)), 3)
     if server.greeting.mariadb:
         limits = f"tx_read_only=1, max_statement_time={left:.3f}"
@@ -271,11 +275,23 @@ SCHEMES = (
         cost="one connection and one login",
         logins=(*LOGINS, "auth_socket", "unix_socket"),
         causes=(
-            *("auth-refused", "auth-required", "failed", "forbidden", "missing-object"),
-            *("no-quorum", "no-such-database", "not-ready", "overloaded", "read-only"),
-            *("replica-lag", "starting", "unsupported"),
+            *(
+                Cause.AUTH_REFUSED,
+                Cause.AUTH_REQUIRED,
+                Cause.FAILED,
+                Cause.FORBIDDEN,
+                Cause.MISSING_OBJECT,
+            ),
+            *(
+                Cause.NO_QUORUM,
+                Cause.NO_SUCH_DATABASE,
+                Cause.NOT_READY,
+                Cause.OVERLOADED,
+                Cause.READ_ONLY,
+            ),
+            *(Cause.REPLICA_LAG, Cause.STARTING, Cause.UNSUPPORTED),
         ),
-        gone=(*NOBODY, "missing-object"),
+        gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=("table",),
         options=OPTIONS,
         query=(

@@ -7,11 +7,11 @@ reveal one.
 
 from __future__ import annotations
 
+import os
 from binascii import Error as NotBase64
 from binascii import a2b_base64
 
-from ...net import os
-from ...net.digests import sha1
+from service_precheck.net.digests import sha1
 
 _SEQUENCE, _INTEGER, _BIT_STRING = 0x30, 0x02, 0x03
 _HASH = 20

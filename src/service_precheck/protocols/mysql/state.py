@@ -6,13 +6,12 @@ Each check is one statement, or two on a Galera node. Only the check of replicat
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import printable, seconds
-from .client import ServerError
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.text import seconds
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import Client, Row
+from .client import Client, Row, ServerError
 
 # A variable that is off has one of these values, depending on the server.
 _OFF = ("0", "OFF")
@@ -53,17 +52,19 @@ def check_writable(server: Client, variables: dict[str, str]) -> str:
     else:
         names.insert(0, "super_read_only")
     if any(name not in variables for name in (*names, _RECOVERY)):
-        raise blocked("protocol", f"{server.peer} does not report whether it is read-only")
+        raise blocked(Cause.PROTOCOL, f"{server.peer} does not report whether it is read-only")
     level = variables[_RECOVERY]
     if level not in (("0", "1", "2", "3", "4") if server.greeting.mariadb else _OFF):
         seen = f"{server.peer} rejects writes: {_RECOVERY} is {printable(level, 20)}"
-        raise blocked("read-only", seen, f"finish the recovery, and restart without {_RECOVERY}")
+        raise blocked(
+            Cause.READ_ONLY, seen, f"finish the recovery, and restart without {_RECOVERY}"
+        )
     on = [name for name in names if variables[name] not in _OFF]
     if on:
         hint = "wait until this server becomes the primary, or use the primary's address"
         only_default = on == names[-1:]
         raise blocked(
-            "read-only",
+            Cause.READ_ONLY,
             f"{server.peer} rejects writes: {on[0]} is on",
             "" if only_default else hint,
         )
@@ -78,7 +79,7 @@ def check_replication(server: Client, max_lag: float | None) -> str:
     rows = _replication_status(server)
     if not rows:
         hint = "set up replication on this server, or use the address of a replica"
-        raise blocked("not-ready", f"{server.peer} is not a replica", hint)
+        raise blocked(Cause.NOT_READY, f"{server.peer} is not a replica", hint)
     proven = []
     for row in rows:
         source = printable(f"{_field(row, 'Host')}:{_field(row, 'Port')}")
@@ -91,13 +92,13 @@ def check_replication(server: Client, max_lag: float | None) -> str:
         lag = int(behind) if behind.isdecimal() and behind.isascii() and len(behind) < 12 else None
         if max_lag is not None and lag == 0 and server.greeting.mariadb and _nothing_read(row):
             seen = f"{server.peer} has not read anything from {source} yet, so its lag is unknown"
-            raise blocked("replica-lag", seen)
+            raise blocked(Cause.REPLICA_LAG, seen)
         if max_lag is not None and lag is None:
             seen = f"{server.peer} does not report how far it is behind {source}"
-            raise blocked("replica-lag", seen)
+            raise blocked(Cause.REPLICA_LAG, seen)
         if max_lag is not None and lag is not None and lag > max_lag:
             seen = f"{server.peer} is {seconds(lag)} behind {source}"
-            raise blocked("replica-lag", f"{seen}, and #max-lag= allows {seconds(max_lag)}")
+            raise blocked(Cause.REPLICA_LAG, f"{seen}, and #max-lag= allows {seconds(max_lag)}")
         proven.append(f"replicates from {source}" + ("" if lag is None else f", {lag} s behind"))
     return " and ".join(proven)
 
@@ -118,32 +119,32 @@ def check_galera(server: Client, variables: dict[str, str], *, synced: bool) -> 
     """
     if _has_provider(variables) and variables.get("wsrep_on") in _OFF:
         seen = f"{server.peer} does not replicate with Galera: wsrep_on is off"
-        raise blocked("not-ready", seen, "turn wsrep_on on")
+        raise blocked(Cause.NOT_READY, seen, "turn wsrep_on on")
     rejected = variables.get("wsrep_reject_queries", "NONE")
     if uses_galera(variables) and rejected != "NONE":
         seen = f"{server.peer} rejects queries: wsrep_reject_queries is {printable(rejected, 20)}"
         hint = "after the maintenance, run SET GLOBAL wsrep_reject_queries = NONE"
-        raise blocked("not-ready", seen, hint)
+        raise blocked(Cause.NOT_READY, seen, hint)
     status = _show(server, "GLOBAL STATUS", _GALERA)
     component = status.get("wsrep_cluster_status", "")
     state = status.get("wsrep_local_state_comment", "")
     ready = status.get("wsrep_ready") or "not set"
     never_joined = component == "Disconnected" and not status.get("wsrep_cluster_state_uuid")
     if not component or never_joined:
-        raise blocked("not-ready", f"{server.peer} is not a node of a Galera cluster")
+        raise blocked(Cause.NOT_READY, f"{server.peer} is not a node of a Galera cluster")
     if component.lower() != "primary":
         seen = f"{server.peer} has the cluster status {printable(component, 40)}, not Primary"
         hint = "start the other nodes of the cluster, or fix the network between them"
-        raise blocked("no-quorum", seen, hint)
+        raise blocked(Cause.NO_QUORUM, seen, hint)
     if state != "Synced" and (synced or ready != "ON"):
         seen = f"{server.peer} has the state {printable(state, 60) or 'unknown'}, not Synced"
         if state.startswith("Donor"):
             hint = "wait until it has sent its data to another node, or turn wsrep_desync off"
-            raise blocked("not-ready", seen, hint)
-        raise blocked("starting", seen)
+            raise blocked(Cause.NOT_READY, seen, hint)
+        raise blocked(Cause.STARTING, seen)
     if ready != "ON":
         raise blocked(
-            "starting", f"{server.peer} is Synced, but wsrep_ready is {printable(ready, 40)}"
+            Cause.STARTING, f"{server.peer} is Synced, but wsrep_ready is {printable(ready, 40)}"
         )
     size = status.get("wsrep_cluster_size") or "unknown"
     return f"is {printable(state, 60)} in a Primary component of size {printable(size, 20)}"
@@ -203,11 +204,11 @@ def _stopped(server: Client, row: Row, source: str, thread: str, state: str) -> 
     seen += "stopped" if state == "No" else printable(state, 60).lower()
     message = row.get(f"Last_{thread}_Error")
     if not message:
-        return blocked("not-ready", seen, "run START REPLICA" if state == "No" else "")
+        return blocked(Cause.NOT_READY, seen, "run START REPLICA" if state == "No" else "")
     number = printable(row.get(f"Last_{thread}_Errno") or "", 20)
     error = f"error {number or 'without a number'}"
     if thread == "IO":
-        return blocked("not-ready", f"{seen} ({error}: {printable(message, 300)})")
+        return blocked(Cause.NOT_READY, f"{seen} ({error}: {printable(message, 300)})")
     # The rest of the message quotes the statement and values of its rows, which do not belong in a log.
     start = message.partition("'")[0].partition(";")[0].strip()
     seen += (
@@ -216,4 +217,4 @@ def _stopped(server: Client, row: Row, source: str, thread: str, state: str) -> 
         else f" ({error}: {printable(start, 300)})"
     )
     statement = "SHOW ALL SLAVES STATUS" if server.greeting.mariadb else "SHOW REPLICA STATUS"
-    return blocked("not-ready", seen, f"run {statement} to see the whole error")
+    return blocked(Cause.NOT_READY, seen, f"run {statement} to see the whole error")

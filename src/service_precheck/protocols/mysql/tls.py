@@ -12,16 +12,20 @@ certificate chain as if a server had sent it (RFC 5246 sections 7.4.1.3 and 7.4.
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...net.tls import Settings
-from ...targets.security import tls_settings
+from typing import TYPE_CHECKING
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.net.tls import Settings
+from service_precheck.targets.security import tls_settings
+from service_precheck.targets.target import Target
+
+from .client import Client
 from .login import capabilities, log_in_as_unknown_user
 
-TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from ...net.tls import TlsClient
-    from ...targets import Target
-    from .client import Client
+    from service_precheck.net.tls import TlsClient
+
 
 # These bytes occur in every certificate with an RSA key (RFC 3279 section 2.3.1). All others have an
 # elliptic-curve key.
@@ -40,7 +44,7 @@ def start_tls(target: Target, server: Client, *, checked: bool) -> None:
     """
     if not server.greeting.tls:
         log_in_as_unknown_user(server)
-        raise blocked("tls-plaintext", f"{server.peer} does not offer TLS")
+        raise blocked(Cause.TLS_PLAINTEXT, f"{server.peer} does not offer TLS")
     wanted = tls_settings(target) if checked else Settings(insecure=True)
     settings = Settings(
         wanted.ca,
@@ -66,7 +70,9 @@ def start_tls(target: Target, server: Client, *, checked: bool) -> None:
         try:
             _verify(verifier, session.chain)
             if not (settings.insecure or verifier.verified):
-                raise blocked("tls-untrusted", f"the certificate of {server.peer} was not verified")
+                raise blocked(
+                    Cause.TLS_UNTRUSTED, f"the certificate of {server.peer} was not verified"
+                )
         except NotReady:
             log_in_as_unknown_user(server)
             raise

@@ -6,9 +6,10 @@ Source Name)" in the README of go-sql-driver/mysql. The other drivers use plain 
 
 from __future__ import annotations
 
-from ...model import percent_decoded
-from ...targets import Wrong, quoted
-from ...targets.drivers import Address, literal, pairs, split, with_port
+from service_precheck.core.text import percent_decoded
+from service_precheck.targets.drivers import Address, literal, pairs, split, with_port
+from service_precheck.targets.target import quoted
+from service_precheck.targets.values import Wrong
 
 # The gate's option for each value of `sslMode`, `ssl-mode` and Go's `tls`, without its hyphens.
 _TLS = {

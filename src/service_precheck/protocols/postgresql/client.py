@@ -6,13 +6,15 @@ Formats" and "Error and Notice Message Fields". A server may send notices and it
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import printable
+from typing import TYPE_CHECKING
 
-TYPE_CHECKING = False
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.net.stream import Stream
+
 if TYPE_CHECKING:
-    from ...net.stream import Stream
-    from ...net.tls import Settings
+    from service_precheck.net.tls import Settings
 
 PROTOCOL, SSL_REQUEST = 196_608, 80_877_103
 # The longest message that the client keeps, and the longest row or notice that it skips, in bytes. A session
@@ -223,7 +225,7 @@ class Client:
 
     def invalid(self, what: str) -> NotReady:
         """Return the error for a message that breaks the protocol."""
-        return blocked("protocol", f"{self.peer} sent {what}, which is not expected here")
+        return blocked(Cause.PROTOCOL, f"{self.peer} sent {what}, which is not expected here")
 
     def _read_error(self, length: bytes) -> ServerError:
         """Read the rest of an ErrorResponse, which follows its length."""
@@ -262,7 +264,7 @@ class Client:
 
     def _other_protocol(self, first: bytes) -> NotReady:
         """Return the error for a server whose reply starts with bytes of another protocol."""
-        from ...net import unexpected
+        from service_precheck.net import unexpected
 
         return unexpected.explain(self._stream, first, "PostgreSQL")
 

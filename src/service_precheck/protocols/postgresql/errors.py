@@ -7,46 +7,46 @@ pgbouncer before 1.20 uses 08P01 for all its errors, and Pgpool-II uses XX000 fo
 
 from __future__ import annotations
 
-from ...errors import NotReady
-from ...model import Verdict, printable
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import ServerError
+from .client import ServerError
 
 # The cause for each SQLSTATE. A key with two characters stands for a whole class of codes. For all
 # other codes, the cause is `not-ready`.
 _CAUSES = {
-    "57P03": "starting",
-    "57014": "no-reply",
-    "53": "overloaded",
-    "28": "auth-refused",
-    "3D000": "no-such-database",
-    "42501": "forbidden",
+    "57P03": Cause.STARTING,
+    "57014": Cause.NO_REPLY,
+    "53": Cause.OVERLOADED,
+    "28": Cause.AUTH_REFUSED,
+    "3D000": Cause.NO_SUCH_DATABASE,
+    "42501": Cause.FORBIDDEN,
     # A table, column, type, function or schema does not exist, but somebody may still create it.
-    "42P01": "missing-object",
-    "42703": "missing-object",
-    "42704": "missing-object",
-    "42883": "missing-object",
-    "3F000": "missing-object",
+    "42P01": Cause.MISSING_OBJECT,
+    "42703": Cause.MISSING_OBJECT,
+    "42704": Cause.MISSING_OBJECT,
+    "42883": Cause.MISSING_OBJECT,
+    "3F000": Cause.MISSING_OBJECT,
     # A column has another type than the query needs, but a migration may still change it.
-    "42804": "not-ready",
-    "42846": "not-ready",
+    "42804": Cause.NOT_READY,
+    "42846": Cause.NOT_READY,
     # The query is invalid, or it tries to write. Waiting cannot fix this.
-    "42": "failed",
-    "25006": "failed",
-    "0A": "unsupported",
+    "42": Cause.FAILED,
+    "25006": Cause.FAILED,
+    "0A": Cause.UNSUPPORTED,
 }
 # Parts of the messages that pgbouncer sends, or passes on from the server.
 _POOLER_MESSAGES = (
-    ("the database system is", "starting"),
-    ("no such database", "no-such-database"),
-    ("does not exist", "no-such-database"),
-    ("no such user", "auth-refused"),
-    ("authentication failed", "auth-refused"),
-    ("transaction blocks not allowed", "unsupported"),
-    ("too many", "overloaded"),
-    ("no more connections", "overloaded"),
+    ("the database system is", Cause.STARTING),
+    ("no such database", Cause.NO_SUCH_DATABASE),
+    ("does not exist", Cause.NO_SUCH_DATABASE),
+    ("no such user", Cause.AUTH_REFUSED),
+    ("authentication failed", Cause.AUTH_REFUSED),
+    ("transaction blocks not allowed", Cause.UNSUPPORTED),
+    ("too many", Cause.OVERLOADED),
+    ("no more connections", Cause.OVERLOADED),
 )
 # The whole messages with which Pgpool-II refuses a client. Similar ones, such as "backend authentication
 # failed", describe its own connection to a server, which may only be starting.
@@ -82,26 +82,30 @@ def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> Not
     """
     code, message = error.code, error.fields.get("M", "")
     # Only a server that cannot start a process sends an error without a code.
-    cause = _CAUSES.get(code) or _CAUSES.get(code[:2]) or ("not-ready" if code else "overloaded")
+    cause = (
+        _CAUSES.get(code)
+        or _CAUSES.get(code[:2])
+        or (Cause.NOT_READY if code else Cause.OVERLOADED)
+    )
     if code == "08P01":
         cause = next((cause for text, cause in _POOLER_MESSAGES if text in message), cause)
     elif code == "XX000" and error.from_pooler and message in _PGPOOL_REFUSALS:
-        cause = "auth-refused"
+        cause = Cause.AUTH_REFUSED
     elif _is_about_a_file(error):
-        cause = "not-ready"
-    elif cause == "failed" and code.startswith("42") and error.after_parse:
+        cause = Cause.NOT_READY
+    elif cause == Cause.FAILED and code.startswith("42") and error.after_parse:
         # The query is valid. The server rejects a value, as in `to_tsquery(column)`, and rows can change.
-        cause = "not-ready"
+        cause = Cause.NOT_READY
     hint = ""
     if code == "28000" and "valid client certificate" in message:
-        cause, hint = "tls-client-cert", "add a client certificate with #cert= and #key="
+        cause, hint = Cause.TLS_CLIENT_CERT, "add a client certificate with #cert= and #key="
     elif code == "28000" and "pg_hba.conf" in message:
         hint = "add a rule for this client, user and database to pg_hba.conf"
         if tls_off:
             hint = "add a rule to pg_hba.conf, or use #tls=require if it only allows TLS (hostssl)"
     elif "Hot standby mode is disabled" in error.fields.get("D", ""):
         hint = "set hot_standby=on"
-    elif code == "08P01" and cause == "unsupported":
+    elif code == "08P01" and cause == Cause.UNSUPPORTED:
         hint = "#query= needs a read-only transaction; use #table=, or connect to the server itself"
     elif _is_about_a_file(error):
         hint = "check the owner and the mode of the server's files, and that its volume is writable"
@@ -111,13 +115,15 @@ def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> Not
         hint = "unless the query waits for a lock, use a faster one, or a longer #attempt-timeout="
     seen = f"{error.peer} returned {error}"
     if of_query and _may_quote_a_row(error):
-        other = "an object does not exist" if cause == "missing-object" else "the query failed"
+        other = "an object does not exist" if cause == Cause.MISSING_OBJECT else "the query failed"
         description = _DESCRIPTIONS.get(code) or _DESCRIPTIONS.get(code[:2], other)
         seen = f"{error.peer} returned ERROR {printable(code)}: {description}"
         hint = "run the query yourself to see the server's message, which may contain data"
     # A query with a wrong name in it does not prove that its rows are gone.
-    inconclusive = cause == "missing-object"
-    return NotReady(Verdict(cause, seen, hint, final=cause == "failed", inconclusive=inconclusive))
+    inconclusive = cause == Cause.MISSING_OBJECT
+    return NotReady(
+        Verdict(cause, seen, hint, final=cause == Cause.FAILED, inconclusive=inconclusive)
+    )
 
 
 def _is_about_a_file(error: ServerError) -> bool:

@@ -8,16 +8,14 @@ probe sends nothing.
 
 from __future__ import annotations
 
-from ...errors import blocked
-from ...model import printable
-from ...targets import credentials
-from ...targets.security import USER_ALONE
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.targets import credentials
+from service_precheck.targets.security import USER_ALONE
+from service_precheck.targets.target import Target
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...errors import NotReady
-    from ...targets import Target
-    from .client import Client
+from .client import Client
 
 # The numbers of the authentication messages. See "Message Formats" in PostgreSQL's documentation.
 OK, PASSWORD, MD5, SASL, SASL_CONTINUE, SASL_FINAL = 0, 3, 5, 10, 11, 12
@@ -72,11 +70,11 @@ def _send_password(
         name = _SCRAM if method == SASL else name
         seen = f"{server.peer} requires a password for {printable(user)} ({name})"
         hint = f"{USER_ALONE}. To check only the server, remove the user and the database"
-        raise blocked("auth-refused", seen, hint)
+        raise blocked(Cause.AUTH_REFUSED, seen, hint)
     if method == PASSWORD and not private:
         hint = "enable TLS on the server, or allow clear text with #tls=off"
         seen = f"{server.peer} requires the password in clear text, without TLS"
-        raise blocked("unsupported", seen, hint)
+        raise blocked(Cause.UNSUPPORTED, seen, hint)
     if method == SASL:
         _run_scram(server, password)
         return
@@ -88,10 +86,10 @@ def _send_password(
 
 def _run_scram(server: Client, password: str) -> None:
     """Log in with SCRAM (RFC 7677). The server takes the user from the StartupMessage."""
-    from ...net import scram
+    from service_precheck.net import scram
 
     if not password.isascii():
-        from ...net import saslprep
+        from service_precheck.net import saslprep
 
         try:
             password = saslprep.prepared(password)
@@ -109,7 +107,7 @@ def _run_scram(server: Client, password: str) -> None:
 
 
 def _md5(password: str, user: str, salt: bytes) -> str:
-    from ...net import digests
+    from service_precheck.net import digests
 
     inner = digests.md5(f"{password}{user}".encode()).hex()
     return f"md5{digests.md5(inner.encode() + salt).hex()}"
@@ -128,4 +126,4 @@ def _unsupported(server: Client, method: str) -> NotReady:
         f"{server.peer} requires the login method {printable(method, 200)}, which is not supported"
     )
     hint = "change this user's rule in pg_hba.conf to scram-sha-256 or cert"
-    return blocked("unsupported", seen, hint)
+    return blocked(Cause.UNSUPPORTED, seen, hint)

@@ -5,9 +5,9 @@ See "Connection URIs" under "Database Connection Control Functions" in PostgreSQ
 
 from __future__ import annotations
 
-from ...model import Frozen, percent_decoded
-from ...targets import DURATION, PATH, TEXT, Kind, Option, Target, Wrong, choice
-from ...targets.security import (
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.text import percent_decoded
+from service_precheck.targets.security import (
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
     STARTTLS,
@@ -16,6 +16,8 @@ from ...targets.security import (
     check_needs_login,
     wants_tls,
 )
+from service_precheck.targets.target import Option, Target
+from service_precheck.targets.values import DURATION, PATH, TEXT, Kind, Wrong, choice
 
 _READING = ("select", "with", "values", "table", "show", "(")
 

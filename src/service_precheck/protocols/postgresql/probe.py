@@ -17,20 +17,30 @@ or with a request for a password, and the probe closes the connection. The serve
 
 from __future__ import annotations
 
-from ... import net
-from ...errors import NotReady, blocked
-from ...model import Verdict, printable, ready
-from ...net import stream
-from ...targets import NOBODY, Scheme, Target
-from ...targets.security import BEHIND_PROXY, NO_LOGIN, connect, tls_settings, try_tls_files
+from typing import TYPE_CHECKING
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net import stream
+from service_precheck.net.stream import Attempt, Stream
+from service_precheck.system import clock
+from service_precheck.targets.security import (
+    BEHIND_PROXY,
+    NO_LOGIN,
+    connect,
+    tls_settings,
+    try_tls_files,
+)
+from service_precheck.targets.target import NOBODY, Scheme, Target
+
 from . import login, state
 from .client import Client, ServerError
 from .options import OPTIONS, Spec, check
 
-TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from ...net.stream import Attempt, Stream
-    from ...net.tls import Settings
+    from service_precheck.net.tls import Settings
 
 NAME = "service-precheck"
 # The user's query may take this share of the remaining time. If the query takes longer, the server ends it,
@@ -39,7 +49,7 @@ QUERY_SHARE = 0.8
 # Give up a kept connection at this age, in seconds, because another server may have taken over.
 LONGEST_KEPT = 60.0
 # A working server may reply with one of these causes to a user that it does not know.
-UNKNOWN_USER = ("auth-refused", "forbidden", "no-such-database", "tls-client-cert")
+UNKNOWN_USER = (Cause.AUTH_REFUSED, Cause.FORBIDDEN, Cause.NO_SUCH_DATABASE, Cause.TLS_CLIENT_CERT)
 SILENT = (
     "the server may be frozen or overloaded, may wait for a lock, or may not be PostgreSQL; "
     "with a pooler such as pgbouncer, check the server behind it, and whether the pool is full or paused"
@@ -77,7 +87,7 @@ def _try(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdict:
                 return _check_without_login(spec, server)
             return _check(target, spec, server, attempt)
         except NotReady as error:
-            if error.verdict.cause != "no-reply" or error.verdict.hint:
+            if error.verdict.cause != Cause.NO_REPLY or error.verdict.hint:
                 raise
             silent = NotReady(error.verdict.replace(hint=SILENT))
             if has_session:
@@ -96,13 +106,13 @@ def _start_tls(target: Target, spec: Spec, server: Client) -> None:
         server.start_tls(_tls_settings(target, spec), target.host)
     elif spec.tls != "prefer":
         hint = "set ssl=on in postgresql.conf"
-        raise blocked("tls-plaintext", f"{server.peer} does not offer TLS", hint)
+        raise blocked(Cause.TLS_PLAINTEXT, f"{server.peer} does not offer TLS", hint)
 
 
 def _tls_settings(target: Target, spec: Spec) -> Settings:
     if spec.tls == "require":
         return tls_settings(target)
-    from ...net.tls import Settings
+    from service_precheck.net.tls import Settings
 
     return Settings(server_name=target.text("server-name"), insecure=True)
 
@@ -125,7 +135,7 @@ def _check_without_login(spec: Spec, server: Client) -> Verdict:
             raise
         if error.from_pooler:
             seen = f"{server.peer} is a pooler, and may refuse logins without a server: {error}"
-            raise blocked("auth-required", seen, BEHIND_PROXY) from error
+            raise blocked(Cause.AUTH_REQUIRED, seen, BEHIND_PROXY) from error
         return ready(f"{server.peer} handles logins ({NO_LOGIN})")
     name = login.METHODS.get(method, f"method {method}")
     return ready(f"{server.peer} requires a login by {name} ({NO_LOGIN})")
@@ -159,9 +169,9 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verd
 
 
 def _check_query(spec: Spec, server: Client, attempt: Attempt) -> None:
-    from ...net.sql import check_row
+    from service_precheck.net.sql import check_row
 
-    left = attempt.deadline - net.monotonic()
+    left = attempt.deadline - clock.monotonic()
     try:
         row = server.first_row(spec.query, left * QUERY_SHARE)
     except ServerError as error:
@@ -189,20 +199,20 @@ SCHEMES = (
             *("cert", "trust", "peer", "ident"),
         ),
         causes=(
-            "starting",
-            "read-only",
-            "replica-lag",
-            "overloaded",
-            "auth-required",
-            "auth-refused",
-            "no-such-database",
-            "missing-object",
-            "not-ready",
-            "failed",
-            "forbidden",
-            "unsupported",
+            Cause.STARTING,
+            Cause.READ_ONLY,
+            Cause.REPLICA_LAG,
+            Cause.OVERLOADED,
+            Cause.AUTH_REQUIRED,
+            Cause.AUTH_REFUSED,
+            Cause.NO_SUCH_DATABASE,
+            Cause.MISSING_OBJECT,
+            Cause.NOT_READY,
+            Cause.FAILED,
+            Cause.FORBIDDEN,
+            Cause.UNSUPPORTED,
         ),
-        gone=(*NOBODY, "missing-object"),
+        gone=(*NOBODY, Cause.MISSING_OBJECT),
         options=OPTIONS,
         query=(
             *("host", "hostaddr", "port", "dbname", "database"),

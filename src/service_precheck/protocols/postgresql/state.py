@@ -10,14 +10,13 @@ itself must stay as it is, because it applies to the target's table and query.
 
 from __future__ import annotations
 
-from ...errors import blocked
-from ...model import printable, seconds
-from .client import ServerError
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.text import seconds
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import Client, Row
-    from .options import Spec
+from .client import Client, Row, ServerError
+from .options import Spec
 
 # A century in seconds. No real lag is longer.
 _CENTURY = 3.2e9
@@ -105,14 +104,16 @@ def check(spec: Spec, peer: str, row: Row) -> str:
     recovery, read_only, *rest = columns
     if recovery not in ("t", "f") or read_only not in ("on", "off"):
         seen = f"{peer} does not report whether it is a standby, or whether it is read-only"
-        raise blocked("protocol", seen)
+        raise blocked(Cause.PROTOCOL, seen)
     standby = recovery == "t"
     if spec.role == "primary" and standby:
-        raise blocked("read-only", f"{peer} is a standby, not the primary")
+        raise blocked(Cause.READ_ONLY, f"{peer} is a standby, not the primary")
     if spec.role == "primary" and read_only == "on":
-        raise blocked("read-only", f"{peer} rejects writes: default_transaction_read_only is on")
+        raise blocked(
+            Cause.READ_ONLY, f"{peer} rejects writes: default_transaction_read_only is on"
+        )
     if spec.role == "replica" and not standby:
-        raise blocked("not-ready", f"{peer} is a primary, not a standby")
+        raise blocked(Cause.NOT_READY, f"{peer} is a primary, not a standby")
     proven = [
         {"primary": "takes writes", "replica": "serves reads"}.get(spec.role, "answers queries")
     ]
@@ -133,27 +134,27 @@ def _check_table(spec: Spec, peer: str, columns: list[str | None]) -> str:
         schema = printable(hiding_schema, 100)
         seen = f"{peer} has the table {table} in the schema {schema}, but {user} may not use the schema"
         hint = f"run GRANT USAGE ON SCHEMA {_identifier(schema)} TO {_identifier(user)}"
-        raise blocked("forbidden", seen, hint)
+        raise blocked(Cause.FORBIDDEN, seen, hint)
     unquoted = "".join(spec.table.split('"')[::2])
     has_schema = "." in unquoted
     if not name:
         where = "this database" if has_schema else "the search path"
         has_capitals = unquoted != unquoted.lower()
         hint = "if the name has capital letters, put it in double quotes" if has_capitals else ""
-        raise blocked("missing-object", f"{peer} has no table {table} in {where}", hint)
+        raise blocked(Cause.MISSING_OBJECT, f"{peer} has no table {table} in {where}", hint)
     # An administrator may have another search path, so the commands in the hints need the schema.
     full_name = table if has_schema else f"<schema>.{table}"
     fill_in = "" if has_schema else " (replace <schema> with its schema, such as public)"
     if readable != "t":
         seen = f"{peer} has the table {table}, but {user} may not read it"
         hint = f"run GRANT SELECT ON {full_name} TO {_identifier(user)}{fill_in}"
-        raise blocked("forbidden", seen, hint)
+        raise blocked(Cause.FORBIDDEN, seen, hint)
     if populated == "f":
         seen = f"{peer} has the materialized view {table}, but it is not populated"
-        raise blocked("not-ready", seen, f"run REFRESH MATERIALIZED VIEW {full_name}{fill_in}")
+        raise blocked(Cause.NOT_READY, seen, f"run REFRESH MATERIALIZED VIEW {full_name}{fill_in}")
     if unlogged == "t":
         raise blocked(
-            "not-ready", f"{peer} is a standby, and cannot read the unlogged table {table}"
+            Cause.NOT_READY, f"{peer} is a standby, and cannot read the unlogged table {table}"
         )
     return f"has the table {table}"
 
@@ -172,7 +173,7 @@ def read_table(spec: Spec, server: Client, row: Row) -> None:
         if error.fatal:
             raise
         # No error is final here, because a migration may still change the table.
-        cause = "forbidden" if error.code == "42501" else "not-ready"
+        cause = Cause.FORBIDDEN if error.code == "42501" else Cause.NOT_READY
         seen = f"{server.peer} cannot read {printable(spec.table, 100)}: {error}"
         hint = "another session has locked it, such as a migration" if error.code == "55P03" else ""
         raise blocked(cause, seen, hint) from error
@@ -191,17 +192,17 @@ def _check_lag(max_lag: float, user: str, peer: str, text: str | None, receives:
         hint = f"run GRANT pg_read_all_stats TO {_identifier(user)} on the primary"
     if text is None:
         seen = f"{peer} has not replayed any transaction since it started{receiver}"
-        raise blocked("replica-lag", seen, hint)
+        raise blocked(Cause.REPLICA_LAG, seen, hint)
     try:
         lag = float(text[:40])
     except ValueError:
         lag = _CENTURY
     # This condition also rejects NaN.
     if not -_CENTURY < lag < _CENTURY:
-        raise blocked("protocol", f"{peer} does not report its lag as a number")
+        raise blocked(Cause.PROTOCOL, f"{peer} does not report its lag as a number")
     if lag > max_lag:
         seen = f"{peer} is {seconds(lag)} behind, and #max-lag= allows {seconds(max_lag)}"
-        raise blocked("replica-lag", seen + receiver, hint)
+        raise blocked(Cause.REPLICA_LAG, seen + receiver, hint)
     if receives == "t" and lag == 0:
         # The standby cannot know what it has not received. `last_msg_receipt_time` does not help: an
         # idle primary may be silent for half of `wal_receiver_timeout`.

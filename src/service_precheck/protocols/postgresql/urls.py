@@ -6,9 +6,10 @@ follow one of the two, except where this module says so.
 
 from __future__ import annotations
 
-from ...model import percent_decoded
-from ...targets import Wrong, password_start, quoted
-from ...targets.drivers import Address, literal, pairs, split, with_port
+from service_precheck.core.text import percent_decoded
+from service_precheck.targets.drivers import Address, literal, pairs, split, with_port
+from service_precheck.targets.target import password_start, quoted
+from service_precheck.targets.values import Wrong
 
 # The role for each value of `target_session_attrs` (libpq) and `targetServerType` (pgJDBC).
 _ROLES = {

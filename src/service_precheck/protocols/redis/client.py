@@ -8,12 +8,10 @@ strings, errors, integers, bulk strings and flat arrays of bulk strings. Any oth
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import printable
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.stream import Stream
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.net.stream import Stream
 
 # The most bytes of a line, the most bytes of a bulk string, and the most members of an array. The longest
 # error fills a page. INFO returns about 5 KiB, and 50 bytes more for each database in use. A sentinel
@@ -71,7 +69,9 @@ class Client:
     def unexpected(self, command: str, reply: str) -> NotReady:
         """Return the exception for a reply that the server should never send to this command."""
         shown = printable(reply, 100)
-        return blocked("protocol", f"{self.peer} sent an unexpected reply to {command}: {shown}")
+        return blocked(
+            Cause.PROTOCOL, f"{self.peer} sent an unexpected reply to {command}: {shown}"
+        )
 
 
 def encode(command: tuple[str, ...]) -> bytes:
@@ -102,7 +102,7 @@ def read_reply(stream: Stream, command: tuple[str, ...]) -> Value:
     if kind == b"$":
         return _bulk(stream, number, what)
     if number > MOST_MEMBERS:
-        raise blocked("protocol", f"{stream.peer} sent {number} values in {what}")
+        raise blocked(Cause.PROTOCOL, f"{stream.peer} sent {number} values in {what}")
     return None if number < 0 else tuple(_member(stream, what) for _ in range(number))
 
 
@@ -111,7 +111,7 @@ def _member(stream: Stream, what: str) -> str | None:
     number = _number(head[1:])
     if head[:1] != b"$" or number is None or number > MOST_LINE:
         shown = printable(_text(head), _SHOWN)
-        raise blocked("protocol", f"{stream.peer} sent '{shown}' in {what}")
+        raise blocked(Cause.PROTOCOL, f"{stream.peer} sent '{shown}' in {what}")
     return _bulk(stream, number, what)
 
 
@@ -119,10 +119,10 @@ def _bulk(stream: Stream, length: int, what: str) -> str | None:
     if length < 0:
         return None
     if length > MOST_BULK:
-        raise blocked("protocol", f"{stream.peer} announced {length} bytes for {what}")
+        raise blocked(Cause.PROTOCOL, f"{stream.peer} announced {length} bytes for {what}")
     raw = stream.read_exactly(length + 2, what)
     if raw[-2:] != b"\r\n":
-        raise blocked("protocol", f"{stream.peer} sent more bytes than it announced for {what}")
+        raise blocked(Cause.PROTOCOL, f"{stream.peer} sent more bytes than it announced for {what}")
     return _text(raw[:-2])
 
 
@@ -136,6 +136,6 @@ def _text(raw: bytes) -> str:
 
 
 def _not_redis(stream: Stream, start: bytes) -> NotReady:
-    from ...net import unexpected
+    from service_precheck.net import unexpected
 
     return unexpected.explain(stream, start, "Redis", "use rediss://")

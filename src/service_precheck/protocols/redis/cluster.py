@@ -6,15 +6,14 @@ the commands CLUSTER INFO and CLUSTER NODES.
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import Verdict, printable
-from ...net import is_address, is_name, read_port
-from .client import ServerError
-from .info import Info
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict
+from service_precheck.net.addresses import is_address, is_name, read_port
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import Client
+from .client import Client, ServerError
+from .info import Info
 
 SLOTS = 16_384
 
@@ -32,15 +31,15 @@ def check(client: Client, *, every_slot: bool) -> str:
             raise
         seen = f"{client.peer} is not part of a cluster: {printable(error.message, 100)}"
         hint = "set 'cluster-enabled yes' on the server, or remove #cluster"
-        raise NotReady(Verdict("failed", seen, hint, final=True)) from error
+        raise NotReady(Verdict(Cause.FAILED, seen, hint, final=True)) from error
     state, served = info.text("cluster_state"), max(0, info.number("cluster_slots_ok"))
     seen = f"{client.peer} reports cluster_state:{state}"
     if served < SLOTS and (every_slot or state != "ok"):
         assigned = max(0, info.number("cluster_slots_assigned"))
         slots = f"{served} of {SLOTS} slots served, {assigned} assigned"
-        raise blocked("too-few", f"{seen} ({slots})")
+        raise blocked(Cause.TOO_FEW, f"{seen} ({slots})")
     if state != "ok":
-        raise blocked("not-ready", seen)
+        raise blocked(Cause.NOT_READY, seen)
     return f"is in a cluster that serves all {SLOTS} slots"
 
 
@@ -53,7 +52,7 @@ def check_own_slots(client: Client) -> None:
             return
     seen = f"{client.peer} owns no slots of its cluster, so it takes no writes"
     hint = "assign slots to this node, or replace #role=primary with #cluster to check the whole cluster"
-    raise blocked("not-ready", seen, hint)
+    raise blocked(Cause.NOT_READY, seen, hint)
 
 
 def redirection(client: Client, error: ServerError) -> tuple[str, int]:

@@ -6,12 +6,11 @@ primary and replica, and also accepts these two words from a server.
 
 from __future__ import annotations
 
-from ...model import printable, seconds
-from ...net import host_port
+from collections.abc import Iterator
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterator
+from service_precheck.core.secrets import printable
+from service_precheck.core.text import seconds
+from service_precheck.net.addresses import host_port
 
 _ROLES = {"master": "primary", "slave": "replica"}
 _MAKES = ("Valkey", "Dragonfly")

@@ -5,14 +5,11 @@ The login is either a password (`requirepass`), or a user and a password (ACL).
 
 from __future__ import annotations
 
-from ...model import printable
-from ...targets import credentials
-from .client import ServerError
+from service_precheck.core.secrets import printable
+from service_precheck.targets import credentials
+from service_precheck.targets.target import Target
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...targets import Target
-    from .client import Client
+from .client import Client, ServerError
 
 
 def log_in(target: Target, user: str, client: Client) -> str:

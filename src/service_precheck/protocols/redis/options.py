@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-from ...model import Frozen, percent_decoded
-from ...targets import FLAG, PATH, TEXT, Option, choice
-from ...targets.security import (
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.text import percent_decoded
+from service_precheck.targets.security import (
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
     check_data_key,
     check_login,
 )
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...targets import Target
+from service_precheck.targets.target import Option, Target
+from service_precheck.targets.values import FLAG, PATH, TEXT, choice
 
 OPTIONS = (
     *LOGIN_OPTIONS,

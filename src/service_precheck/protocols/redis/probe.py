@@ -13,17 +13,17 @@ because this command is deprecated.
 
 from __future__ import annotations
 
-from ...errors import NotReady
-from ...model import Verdict, printable, ready
-from ...net import host_port
-from ...targets import NOBODY, Scheme, Target
-from ...targets.security import TLS_OPTIONS_BESIDE_KEY, connect, try_tls_files
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net.addresses import host_port
+from service_precheck.net.stream import Attempt, Stream
+from service_precheck.targets.security import TLS_OPTIONS_BESIDE_KEY, connect, try_tls_files
+from service_precheck.targets.target import NOBODY, Scheme, Target
+
 from .client import Client, ServerError
 from .options import OPTIONS, Spec, check
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.stream import Attempt, Stream
 
 # The most redirections to follow for one key. A slot that moves between two nodes needs two.
 MOST_REDIRECTIONS = 3
@@ -143,7 +143,7 @@ def _find_key(
 
             doubt = state.why_outdated(client)
             seen = f"{client.peer} has no key {printable(spec.key, 100)}{doubt}"
-            raise NotReady(Verdict("missing-object", seen, inconclusive=bool(doubt)))
+            raise NotReady(Verdict(Cause.MISSING_OBJECT, seen, inconclusive=bool(doubt)))
         if reply != 1:
             raise client.unexpected("EXISTS", repr(reply))
         return client
@@ -182,25 +182,25 @@ _REDIS = Scheme(
     cost="one connection (two with a sentinel), and a few read-only commands",
     logins=("AUTH password", "AUTH user password"),
     causes=(
-        "starting",
-        "read-only",
-        "replica-lag",
-        "no-leader",
-        "no-quorum",
-        "overloaded",
-        "alarm",
-        "auth-required",
-        "auth-refused",
-        "no-such-database",
-        "missing-object",
-        "not-ready",
-        "failed",
-        "forbidden",
-        "too-few",
-        "redirect",
-        "unsupported",
+        Cause.STARTING,
+        Cause.READ_ONLY,
+        Cause.REPLICA_LAG,
+        Cause.NO_LEADER,
+        Cause.NO_QUORUM,
+        Cause.OVERLOADED,
+        Cause.ALARM,
+        Cause.AUTH_REQUIRED,
+        Cause.AUTH_REFUSED,
+        Cause.NO_SUCH_DATABASE,
+        Cause.MISSING_OBJECT,
+        Cause.NOT_READY,
+        Cause.FAILED,
+        Cause.FORBIDDEN,
+        Cause.TOO_FEW,
+        Cause.REDIRECT,
+        Cause.UNSUPPORTED,
     ),
-    gone=(*NOBODY, "missing-object"),
+    gone=(*NOBODY, Cause.MISSING_OBJECT),
     query=(
         *("db", "virtual_host", "master_name", "sentinel_service_name"),
         *("ssl_cert_reqs", "ssl_check_hostname", "ssl_ca_certs", "ssl_certfile", "ssl_keyfile"),

@@ -5,13 +5,12 @@ See "High availability with Redis Sentinel" in the Redis documentation.
 
 from __future__ import annotations
 
-from ...errors import blocked
-from ...model import printable
-from ...net import host_port, is_address, is_name, read_port
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.core.secrets import printable
+from service_precheck.net.addresses import host_port, is_address, is_name, read_port
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import Client
+from .client import Client
 
 
 def find_primary(client: Client, name: str) -> tuple[str, int]:
@@ -33,6 +32,6 @@ def find_primary(client: Client, name: str) -> tuple[str, int]:
     if "s_down" in flags or "o_down" in flags:
         primary = f"{host_port(host, port)}, the primary of {printable(name, 60)}"
         state = f"is down (flags {printable(','.join(flags), 80)})"
-        raise blocked("no-leader", f"{client.peer} reports that {primary}, {state}")
+        raise blocked(Cause.NO_LEADER, f"{client.peer} reports that {primary}, {state}")
     client.call("SENTINEL", "CKQUORUM", name)
     return host, port

@@ -6,14 +6,12 @@ write.
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import seconds
-from .client import ServerError
-from .info import Info
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.text import seconds
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import Client
+from .client import Client, ServerError
+from .info import Info
 
 
 def check_primary(client: Client) -> str:
@@ -24,21 +22,21 @@ def check_primary(client: Client) -> str:
     info = Info(client.text("INFO"))
     if info.role == "replica":
         seen = f"{client.peer} is a replica of {info.upstream}, not a primary"
-        raise blocked("read-only", seen)
+        raise blocked(Cause.READ_ONLY, seen)
     if info.role != "primary":
         is_sentinel = info.role == "sentinel"
         hint = "add #sentinel=NAME to check the primary that it watches" if is_sentinel else ""
-        raise blocked("not-ready", f"{client.peer} is a {info.role}, not a primary", hint)
+        raise blocked(Cause.NOT_READY, f"{client.peer} is a {info.role}, not a primary", hint)
     handover = info.text("master_failover_state")
     if handover not in ("", "no-failover"):
-        raise blocked("read-only", f"{client.peer} is handing over to a replica ({handover})")
+        raise blocked(Cause.READ_ONLY, f"{client.peer} is handing over to a replica ({handover})")
     # INFO contains this field only while a shutdown waits for replicas. Writes are paused until the exit.
     if info.text("shutdown_in_milliseconds"):
-        raise blocked("read-only", f"{client.peer} is shutting down, so it takes no writes")
+        raise blocked(Cause.READ_ONLY, f"{client.peer} is shutting down, so it takes no writes")
     # Only Valkey reports other pauses, such as that of CLIENT PAUSE.
     if info.text("paused_actions") in ("write", "all"):
         reason = info.text("paused_reason") or "no reason given"
-        raise blocked("read-only", f"{client.peer} has paused writes ({reason})")
+        raise blocked(Cause.READ_ONLY, f"{client.peer} has paused writes ({reason})")
     _check_memory(client, info)
     # INFO contains this number only if min-replicas-to-write is set.
     in_sync = info.number("min_slaves_good_slaves")
@@ -58,7 +56,7 @@ def _check_memory(client: Client, info: Info) -> None:
     used = info.number("used_memory") - max(0, info.number("mem_not_counted_for_evict"))
     if 0 < most < used and not info.can_evict():
         raise blocked(
-            "alarm",
+            Cause.ALARM,
             f"{client.peer} rejects writes: its memory is full ({used} of {most} bytes), "
             f"and its maxmemory-policy {info.text('maxmemory_policy')} evicts nothing",
             "raise maxmemory, or choose a maxmemory-policy that evicts keys",
@@ -83,7 +81,7 @@ def _check_replicas(client: Client, in_sync: int) -> None:
     known = least.isascii() and least.isdecimal() and len(least) < 9
     if not in_sync or (known and in_sync < int(least)):
         raise blocked(
-            "read-only",
+            Cause.READ_ONLY,
             f"{client.peer} rejects writes: {in_sync} {'replica is' if in_sync == 1 else 'replicas are'} "
             "in sync, fewer than min-replicas-to-write requires",
         )
@@ -97,16 +95,16 @@ def check_replica(client: Client, *, link: bool) -> str:
     """
     info = Info(client.text("INFO"))
     if info.role != "replica":
-        raise blocked("not-ready", f"{client.peer} is a {info.role}, not a replica")
+        raise blocked(Cause.NOT_READY, f"{client.peer} is a {info.role}, not a replica")
     if link and info.text("master_sync_in_progress") == "1":
         left = info.number("master_sync_left_bytes")
         rest = f" ({left} bytes left)" if left > 0 else ""
-        raise blocked("starting", f"{client.peer} is copying the data of {info.upstream}{rest}")
+        raise blocked(Cause.STARTING, f"{client.peer} is copying the data of {info.upstream}{rest}")
     if link and info.text("master_link_status") != "up":
         down = info.number("master_link_down_since_seconds")
         since = f" (down for {seconds(down)})" if down >= 0 else ""
         seen = f"{client.peer} has no link to its primary {info.upstream}{since}"
-        raise blocked("replica-lag", seen)
+        raise blocked(Cause.REPLICA_LAG, seen)
     up = " with its link up" if link else ""
     return f"is a replica of {info.upstream}{up} ({info.version})"
 

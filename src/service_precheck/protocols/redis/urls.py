@@ -5,8 +5,9 @@ See `Redis.from_url` in redis-py's documentation, and "Using Redis" in Celery's.
 
 from __future__ import annotations
 
-from ...targets import Wrong, quoted
-from ...targets.drivers import Address, pairs, split
+from service_precheck.targets.drivers import Address, pairs, split
+from service_precheck.targets.target import quoted
+from service_precheck.targets.values import Wrong
 
 # These parameters do not change whether a client can use the server, so the gate ignores them.
 HARMLESS = frozenset(

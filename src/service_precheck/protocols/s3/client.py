@@ -6,18 +6,16 @@ tags replaces a parser.
 
 from __future__ import annotations
 
-from ...errors import NotReady
-from ...model import percent_encoded
-from ...net import http1
-from ...targets.security import connect
-from .login import sign
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady
+from service_precheck.core.text import percent_encoded
+from service_precheck.net import http1
+from service_precheck.net.http1 import Response
+from service_precheck.net.stream import Attempt
+from service_precheck.targets.security import connect
+from service_precheck.targets.target import Target
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.http1 import Response
-    from ...net.stream import Attempt
-    from ...targets import Target
-    from .login import Keys
+from .login import Keys, sign
 
 # The most bytes that the client reads of a reply. A list of all buckets may be longer.
 MOST = 65_536
@@ -89,7 +87,7 @@ class Client:
                 return response, http1.read_body(connection, response, MOST)[0]
             except NotReady as error:
                 verdict = error.verdict
-                if tls or not (verdict.cause == "closed-early" or "TLS" in verdict.seen):
+                if tls or not (verdict.cause == Cause.CLOSED_EARLY or "TLS" in verdict.seen):
                     raise
                 hint = "if the server requires TLS, use s3s://"
                 raise NotReady(verdict.replace(hint=hint)) from error

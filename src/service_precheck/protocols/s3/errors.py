@@ -5,40 +5,38 @@ The gate loads this module only when the first error occurs.
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import printable
-from ...net import http1
-from .client import field, is_region, quoted
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.net import http1
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import Client, ServerError
-    from .options import Spec
+from .client import Client, ServerError, field, is_region, quoted
+from .options import Spec
 
 _LONGEST = 200
 # The codes of errors, with a cause and a hint for each. They come from "Error responses" in the Amazon S3 API
 # Reference, and from cmd/api-errors.go in MinIO.
 _CODES = {
-    "ExpiredToken": ("auth-refused", "the temporary keys have expired; provide new ones"),
+    "ExpiredToken": (Cause.AUTH_REFUSED, "the temporary keys have expired; provide new ones"),
     "InvalidAccessKeyId": (
-        "auth-refused",
+        Cause.AUTH_REFUSED,
         "check the access key, and whether the job that creates it has run",
     ),
     "InvalidBucketName": (
-        "missing-object",
+        Cause.MISSING_OBJECT,
         "the name of a bucket has 3 to 63 characters: a-z, 0-9, hyphens and dots",
     ),
-    "InvalidToken": ("auth-refused", "check the variable in #session-token-env="),
-    "InvalidTokenId": ("auth-refused", "check the variable in #session-token-env="),
-    "NoSuchBucket": ("missing-object", ""),
+    "InvalidToken": (Cause.AUTH_REFUSED, "check the variable in #session-token-env="),
+    "InvalidTokenId": (Cause.AUTH_REFUSED, "check the variable in #session-token-env="),
+    "NoSuchBucket": (Cause.MISSING_OBJECT, ""),
     "SignatureDoesNotMatch": (
-        "auth-refused",
+        Cause.AUTH_REFUSED,
         "check the secret key; a proxy that changes the Host header has the same effect",
     ),
-    "SlowDown": ("overloaded", ""),
-    "SlowDownRead": ("overloaded", ""),
-    "SlowDownWrite": ("overloaded", ""),
-    "XMinioServerNotInitialized": ("starting", ""),
+    "SlowDown": (Cause.OVERLOADED, ""),
+    "SlowDownRead": (Cause.OVERLOADED, ""),
+    "SlowDownWrite": (Cause.OVERLOADED, ""),
+    "XMinioServerNotInitialized": (Cause.STARTING, ""),
 }
 
 
@@ -52,27 +50,27 @@ def explain(error: ServerError, client: Client, spec: Spec) -> NotReady:
     if code == "RequestTimeTooSkewed":
         date = printable(error.response.header("date"), 40)
         hint = f"correct the clock of this machine or of the server, whose time is {date}"
-        return blocked("auth-refused", seen, hint)
+        return blocked(Cause.AUTH_REFUSED, seen, hint)
     if b"HTTP request to an HTTPS server" in error.body:
-        return blocked("protocol", f"{client.peer} requires TLS: {seen}", "use s3s://")
+        return blocked(Cause.PROTOCOL, f"{client.peer} requires TLS: {seen}", "use s3s://")
     if 300 <= status < 400 or code == "IllegalLocationConstraintException":
-        return blocked("redirect", seen, _other_region(error, spec))
+        return blocked(Cause.REDIRECT, seen, _other_region(error, spec))
     if status == 403 and client.keys is None:
         hint = "log in with #user=ACCESS_KEY and #password-env= or #password-file="
-        return blocked("auth-required", seen, hint)
+        return blocked(Cause.AUTH_REQUIRED, seen, hint)
     if status == 403:
         hint = "allow the user s3:ListBucket"
         if spec.key and not spec.key.endswith("/"):
             hint = "allow the user s3:GetObject, and s3:ListBucket to find out whether the object exists"
         elif not spec.bucket:
             hint = "name a bucket that the user may access, or allow s3:ListAllMyBuckets"
-        return blocked("forbidden", seen, hint)
+        return blocked(Cause.FORBIDDEN, seen, hint)
     cause = http1.cause_of(status, logged_in=client.keys is not None)
     if cause or status >= 500:
-        return error.response.blocked(cause or "not-ready", seen)
+        return error.response.blocked(cause or Cause.NOT_READY, seen)
     if not code:
-        return blocked("protocol", f"{seen}, which is not a reply of an S3 store")
-    return blocked("unexpected-status", seen)
+        return blocked(Cause.PROTOCOL, f"{seen}, which is not a reply of an S3 store")
+    return blocked(Cause.UNEXPECTED_STATUS, seen)
 
 
 def _other_region(error: ServerError, spec: Spec) -> str:

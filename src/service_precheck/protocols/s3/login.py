@@ -8,17 +8,16 @@ from __future__ import annotations
 
 import time
 
-from ...errors import blocked
-from ...model import Frozen, keep_secret
-from ...net import http1
-from ...net.digests import hmac, sha256
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.secrets import keep_secret
+from service_precheck.net import http1
+from service_precheck.net.digests import hmac, sha256
+from service_precheck.net.http1 import Location
+from service_precheck.targets.target import Target
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.http1 import Location
-    from ...targets import Target
-
-    Headers = tuple[tuple[str, str], ...]
+Headers = tuple[tuple[str, str], ...]
 
 
 class Keys(Frozen):
@@ -41,15 +40,15 @@ def read_keys(target: Target) -> Keys | None:
     access = target.text("user") or target.user
     if not access:
         return None
-    from ...targets import credentials
+    from service_precheck.targets import credentials
 
     token = target.text("session-token-env")
     if token:
-        from ...files import secret_from_environment
+        from service_precheck.system.files import secret_from_environment
 
         token = secret_from_environment(token)
         if error := http1.check_header("x-amz-security-token", token):
-            raise blocked("local", error)
+            raise blocked(Cause.LOCAL, error)
     return Keys(access, credentials.password(target), token)
 
 

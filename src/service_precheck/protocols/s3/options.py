@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-from ...model import Frozen, percent_decoded
-from ...net import plain_host
-from ...targets import VARIABLE, Option
-from ...targets.security import LOGIN_OPTIONS, ON_AUTH_REFUSED, check_login
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...targets import Target
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.text import percent_decoded
+from service_precheck.net.addresses import plain_host
+from service_precheck.targets.security import LOGIN_OPTIONS, ON_AUTH_REFUSED, check_login
+from service_precheck.targets.target import Option, Target
+from service_precheck.targets.values import VARIABLE
 
 OPTIONS = (
     *LOGIN_OPTIONS,

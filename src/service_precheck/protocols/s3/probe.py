@@ -15,18 +15,18 @@ refuse it. This proves that they answer.
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import Verdict, printable, ready
-from ...targets import NOBODY, Scheme, Target
-from ...targets.security import NO_LOGIN, TLS_OPTIONS, try_tls_files
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net.http1 import Response
+from service_precheck.net.stream import Attempt
+from service_precheck.targets.security import NO_LOGIN, TLS_OPTIONS, try_tls_files
+from service_precheck.targets.target import NOBODY, Scheme, Target
+
 from .client import Client, ServerError, field, is_region, is_s3, quoted
 from .login import read_keys
 from .options import OPTIONS, Spec, check
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.http1 import Response
-    from ...net.stream import Attempt
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -100,7 +100,7 @@ def _missing(seen: str, key: str) -> NotReady:
     elif "//" in f"/{key}":
         # MinIO ignores the second slash in the name of an object, but not in a prefix.
         note = " (the path has two slashes in a row; remove one)"
-    return NotReady(Verdict("missing-object", seen + note, inconclusive=bool(note)))
+    return NotReady(Verdict(Cause.MISSING_OBJECT, seen + note, inconclusive=bool(note)))
 
 
 def _lists(body: bytes, key: str) -> bool:
@@ -119,9 +119,9 @@ def _accepts_writes(client: Client) -> bool:
     seen = f"{client.peer} returned {response} for {path}"
     if response.status == 503 and response.header("x-minio-write-quorum"):
         hint = "start more of MinIO's servers, and check their drives"
-        raise blocked("no-quorum", f"{seen}: too few drives work to accept writes", hint)
+        raise blocked(Cause.NO_QUORUM, f"{seen}: too few drives work to accept writes", hint)
     if response.status == 503 and response.header("x-minio-server-status"):
-        raise blocked("starting", f"{seen}: MinIO is still starting")
+        raise blocked(Cause.STARTING, f"{seen}: MinIO is still starting")
     if response.status not in (200, 403, 404):
         raise ServerError(seen, response, body)
     return response.status == 200
@@ -137,18 +137,18 @@ _S3 = Scheme(
     cost="one to three requests that read no object",
     logins=("AWS Signature Version 4",),
     causes=(
-        "auth-refused",
-        "auth-required",
-        "forbidden",
-        "missing-object",
-        "no-quorum",
-        "not-ready",
-        "overloaded",
-        "redirect",
-        "starting",
-        "unexpected-status",
+        Cause.AUTH_REFUSED,
+        Cause.AUTH_REQUIRED,
+        Cause.FORBIDDEN,
+        Cause.MISSING_OBJECT,
+        Cause.NO_QUORUM,
+        Cause.NOT_READY,
+        Cause.OVERLOADED,
+        Cause.REDIRECT,
+        Cause.STARTING,
+        Cause.UNEXPECTED_STATUS,
     ),
-    gone=(*NOBODY, "missing-object"),
+    gone=(*NOBODY, Cause.MISSING_OBJECT),
     options=OPTIONS,
     floor=0.1,
     check=check,

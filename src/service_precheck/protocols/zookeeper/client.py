@@ -8,12 +8,10 @@ The length of a text comes before the text.
 
 from __future__ import annotations
 
-from ...errors import blocked
-from ...model import Frozen
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.stream import Stream
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.core.frozen import Frozen
+from service_precheck.net.stream import Stream
 
 _EXISTS, _GET_DATA, _AUTH, _CLOSE = 3, 4, 100, -11
 # Each request has a number. The protocol defines the number of a login request. Clients may choose the
@@ -118,10 +116,10 @@ class Client:
             # ZooKeeper 3.8 sends only a header if it is in read-only mode without local sessions.
             return Session(read_only=True)
         if not 36 <= len(packet) <= 37 or _number(packet, 16) != 16:
-            raise blocked("protocol", f"{self.peer} sent an invalid reply to a session request")
+            raise blocked(Cause.PROTOCOL, f"{self.peer} sent an invalid reply to a session request")
         opened = Session(_number(packet, 8, 8), packet[20:36], packet[36:] == b"\1")
         if not opened.number and not known.number:
-            raise blocked("protocol", f"{self.peer} opened a session without a number")
+            raise blocked(Cause.PROTOCOL, f"{self.peer} opened a session without a number")
         return opened
 
     def log_in(self, user: str, password: str) -> None:
@@ -145,7 +143,7 @@ class Client:
         self.stream.write(_packet(_int(xid) + _int(operation) + body))
         packet = self._read_packet("its reply")
         if len(packet) < _HEADER or _number(packet, 0) != xid:
-            raise blocked("protocol", f"{self.peer} sent a reply to another request")
+            raise blocked(Cause.PROTOCOL, f"{self.peer} sent a reply to another request")
         if code := _number(packet, 12):
             raise ServerError(code)
 
@@ -153,7 +151,7 @@ class Client:
         """Return the start of the next packet, and skip the rest."""
         length = _number(self.stream.read_exactly(4, what), 0)
         if not 0 <= length <= MOST:
-            raise blocked("protocol", f"{self.peer} announced {length} bytes for {what}")
+            raise blocked(Cause.PROTOCOL, f"{self.peer} announced {length} bytes for {what}")
         kept = self.stream.read_exactly(min(length, _KEPT), what)
         self.stream.skip(length - len(kept), what)
         return kept

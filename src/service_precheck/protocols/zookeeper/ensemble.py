@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-from ... import net
-from ...errors import NotReady, blocked
-from ...net import stream
-from ...targets.security import start_tls, wants_tls
+from typing import Self
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.verdict import Verdict
+from service_precheck.net import stream
+from service_precheck.net.addresses import family_of
+from service_precheck.net.stream import Attempt, Stream
+from service_precheck.system import clock
+from service_precheck.targets.security import start_tls, wants_tls
+from service_precheck.targets.target import Target
+
 from . import four_letter
 from .client import SESSION_CLOSED_REQUIRE_AUTH, Client, ServerError, Session
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from typing import Self
-
-    from ...model import Verdict
-    from ...net.stream import Attempt, Stream
-    from ...targets import Target
 
 # Wait at most this many seconds for the end of the session and its connections. By then, the verdict is
 # known.
@@ -25,9 +25,9 @@ FAREWELL = 0.5
 LONGEST = 60.0
 # Hints for a server that does not report its mode.
 _HINTS = {
-    "closed-early": "raise maxClientCnxns if many clients connect from one address; if this is a proxy, "
+    Cause.CLOSED_EARLY: "raise maxClientCnxns if many clients connect from one address; if this is a proxy, "
     "check the server behind it",
-    "no-reply": "add #tls if the port requires TLS; otherwise, check whether the server hangs",
+    Cause.NO_REPLY: "add #tls if the port requires TLS; otherwise, check whether the server hangs",
 }
 
 
@@ -98,10 +98,10 @@ def find_servers(
         except NotReady as error:
             obstacles.append(error.verdict)
             continue
-        family = net.family_of(addresses[0])
+        family = family_of(addresses[0])
         for address in addresses:
             # A server with an IPv4 and an IPv6 address is still one voter.
-            if not voters or net.family_of(address) == family:
+            if not voters or family_of(address) == family:
                 peer = attempt.describe(host, address, port)
                 found.setdefault((address, port), Server(host, address, port, peer))
     return list(found.values())
@@ -129,7 +129,7 @@ class SharedSession:
 
     def __exit__(self, *_: object) -> None:
         connections = [client.stream for client in self._clients]
-        limit = net.monotonic() + FAREWELL
+        limit = clock.monotonic() + FAREWELL
         for connection in connections:
             connection.deadline = min(connection.deadline, limit)
         try:
@@ -156,7 +156,7 @@ class SharedSession:
                 server_id = own._session.server_id
             if server_id in self._ids:
                 raise blocked(
-                    "too-few",
+                    Cause.TOO_FEW,
                     f"{server} has the same server ID as {self._ids[server_id]}",
                     "list each server once, and check that all servers are in the same ensemble",
                 )
@@ -181,7 +181,7 @@ class SharedSession:
 
     def _open(self, server: Server, client: Client) -> Session:
         known = self._session
-        timeout = min(LONGEST, max(0.0, self._attempt.deadline - net.monotonic()))
+        timeout = min(LONGEST, max(0.0, self._attempt.deadline - clock.monotonic()))
         try:
             opened = client.open_session(timeout, known)
         except NotReady as error:
@@ -189,7 +189,7 @@ class SharedSession:
         if known.number and opened.number != known.number:
             others = ", ".join(map(str, self.servers))
             raise blocked(
-                "too-few",
+                Cause.TOO_FEW,
                 f"{server} does not know the session of {others}",
                 "check that all servers are in the same ensemble; after an election, wait a moment",
             )
@@ -215,16 +215,16 @@ class SharedSession:
         self._session = Session()
         if refusal and refusal.code != SESSION_CLOSED_REQUIRE_AUTH:
             seen = f"{self.client.peer} could not end a session: {refusal}"
-            raise blocked("not-ready", seen) from refusal
+            raise blocked(Cause.NOT_READY, seen) from refusal
         return not refusal
 
 
 def _not_opened(server: Server, connection: Stream, error: NotReady) -> NotReady:
     """Return the exception for a server that did not open a session."""
-    if error.verdict.cause == "no-reply":
+    if error.verdict.cause == Cause.NO_REPLY:
         limit = connection.attempt.limit()
         hint = "check whether the leader hangs, and the disks and network of the ensemble"
-        return blocked("no-reply", f"{server} opened no session within {limit}", hint)
-    if error.verdict.cause == "closed-early" and not server.mode:
-        return blocked("no-quorum", f"{server} refused a session, so it probably has no quorum")
+        return blocked(Cause.NO_REPLY, f"{server} opened no session within {limit}", hint)
+    if error.verdict.cause == Cause.CLOSED_EARLY and not server.mode:
+        return blocked(Cause.NO_QUORUM, f"{server} refused a session, so it probably has no quorum")
     return error

@@ -5,13 +5,12 @@ The gate loads this module only when the first error occurs.
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import printable
-from . import client
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .client import ServerError
+from . import client
+from .client import ServerError
 
 
 def explain(error: ServerError, peer: str, path: str, user: str) -> NotReady:
@@ -21,25 +20,27 @@ def explain(error: ServerError, peer: str, path: str, user: str) -> NotReady:
     """
     path, user = printable(path), printable(user)
     if error.code == client.NO_NODE:
-        return blocked("missing-object", f"{peer} has no znode {path}: {error}")
+        return blocked(Cause.MISSING_OBJECT, f"{peer} has no znode {path}: {error}")
     if error.code == client.THROTTLED:
-        return blocked("overloaded", f"{peer} is throttling requests: {error}")
+        return blocked(Cause.OVERLOADED, f"{peer} is throttling requests: {error}")
     if error.code == client.NO_AUTH and user:
         return blocked(
-            "auth-refused",
+            Cause.AUTH_REFUSED,
             f"{peer} does not allow {user} to read {path}: {error}",
             f"check the password, and that the ACL of the znode grants {user} the permission r (read)",
         )
     if error.code == client.SESSION_CLOSED_REQUIRE_AUTH and user:
         return blocked(
-            "unsupported",
+            Cause.UNSUPPORTED,
             f"{peer} requires a login method other than digest: {error}",
             "remove the user and the path: the gate does not support SASL",
         )
     if error.code in (client.NO_AUTH, client.SESSION_CLOSED_REQUIRE_AUTH):
         hint = "add #user=NAME and #password-file=PATH"
-        return blocked("auth-required", f"{peer} requires a login to check {path}: {error}", hint)
+        return blocked(
+            Cause.AUTH_REQUIRED, f"{peer} requires a login to check {path}: {error}", hint
+        )
     if error.code == client.AUTH_FAILED:
-        return blocked("auth-refused", f"{peer} refused the login: {error}")
+        return blocked(Cause.AUTH_REFUSED, f"{peer} refused the login: {error}")
     request = f"the request for {path}" if path else "the login"
-    return blocked("protocol", f"{peer} answered {request} with {error}")
+    return blocked(Cause.PROTOCOL, f"{peer} answered {request} with {error}")

@@ -8,13 +8,11 @@ as its process runs.
 
 from __future__ import annotations
 
-from ... import net
-from ...errors import NotReady, blocked
-from ...model import printable
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.stream import Stream
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.net.stream import Stream
+from service_precheck.system import clock
 
 SERVING = ("leader", "follower", "observer", "standalone")
 # The most bytes that a reply may have. Usually, it has about 500.
@@ -44,18 +42,18 @@ def mode(connection: Stream) -> str:
     if _NOT_SERVING in reply:
         first = printable(text.strip().partition("\n")[0], 80)
         raise blocked(
-            "no-quorum",
+            Cause.NO_QUORUM,
             f'{connection.peer} is up but does not serve: "{first}"',
             "check that more than half of the ensemble is up, and that the servers reach each other",
         )
-    from ...net import unexpected
+    from service_precheck.net import unexpected
 
     raise unexpected.explain(connection, reply, "ZooKeeper", "add #tls")
 
 
 def read_only(peer: str) -> NotReady:
     """Return the exception for a server that has no quorum but serves reads (`readonlymode.enabled`)."""
-    return blocked("read-only", f"{peer} has no quorum and serves only reads")
+    return blocked(Cause.READ_ONLY, f"{peer} has no quorum and serves only reads")
 
 
 def _send(connection: Stream, command: bytes) -> bytes:
@@ -66,13 +64,13 @@ def _send(connection: Stream, command: bytes) -> bytes:
         reply += more
         if len(reply) > MOST:
             seen = f"{connection.peer} sent more than {MOST} bytes in reply to {command.decode()}"
-            raise blocked("protocol", seen)
+            raise blocked(Cause.PROTOCOL, seen)
     if not reply:
         seen = f"{connection.peer} accepted the connection, then closed it without a reply"
-        raise blocked("closed-early", seen)
+        raise blocked(Cause.CLOSED_EARLY, seen)
     # Wait until the server closes the connection. During its start, a server of version 3.8 may leave the
     # connection open.
-    connection.deadline = min(connection.deadline, net.monotonic() + CLOSING)
+    connection.deadline = min(connection.deadline, clock.monotonic() + CLOSING)
     try:
         while connection.read_some():
             pass

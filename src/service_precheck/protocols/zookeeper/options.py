@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from ... import net
-from ...model import Frozen, percent_decoded
-from ...targets import NUMBER, TEXT, Option, Target, choice
-from ...targets.security import (
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.text import percent_decoded
+from service_precheck.net.addresses import is_address
+from service_precheck.targets.security import (
     COLON_IN_USER,
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
@@ -13,6 +13,8 @@ from ...targets.security import (
     TLS_OPTIONS,
     check_login,
 )
+from service_precheck.targets.target import Option, Target
+from service_precheck.targets.values import NUMBER, TEXT, choice
 
 OPTIONS = (
     Option(
@@ -66,7 +68,7 @@ def check(target: Target) -> tuple[str, ...]:
     # A host name may have the addresses of several servers, so check the number only if all hosts are
     # addresses.
     names = len(target.hosts)
-    if spec.voters > names and all(net.is_address(host) for host, _ in target.hosts):
+    if spec.voters > names and all(is_address(host) for host, _ in target.hosts):
         few = f"#voters={spec.voters} needs {spec.voters} servers, but the target has {names}"
         wrong.append(f"{few}; add hosts, or use a lower number")
     if ":" in spec.user:

@@ -13,20 +13,28 @@ session of its own to show its ID.
 
 from __future__ import annotations
 
-from ...errors import NotReady, blocked
-from ...model import Verdict, printable, ready
-from ...targets import NOBODY, Scheme, Target, hosts
-from ...targets.security import NO_LOGIN, try_tls_files
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net.stream import Attempt
+from service_precheck.targets import hosts
+from service_precheck.targets.security import NO_LOGIN, try_tls_files
+from service_precheck.targets.target import NOBODY, Scheme, Target
+
 from .client import Client, ServerError
 from .ensemble import Server, SharedSession, find_servers
 from .options import OPTIONS, Spec, check
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...net.stream import Attempt
-
 # If several servers do not serve, the error has the cause that comes first in this list.
-PRIORITY = ("read-only", "no-quorum", "too-few", "no-reply", "not-ready", "unsupported")
+PRIORITY = (
+    Cause.READ_ONLY,
+    Cause.NO_QUORUM,
+    Cause.TOO_FEW,
+    Cause.NO_REPLY,
+    Cause.NOT_READY,
+    Cause.UNSUPPORTED,
+)
 # The shortest time between two sessions, in seconds. Each session costs the ensemble two writes.
 NEXT_SESSION = 0.5
 
@@ -69,7 +77,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         raise _later(hosts.combine(refusals, PRIORITY, obstacles))
     if serving:
         few = f"{len(serving)} of {need} voters serve clients: {', '.join(map(str, serving))}"
-        raise hosts.combine([Verdict("too-few", few)], PRIORITY, obstacles)
+        raise hosts.combine([Verdict(Cause.TOO_FEW, few)], PRIORITY, obstacles)
     raise hosts.combine(obstacles, PRIORITY)
 
 
@@ -78,21 +86,21 @@ def _check_mode(target: Target, spec: Spec, server: Server, attempt: Attempt) ->
     server.find_mode(target, attempt)
     if not server.mode and (spec.voters or spec.mode != "any"):
         raise blocked(
-            "unsupported",
+            Cause.UNSUPPORTED,
             f"{server} does not report its mode, because its whitelist lacks srvr",
             "add srvr to 4lw.commands.whitelist, or remove #mode= and #voters=",
         )
     if spec.voters and server.mode not in ("leader", "follower"):
-        raise blocked("not-ready", f"{server} has no vote")
+        raise blocked(Cause.NOT_READY, f"{server} has no vote")
     if spec.mode not in ("any", server.mode):
-        raise blocked("not-ready", f"{server} is not in {spec.mode} mode")
+        raise blocked(Cause.NOT_READY, f"{server} is not in {spec.mode} mode")
 
 
 def _password(target: Target, spec: Spec) -> str:
     """Return the user's password, or an empty text if the target has no user. Raises NotReady (`local`)."""
     if not spec.user:
         return ""
-    from ...targets import credentials
+    from service_precheck.targets import credentials
 
     return credentials.password(target)
 
@@ -153,17 +161,17 @@ SCHEMES = (
         cost="two writes, which start and end a session (with `voters`, two for each voter); without a quorum, only a line in the server's log",
         logins=("digest",),
         causes=(
-            "no-quorum",
-            "read-only",
-            "too-few",
-            "not-ready",
-            "missing-object",
-            "auth-required",
-            "auth-refused",
-            "overloaded",
-            "unsupported",
+            Cause.NO_QUORUM,
+            Cause.READ_ONLY,
+            Cause.TOO_FEW,
+            Cause.NOT_READY,
+            Cause.MISSING_OBJECT,
+            Cause.AUTH_REQUIRED,
+            Cause.AUTH_REFUSED,
+            Cause.OVERLOADED,
+            Cause.UNSUPPORTED,
         ),
-        gone=(*NOBODY, "missing-object"),
+        gone=(*NOBODY, Cause.MISSING_OBJECT),
         options=OPTIONS,
         port=2181,
         floor=0.1,

@@ -6,24 +6,20 @@ when everything that it needs is reached. Stages that are never reached belong t
 
 from __future__ import annotations
 
-from ...kubernetes.kinds import built_in
-from ...kubernetes.objects import text
-from ...model import Frozen
-from ...protocols.kube.options import Spec
-from ...targets import Target
-from ...targets.groups import leaves
-from ..names import place_of
-from ..objects import Service, Workload
-from ..waits import INIT, MAIN, SIDECAR, STARTUP, Wait, containers, waits
+from collections.abc import Iterable, Iterator
+
+from service_precheck.core.frozen import Frozen
+from service_precheck.kubernetes.kinds import built_in
+from service_precheck.kubernetes.objects import text
+from service_precheck.protocols.kube.options import Spec
+from service_precheck.stack.names import place_of
+from service_precheck.stack.objects import Object, Service, Stack, Workload
+from service_precheck.stack.waits import INIT, MAIN, SIDECAR, STARTUP, Wait, containers, waits
+from service_precheck.targets.groups import Node, leaves
+from service_precheck.targets.target import Target
+
 from .orders import orders
 from .selectors import selected
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
-    from ...targets.groups import Node
-    from ..objects import Object, Stack
 
 ADDRESS, STARTED, READY = "address", "started", "ready"
 # The conditions that only a ready pod has. It may have others, such as PodScheduled, while it still waits.

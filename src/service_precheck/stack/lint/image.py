@@ -5,13 +5,9 @@ from __future__ import annotations
 import posixpath
 import re
 
-from ...kubernetes.objects import parts, text
-from ..containers import may_set
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...kubernetes.objects import Json
-    from ..objects import Stack, Workload
+from service_precheck.kubernetes.objects import Json, parts, text
+from service_precheck.stack.containers import may_set
+from service_precheck.stack.objects import Stack, Workload
 
 # Another name, or a tag such as `1.0-psql`, may belong to an image with more programs.
 _OWN_IMAGE = re.compile(r"(?:.*/)?service-precheck(?::(?:latest|v?\d[\d.]*))?(?:@.*)?")

@@ -5,17 +5,17 @@ from __future__ import annotations
 import json
 import re
 import sys
+from collections.abc import Iterator
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-from ...errors import Masked, Mistake, OperatorError
-from ...targets.masking import mask
-from ..objects import Object, Stack, classified
+from service_precheck.core.errors import Masked, Mistake, OperatorError
+from service_precheck.stack.objects import Object, Stack, classified
+from service_precheck.targets.masking import mask
+
 from .sizes import check_size
 
-TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from yaml import Node
 
 SUFFIXES = (".yaml", ".yml", ".json")

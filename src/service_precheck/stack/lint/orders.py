@@ -6,16 +6,11 @@ See "Chart Hooks" in the documentation of Helm, and "Sync Phases and Waves" in t
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from itertools import product
 
-from ...model import Frozen
-from ..objects import HOOK
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from ..objects import Workload
+from service_precheck.core.frozen import Frozen
+from service_precheck.stack.objects import HOOK, Workload
 
 WEIGHT = "helm.sh/hook-weight"
 ARGO_HOOK, WAVE = "argocd.argoproj.io/hook", "argocd.argoproj.io/sync-wave"

@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-from ...kubernetes.discovery import split_kind
-from ...kubernetes.kinds import Kind, built_in
-from ...kubernetes.objects import part, parts, text
-from ...kubernetes.rights import VERBS, Rule, rule
-from ...protocols.kube.options import Spec
+from collections.abc import Iterator
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from ...kubernetes.objects import Json
-    from ...targets import Target
-    from ..objects import Stack, Workload
+from service_precheck.kubernetes.discovery import split_kind
+from service_precheck.kubernetes.kinds import Kind, built_in
+from service_precheck.kubernetes.objects import Json, part, parts, text
+from service_precheck.kubernetes.rights import VERBS, Rule, rule
+from service_precheck.protocols.kube.options import Spec
+from service_precheck.stack.objects import Stack, Workload
+from service_precheck.targets.target import Target
 
 
 def lacks_token(workload: Workload, container: str) -> bool:

@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 
-from ...errors import similar
-from ...kubernetes.kinds import built_in
-from ...kubernetes.objects import part, parts
-from ...kubernetes.objects import text as text_of
-from ...model import Frozen
-from ...protocols.kube.options import NODE_NAME_HINT, Spec
-from ...targets import OPTIONAL, Target
-from ...targets.groups import leaves
-from ..containers import command, linked_service, may_have
-from ..names import LOCAL, lacking_svc, place_of
-from ..objects import Service, Workload, as_selector
-from ..roles import rbac_command
-from ..waits import (
+from service_precheck.core.errors import similar
+from service_precheck.core.frozen import Frozen
+from service_precheck.kubernetes.kinds import built_in
+from service_precheck.kubernetes.objects import Json, part, parts
+from service_precheck.kubernetes.objects import text as text_of
+from service_precheck.protocols.kube.options import NODE_NAME_HINT, Spec
+from service_precheck.stack.containers import command, linked_service, may_have
+from service_precheck.stack.names import LOCAL, Place, lacking_svc, place_of
+from service_precheck.stack.objects import Object, Service, Stack, Workload, as_selector
+from service_precheck.stack.roles import rbac_command
+from service_precheck.stack.waits import (
     INIT,
     PROBE,
     STARTUP,
@@ -30,17 +29,12 @@ from ..waits import (
     meant_by,
     targets_of,
 )
+from service_precheck.targets.groups import leaves
+from service_precheck.targets.target import OPTIONAL, Target
+
 from .graph import Graph, Need, Stage, name_of, object_of
 from .image import lacks
 from .rights import lacks_token, missing_right
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from ...kubernetes.objects import Json
-    from ..names import Place
-    from ..objects import Object, Stack
 
 ERROR, WARNING = "error", "warning"
 # This annotation lists the rules that do not apply to an object.

@@ -3,15 +3,10 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 
-from ...kubernetes.objects import part
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable
-
-    from ...kubernetes.objects import Json
-    from ..objects import Workload
+from service_precheck.kubernetes.objects import Json, part
+from service_precheck.stack.objects import Workload
 
 _EQUALS = re.compile(r" *([\w./-]+) *==? *([\w.-]*) *")
 

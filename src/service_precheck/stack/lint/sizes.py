@@ -5,14 +5,13 @@ This reads only the parser's events. libyaml crashes if it builds the nodes of a
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
-from ...errors import Mistake, OperatorError
+from service_precheck.core.errors import Mistake, OperatorError
 
-TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from yaml import Event
 
 DEEPEST = 200

@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 
-from ...kubernetes.masking import without_values
-from ..objects import Object, Workload
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable
+from service_precheck.kubernetes.masking import without_values
+from service_precheck.stack.objects import Object, Workload
 
 UP, STARTING, BROKEN = "up", "starting", "broken"
 # The kinds of causes, and what they mean. The documentation shows this table.

@@ -5,24 +5,17 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TypeVar
 
-from ...errors import for_shell
-from ...kubernetes.objects import number, part, text
-from ...net import is_address
-from ..names import Place, place_of
-from ..objects import Ingress, Object, Stack, Workload, classified
-from ..waits import meant_by, waits
-from .answer import Subject, duration
-from .pods import Event, Pod, controller_of
-from .requests import Requests
+from service_precheck.core.errors import for_shell
+from service_precheck.kubernetes.objects import Json, number, part, text
+from service_precheck.net.addresses import is_address
+from service_precheck.stack.names import Place, place_of
+from service_precheck.stack.objects import Ingress, Object, Service, Stack, Workload, classified
+from service_precheck.stack.waits import Wait, meant_by, waits
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...kubernetes.objects import Json
-    from ..objects import Service
-    from ..waits import Wait
-    from .answer import Cause
-    from .kubectl import Kubectl
-    from .pods import Container
+from .answer import Cause, Subject, duration
+from .kubectl import Kubectl
+from .pods import Container, Event, Pod, controller_of
+from .requests import Requests
 
 # A host name that ends with one of these labels is not in a namespace.
 _DOMAINS = ("", "com", "example", "internal", "invalid", "io", "local", "net", "org")

@@ -2,12 +2,8 @@
 
 from __future__ import annotations
 
-from .answer import Cause, Subject, immutable, listed
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .answer import Step
-    from .cluster import Cluster
+from .answer import Cause, Step, Subject, immutable, listed
+from .cluster import Cluster
 
 MOST_NAMES = 5
 

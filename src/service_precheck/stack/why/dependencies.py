@@ -5,29 +5,25 @@ The objects of the cluster come first, because they lead to the next workload. T
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
-from ...kubernetes.masking import without_values
-from ...kubernetes.objects import number, parts
-from ...net import is_address
-from ...protocols.kube.options import Spec
-from ...targets import Target
-from ..names import LOCAL, place_of
-from ..waits import late_listener
+from service_precheck.kubernetes.masking import without_values
+from service_precheck.kubernetes.objects import number, parts
+from service_precheck.net.addresses import is_address
+from service_precheck.protocols.kube.options import Spec
+from service_precheck.stack.names import LOCAL, place_of
+from service_precheck.stack.waits import late_listener
+from service_precheck.targets.groups import Node
+from service_precheck.targets.target import Target
+
 from . import kube_targets, services
 from .answer import STARTING, Cause, Step, Subject
+from .cluster import Cluster
+from .gate_log import Line
 from .lookups import NO_NAME
-from .pods import time_of
+from .pods import Container, time_of
 from .symptoms import WRONG_ANSWERS, Symptoms, described, is_on_gates_side
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
-
-    from ...targets.groups import Node
-    from .cluster import Cluster
-    from .gate_log import Line
-    from .pods import Container
 
 # With these causes, the server needs more of its pods.
 _TOO_FEW = ("too-few", "no-leader", "no-quorum")

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from ...kubernetes.objects import parts
-from .answer import STARTING, Cause, Step, named
+from service_precheck.kubernetes.objects import parts
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .cluster import Cluster
-    from .pods import Container, Pod
+from .answer import STARTING, Cause, Step, named
+from .cluster import Cluster
+from .pods import Container, Pod
 
 # After this many seconds, something that Kubernetes usually does at once counts as stuck.
 STUCK = 120

@@ -7,22 +7,17 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Iterator
 from dataclasses import dataclass
 
-from ...kubernetes.objects import parts, text
-from ...model import CAUSES
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from ...kubernetes.objects import Json
+from service_precheck.core.causes import Cause
+from service_precheck.kubernetes.objects import Json, parts, text
 
 _TIME = r"\d{4}-\d\d-\d\dT[\d:]{8}Z "
 _CHANGE = re.compile(rf"{_TIME}(ready|waiting|failed|optional): (.+?)(?: \(attempt \d+\))?$")
 _OF_MONITOR = re.compile(rf"{_TIME}(up|doubtful|down|unknown): (.+)")
 _REMINDER = re.compile(rf"{_TIME}still waiting after [^:]+: (.+?)(; and \d+ more)?$")
-_CAUSE = re.compile(rf" \[({'|'.join(CAUSES)})\]$")
+_CAUSE = re.compile(rf" \[({'|'.join(Cause)})\]$")
 _GAVE_UP = re.compile(rf"{_TIME}  +(.+)")
 # A name ends before a colon and a space. If the gate's sentence starts with the name, only the space follows.
 _NAME = re.compile(r"[a-z]+\(.*?\)(?=: )|[\w -]{1,40}(?=: )|\S+?(?=:? )")
@@ -95,5 +90,5 @@ def _state(state: Json) -> Iterator[Line]:
     words = seen if seen.startswith(f"{name} ") else f"{name}: {seen}"
     if state.get("ready") or state.get("optional"):
         yield Line(name, words, "")
-    elif cause in CAUSES:
+    elif cause in tuple(Cause):
         yield Line(name, f"{words} [{cause}]", cause)

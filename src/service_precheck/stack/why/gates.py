@@ -8,29 +8,24 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Sequence
 
-from ...kubernetes.masking import without_values
-from ...kubernetes.objects import number, text
-from ...targets import Target
-from ...targets.groups import leaves
-from ..containers import command
-from ..mentions import valid_targets
-from ..waits import gate, read_arguments
+from service_precheck.kubernetes.masking import without_values
+from service_precheck.kubernetes.objects import number, text
+from service_precheck.stack.containers import command
+from service_precheck.stack.mentions import valid_targets
+from service_precheck.stack.waits import Gate, gate, read_arguments
+from service_precheck.targets.groups import Node, leaves
+from service_precheck.targets.target import Target
+
 from . import gate_log
 from .answer import STARTING, Cause, Step, Subject
+from .cluster import Cluster
 from .dependencies import Dependencies, Lead
+from .gate_log import Line
+from .pods import Container
 from .problems import Problems
 from .symptoms import described
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from ...targets.groups import Node
-    from ..waits import Gate
-    from .cluster import Cluster
-    from .gate_log import Line
-    from .pods import Container
 
 
 def waiting(cluster: Cluster, container: Container) -> list[Step]:

@@ -2,23 +2,18 @@
 
 from __future__ import annotations
 
-from ...kubernetes.kinds import built_in
-from ...kubernetes.objects import text
-from ...kubernetes.rules import judge
-from ...protocols.kube.options import ENDPOINTS, RULES
-from ..names import Place
-from ..objects import Workload
+from service_precheck.kubernetes.kinds import Kind, built_in
+from service_precheck.kubernetes.objects import text
+from service_precheck.kubernetes.rules import judge
+from service_precheck.protocols.kube.options import ENDPOINTS, RULES, Spec
+from service_precheck.stack.names import Place
+from service_precheck.stack.objects import Object, Workload
+
 from . import operators, services
+from .answer import Cause, Subject
+from .cluster import Cluster
 from .obstacles import unbound
 from .pods import time_of
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...kubernetes.kinds import Kind
-    from ...protocols.kube.options import Spec
-    from ..objects import Object
-    from .answer import Cause, Subject
-    from .cluster import Cluster
 
 _WORKLOADS = ("daemonset", "deployment", "job", "pod", "statefulset")
 

@@ -8,8 +8,8 @@ import subprocess
 from dataclasses import dataclass
 from functools import cached_property
 
-from ...errors import Mistake, OperatorError
-from ...kubernetes.objects import Json, parts
+from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.kubernetes.objects import Json, parts
 
 # A login may need a browser, so requests for objects get a long time. A node that is down never returns a log.
 PATIENCE = {"get": 60, "logs": 5}

@@ -5,15 +5,13 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from ...kubernetes.objects import part, text
-from ...net import is_address
-from .answer import listed
+from service_precheck.kubernetes.objects import part, text
+from service_precheck.net.addresses import is_address
+from service_precheck.stack.objects import Service
+from service_precheck.targets.target import Target
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...targets import Target
-    from ..objects import Service
-    from .pods import Pod
+from .answer import listed
+from .pods import Pod
 
 NO_DNS = ("resolver-failure", "resolver-timeout")
 # With these causes, the name has not resolved.

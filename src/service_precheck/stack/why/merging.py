@@ -5,14 +5,11 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 
-from ..objects import Workload
-from .answer import STARTING, Cause, listed
-from .pods import controller_of
+from service_precheck.stack.objects import Workload
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .answer import Step, Subject
-    from .cluster import Cluster
+from .answer import STARTING, Cause, Step, Subject, listed
+from .cluster import Cluster
+from .pods import controller_of
 
 # A sentence lists at most this many names.
 MOST_NAMES = 4

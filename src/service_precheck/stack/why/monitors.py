@@ -2,29 +2,23 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 
-from ...kubernetes.objects import parts, text
-from ...targets import Target
-from ...targets.groups import leaves
-from ..containers import command
-from ..names import LOCAL
+from service_precheck.kubernetes.objects import parts, text
+from service_precheck.stack.containers import command
+from service_precheck.stack.names import LOCAL
+from service_precheck.targets.groups import Node, leaves
+from service_precheck.targets.target import Target
+
 from . import gate_log, gates, programs
-from .answer import STARTING, Cause
+from .answer import STARTING, Cause, Step
+from .cluster import Cluster
 from .dependencies import Dependencies
-from .pods import time_of
+from .gate_log import Line
+from .pods import Container, time_of
 from .problems import Problems
 from .symptoms import Symptoms
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from ...targets.groups import Node
-    from .answer import Step
-    from .cluster import Cluster
-    from .gate_log import Line
-    from .pods import Container
 
 
 def not_ready(cluster: Cluster, container: Container, log: str) -> list[Step]:

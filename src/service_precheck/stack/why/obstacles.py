@@ -8,20 +8,15 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 
-from ...errors import for_shell
-from ...kubernetes.kinds import built_in
-from ...kubernetes.objects import part, parts, text
-from ..objects import as_selector
-from .answer import STARTING, Cause, Step, immutable, listed, named
-from .explainer import STUCK, Explainer
-from .pods import time_of
+from service_precheck.core.errors import for_shell
+from service_precheck.kubernetes.kinds import built_in
+from service_precheck.kubernetes.objects import part, parts, text
+from service_precheck.stack.objects import Object, Workload, as_selector
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ..objects import Object, Workload
-    from .answer import Subject
-    from .cluster import Cluster
-    from .pods import Container
+from .answer import STARTING, Cause, Step, Subject, immutable, listed, named
+from .cluster import Cluster
+from .explainer import STUCK, Explainer
+from .pods import Container, time_of
 
 _WORDS = {"persistentvolumeclaim": "claim", "serviceaccount": "service account"}
 _NOT_FOUND = re.compile(

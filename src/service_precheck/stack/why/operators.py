@@ -8,12 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ...kubernetes.discovery import split_kind
-from ...kubernetes.objects import text
-from ...model import Verdict
-from ...protocols.kube.fields import compare_fields
-from ...protocols.kube.options import Spec
-from ..objects import Object, Reference, Workload
+from service_precheck.core import causes
+from service_precheck.core.verdict import Verdict
+from service_precheck.kubernetes.discovery import split_kind
+from service_precheck.kubernetes.objects import text
+from service_precheck.protocols.kube.fields import compare_fields
+from service_precheck.protocols.kube.options import Spec
+from service_precheck.stack.objects import Object, Reference, Workload
+
 from .answer import Cause, Step, Subject
 from .cluster import Cluster
 from .pods import should_be_up
@@ -43,7 +45,7 @@ def steps(cluster: Cluster, resource: Object) -> list[Step]:
 def verdict_on(resource: Object, spec: Spec | None = None) -> Verdict:
     """Return the gate's verdict on an object, with the options of a target if there is one."""
     if text(resource.thing, "metadata", "deletionTimestamp"):
-        return Verdict("not-ready", "is being deleted")
+        return Verdict(causes.Cause.NOT_READY, "is being deleted")
     if spec and (spec.conditions or spec.paths):
         return compare_fields(resource.thing, spec.conditions, spec.paths, hidden=False)
     return resource.verdict

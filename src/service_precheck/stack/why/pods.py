@@ -3,19 +3,16 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
 
-from ...kubernetes.masking import SECRET_NAME, masked
-from ...kubernetes.objects import Json, number, part, parts, text
-from ..containers import command
-from ..objects import HOOK, Workload
-from ..waits import LOOKS_UP, is_gate
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable
+from service_precheck.kubernetes.masking import SECRET_NAME, masked
+from service_precheck.kubernetes.objects import Json, number, part, parts, text
+from service_precheck.stack.containers import command
+from service_precheck.stack.objects import HOOK, Workload
+from service_precheck.stack.waits import LOOKS_UP, is_gate
 
 # A container that ran for longer than this before it ended is not in a crash loop.
 LONG_RUN = 3600

@@ -3,21 +3,17 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 
-from ...kubernetes.masking import command_line
-from ...kubernetes.objects import number, part, parts, text
-from .. import containers
+from service_precheck.kubernetes.masking import command_line
+from service_precheck.kubernetes.objects import number, part, parts, text
+from service_precheck.stack import containers
+from service_precheck.targets.target import Target
+
 from .answer import STARTING, Cause, Step, duration, listed, named, times
 from .explainer import ASK_AGAIN, STUCK, Explainer
-from .pods import time_of
+from .pods import Container, time_of
 from .quotes import errors_in, last_words
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from ...targets import Target
-    from .pods import Container
 
 # If a container has ended for one of these reasons, its log does not explain why.
 WITHOUT_WORDS = ("OOMKilled", "StartError", "ContainerCannotRun")

@@ -6,30 +6,26 @@ The pod's spec shows the hosts in commands and variables. The log shows the host
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from dataclasses import replace
 
-from ...kubernetes.objects import number, part
-from ...net import is_address
-from ...targets import Target
-from ...targets.groups import leaves
-from ..containers import command, variables
-from ..mentions import expanded, valid_targets
-from ..waits import PROBE, STARTUP
+from service_precheck.kubernetes.objects import number, part
+from service_precheck.net.addresses import is_address
+from service_precheck.stack.containers import command, variables
+from service_precheck.stack.mentions import expanded, valid_targets
+from service_precheck.stack.names import Place
+from service_precheck.stack.waits import PROBE, STARTUP
+from service_precheck.targets.groups import leaves
+from service_precheck.targets.target import Target
+
 from . import gate_log, gates
+from .answer import Step
+from .cluster import Cluster
 from .dependencies import Dependencies, is_diagnosis
 from .lookups import NO_NAME
-from .pods import reachable_since, time_of
+from .pods import Container, Pod, reachable_since, time_of
 from .problems import Problems
 from .quotes import complaints, errors_in, failure, last_words, setbacks
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from ..names import Place
-    from .answer import Step
-    from .cluster import Cluster
-    from .pods import Container, Pod
 
 _LABEL = r"[a-z0-9][a-z0-9-]{0,62}"
 # A name or an address in a log, and its port.

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from ...errors import Mistake, OperatorError, closest
-from ...kubernetes.discovery import split_kind
-from ...kubernetes.kinds import built_in
-from ..objects import Object, Reference, Workload
+from service_precheck.core.errors import Mistake, OperatorError, closest
+from service_precheck.kubernetes.discovery import split_kind
+from service_precheck.kubernetes.kinds import built_in
+from service_precheck.stack.objects import Object, Reference, Workload
+
 from . import operators
 from .cluster import Cluster
 from .pods import controller_of, should_be_up

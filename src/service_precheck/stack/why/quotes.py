@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
-from ...kubernetes.masking import LABEL, MAX_LINE_LENGTH
+from service_precheck.kubernetes.masking import LABEL, MAX_LINE_LENGTH
 
 _COLOUR = re.compile(r"\x1b\[[\d;]*[mK]")
 # A line of a stack trace.

@@ -11,22 +11,17 @@ those for ingress classes and for some custom kinds.
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
 
-from ...errors import Mistake, OperatorError
-from ...kubernetes.kinds import built_in, is_namespace
-from ...kubernetes.masking import without_values
-from ...kubernetes.objects import text
-from .kubectl import Reply
+from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.kubernetes.kinds import built_in, is_namespace
+from service_precheck.kubernetes.masking import without_values
+from service_precheck.kubernetes.objects import Json, text
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from ...kubernetes.objects import Json
-    from .kubectl import Kubectl
-    from .pods import Container
+from .kubectl import Kubectl, Reply
+from .pods import Container
 
 # kubectl spends most of its time on printing objects, and half of that on pods. So two of them share the work.
 KINDS = ("pods", "deployments,statefulsets,daemonsets,jobs,services,persistentvolumeclaims")

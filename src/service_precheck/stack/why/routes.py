@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ...kubernetes.objects import number, parts, text
-from ..names import Place
-from ..objects import Backend, Ingress, Service, Workload
+from service_precheck.kubernetes.objects import number, parts, text
+from service_precheck.stack.names import Place
+from service_precheck.stack.objects import Backend, Ingress, Service, Workload
+
 from . import services
 from .answer import Cause, Step, Subject, listed
 from .cluster import Cluster

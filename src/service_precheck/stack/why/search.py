@@ -6,18 +6,16 @@ import re
 from collections import Counter
 from dataclasses import replace
 
-from ..objects import Ingress, Object, Service, Workload
+from service_precheck.stack.objects import Ingress, Object, Service, Workload
+
 from . import operators, routes
 from .answer import STARTING, Answer, Cause, Finding, Step, Subject, immutable, times
+from .cluster import Cluster
 from .cycles import cycles
 from .merging import merged
 from .pods import STABLE_SECONDS, Pod
 from .question import Topic, active, asked, empty_namespace
 from .workloads import steps
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from .cluster import Cluster
 
 Steps = dict[Subject, list[Step]]
 # The note about other causes names at most this many.

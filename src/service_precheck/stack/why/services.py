@@ -9,21 +9,16 @@ import re
 from dataclasses import replace
 from functools import cache
 
-from ...errors import similar
-from ...kubernetes.objects import number, part, parts, text
-from ..containers import command as command_of
-from ..names import place_of
-from ..objects import as_selector
-from ..waits import containers
-from .answer import Cause, Subject, immutable, listed, named
+from service_precheck.core.errors import similar
+from service_precheck.kubernetes.objects import Json, number, part, parts, text
+from service_precheck.stack.containers import command as command_of
+from service_precheck.stack.names import Place, place_of
+from service_precheck.stack.objects import Service, Workload, as_selector
+from service_precheck.stack.waits import containers
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...kubernetes.objects import Json
-    from ..names import Place
-    from ..objects import Service, Workload
-    from .cluster import Cluster
-    from .pods import Pod
+from .answer import Cause, Subject, immutable, listed, named
+from .cluster import Cluster
+from .pods import Pod
 
 # Each round of the search asks again, and comparing names is slow.
 _cached_similar = cache(similar)

@@ -5,18 +5,14 @@ from __future__ import annotations
 import json
 import re
 from collections import Counter
+from collections.abc import Iterable, Iterator
 from textwrap import wrap
 
-from ...model import escaped
-from ..diagram import diagram
-from .answer import STARTING, UP, Cause, listed
+from service_precheck.core.text import escaped
+from service_precheck.stack.diagram import diagram
+from service_precheck.stack.objects import Object
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
-    from ..objects import Object
-    from .answer import Answer, Finding, Step, Subject
+from .answer import STARTING, UP, Answer, Cause, Finding, Step, Subject, listed
 
 VERSION = 1
 # The first line contains at most this many causes, or names.

@@ -9,30 +9,25 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 
-from ...errors import for_shell
-from ...kubernetes.objects import number, part, parts, text
-from ...net import is_address
-from ...protocols.kube.options import Spec
-from ...targets.groups import leaves
-from .. import containers
-from ..names import LOCAL, Place, lacking_svc, set_of
-from ..roles import rbac_command
+from service_precheck.core.errors import for_shell
+from service_precheck.kubernetes.objects import number, part, parts, text
+from service_precheck.net.addresses import is_address
+from service_precheck.protocols.kube.options import Spec
+from service_precheck.stack import containers
+from service_precheck.stack.names import LOCAL, Place, lacking_svc, set_of
+from service_precheck.stack.objects import Service
+from service_precheck.stack.roles import rbac_command
+from service_precheck.targets.groups import leaves
+from service_precheck.targets.target import Target
+
 from . import kube_targets, services
-from .answer import STARTING, Cause, listed, named
-from .cluster import namespace_in
+from .answer import STARTING, Cause, Subject, listed, named
+from .cluster import Cluster, namespace_in
 from .explainer import ASK_AGAIN
 from .lookups import NO_DNS, NO_NAME, Difference, difference
 from .obstacles import missing
-from .pods import reachable_since, time_of
+from .pods import Container, Pod, reachable_since, time_of
 from .quotes import errors_in, fails_to_connect, last_words
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...targets import Target
-    from ..objects import Service
-    from .answer import Subject
-    from .cluster import Cluster
-    from .pods import Container, Pod
 
 # What the gate's causes mean in a sentence about a target. For all others, the target "is not ready".
 _MEANINGS = {

@@ -4,26 +4,21 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ...kubernetes.objects import number, part, text
-from ...targets.groups import leaves
-from ..objects import as_selector
-from ..waits import waits
+from service_precheck.kubernetes.objects import number, part, text
+from service_precheck.stack.objects import Workload, as_selector
+from service_precheck.stack.waits import waits
+from service_precheck.targets.groups import leaves
+from service_precheck.targets.target import Target
+
 from . import gates, monitors, programs
-from .answer import STARTING, Cause, Step, times
+from .answer import STARTING, Cause, Step, Subject, times
+from .cluster import Cluster
 from .obstacles import Obstacles, rejected, unlabelled
-from .pods import controller_of, time_of
+from .pods import Container, Pod, controller_of, time_of
 from .problems import WITHOUT_WORDS, Problems
 from .quotes import complaints, fails_to_connect
 from .services import outdated
 from .symptoms import not_listening
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ...targets import Target
-    from ..objects import Workload
-    from .answer import Subject
-    from .cluster import Cluster
-    from .pods import Container, Pod
 
 # The pods of a workload are usually alike. The search examines at most this many that differ.
 MOST_PODS = 3

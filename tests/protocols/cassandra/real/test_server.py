@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.model import Verdict
+from service_precheck.core.verdict import Verdict
 from tests.bed.asking import Ask
 from tests.bed.facts import check_version
 from tests.bed.opening import opened

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from service_precheck.model import Verdict
+from service_precheck.core.verdict import Verdict
 from tests.bed.asking import Ask
 from tests.bed.process import Gate
 from tests.bed.tls import Authority

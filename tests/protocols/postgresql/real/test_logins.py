@@ -11,8 +11,8 @@ from pathlib import Path
 import psycopg
 import pytest
 
-from service_precheck.targets import SHORT
 from service_precheck.targets.security import USER_ALONE
+from service_precheck.targets.target import SHORT
 from tests.bed.asking import Ask
 from tests.bed.process import Gate
 from tests.bed.sockets import Server, hang, say

@@ -8,11 +8,12 @@ from collections.abc import Callable, Iterator
 import psycopg
 import pytest
 
-from service_precheck import net
-from service_precheck.errors import NotReady
+from service_precheck.core.errors import NotReady
 from service_precheck.net.stream import Attempt, Shared, Stream
 from service_precheck.protocols.postgresql import probe
-from service_precheck.targets import Target, grammar
+from service_precheck.system import clock
+from service_precheck.targets import grammar
+from service_precheck.targets.target import Target
 from tests.bed.asking import Ask, verdict_on
 from tests.bed.opening import opened
 from tests.bed.process import Gate
@@ -135,12 +136,12 @@ def test_old_connection_is_given_up(server: PostgreSQL) -> None:
     assert isinstance(new, Target)
     with server.connect(database="shop") as connection, connection.transaction():
         connection.execute("LOCK TABLE pg_class")
-        first = Attempt(net.monotonic() + 1, Shared())
+        first = Attempt(clock.monotonic() + 1, Shared())
         with pytest.raises(NotReady):
             probe.probe(old, first)
         kept = first.kept
         assert isinstance(kept, Stream)
         kept.opened -= probe.LONGEST_KEPT
-        second = Attempt(net.monotonic() + 5, Shared())
+        second = Attempt(clock.monotonic() + 5, Shared())
         second.kept = kept
         assert verdict_on(new, second).ready

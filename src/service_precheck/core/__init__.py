@@ -1,0 +1,1 @@
+"""The shared vocabulary: verdicts, causes, errors and secrets."""

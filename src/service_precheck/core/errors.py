@@ -1,0 +1,184 @@
+"""Errors, sorted by who can fix them.
+
+The operator fixes an `OperatorError`. This error lists all mistakes in the input, and ends the gate with
+exit status 2 before the first probe. `NotReady` is about a dependency. It becomes a verdict, and the gate
+retries. Any other exception is a defect in service-precheck or in a scheme from another package, and the gate
+prints a traceback. If the exception ended an attempt, it also becomes a verdict, and the gate retries. If it
+kept a scheme from another package from reading a target, it is listed as a mistake in the input.
+"""
+
+from __future__ import annotations
+
+import errno
+from collections.abc import Iterable
+from difflib import SequenceMatcher, get_close_matches
+from typing import Literal
+
+from .causes import Cause
+from .frozen import Frozen
+from .text import escaped
+from .verdict import Verdict
+
+
+class Masked(str):
+    """A text without secrets. A `Mistake` quotes only such a text, so mypy finds a caller that forgets to mask.
+
+    `targets.masking.mask` returns one for any input. Create one yourself only if the text cannot contain a secret.
+    """
+
+    __slots__ = ()
+
+
+class Mistake(Frozen):
+    """One mistake of the operator.
+
+    `wrong` states what is wrong, `given` is the text in question with its secrets masked, and `place`
+    says where it is ("argument 2", "targets.txt:7"). `right` says what to write instead. `is_unset` is True if
+    a target needs an environment variable that is not set.
+    """
+
+    __slots__ = ("given", "is_unset", "place", "right", "wrong")
+    given: str
+    place: str
+    wrong: str
+    right: str
+    is_unset: bool
+
+    def __init__(
+        self,
+        given: Masked | Literal[""],
+        wrong: str,
+        right: str = "",
+        place: str = "",
+        *,
+        is_unset: bool = False,
+    ) -> None:
+        """Create a mistake. Without `right`, `wrong` may also contain the advice, after a semicolon."""
+        if not right:
+            wrong, right = split_advice(wrong)
+        self._set(given=str(given), place=place, wrong=wrong, right=right, is_unset=is_unset)
+
+    def at(self, place: str) -> Mistake:
+        """Return this mistake with `place` as its place."""
+        return Mistake(Masked(self.given), self.wrong, self.right, place, is_unset=self.is_unset)
+
+    def __str__(self) -> str:
+        given = self.given if len(self.given) <= 200 else f"{self.given[:200]}..."
+        where = ": ".join(part for part in (self.place, given and repr(given)) if part)
+        text = f"{self.wrong} ({where})" if where else self.wrong
+        text = f"{text}; {self.right}" if self.right else text
+        return escaped(text, len(text))
+
+
+def split_advice(text: str, mark: str = "; ") -> tuple[str, str]:
+    """Split a text like "what is wrong; what to write instead" at the last `mark`.
+
+    If the text does not contain `mark`, the advice is empty.
+    """
+    wrong, _, right = text.rpartition(mark)
+    return (wrong, right) if wrong else (text, "")
+
+
+class PrecheckError(Exception):
+    """The base of all errors that this package raises. The gate exits with the status `exit_status`."""
+
+    exit_status = 1
+
+
+class OperatorError(PrecheckError):
+    """Raised with all mistakes in the targets and options, before anything is probed."""
+
+    exit_status = 2
+
+    def __init__(self, mistakes: tuple[Mistake, ...]) -> None:
+        super().__init__("\n".join(str(mistake) for mistake in mistakes))
+        self.mistakes = mistakes
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return type(self), (self.mistakes,), self.__dict__
+
+
+class NotReady(PrecheckError):
+    """Raised by a probe if the dependency is not ready. `verdict` says why. The gate retries."""
+
+    def __init__(self, verdict: Verdict) -> None:
+        super().__init__(verdict.seen)
+        self.verdict = verdict
+
+
+def blocked(cause: Cause, seen: str, hint: str = "", retry_after: float | None = None) -> NotReady:
+    """Return the exception to raise: `raise blocked("refused", "db:80 refused the connection")`.
+
+    The arguments are the fields of the verdict.
+    """
+    return NotReady(Verdict(cause, seen, hint, retry_after))
+
+
+def origin(error: BaseException, code: object = None) -> str:
+    """Return the type of an exception and where it was raised: "KeyError in smtp/probe.py, line 12".
+
+    If the exception has passed through the function with this code object, name the line in that function.
+    """
+    what, trace = type(error).__name__, error.__traceback__
+    while trace is not None and trace.tb_next is not None and trace.tb_frame.f_code is not code:
+        trace = trace.tb_next
+    if trace is None:
+        return what
+    file = "/".join(trace.tb_frame.f_code.co_filename.split("/")[-2:])
+    return f"{what} in {file}, line {trace.tb_lineno}"
+
+
+def for_shell(word: str) -> str:
+    """Return a word as it must be written in a shell command. Use it for every word that is not our own."""
+    if word and all(c.isascii() and (c.isalnum() or c in "-_./:,=@%+") for c in word):
+        return word
+    return "'" + word.replace("'", "'\\''") + "'"
+
+
+def suggestion(*arguments: str) -> str:
+    """Return the advice to write these arguments. Each one that a shell would change is in single quotes."""
+    # Most targets contain a #, which starts a comment only at the start of a word.
+    plain = {word: word[:1] + word[1:].replace("#", "") for word in arguments}
+    words = (
+        word if for_shell(plain[word]) == plain[word] else for_shell(word) for word in arguments
+    )
+    return f"write {' '.join(words)}"
+
+
+def closest(name: str, known: Iterable[str], likeness: float = 0.6) -> str:
+    """Return the known name that is most similar to `name`, or "" if none is. The case does not matter."""
+    names = {one.lower(): one for one in known}
+    near = get_close_matches(name[:80].lower(), names, 1, likeness)
+    return names[near[0]] if near else ""
+
+
+def similar(name: str, names: Iterable[str], separator: str = "-") -> list[str]:
+    """Return the name that somebody probably meant, or all names that are equally likely.
+
+    Shared words alone do not count: `shop-prod-db` is not a misspelling of `shop-prod-web`. The length of a
+    missing word does not count either: `redis` may mean `redis-master` just as well as `redis-slave`.
+    """
+
+    def rest(one: str, other: str) -> str:
+        shared = other.lower().split(separator)
+        return separator.join(word for word in one.lower().split(separator) if word not in shared)
+
+    def likeness(other: str) -> float:
+        return SequenceMatcher(None, other.lower(), name[:80].lower()).ratio()
+
+    def is_close(other: str) -> bool:
+        mine, theirs = rest(name, other), rest(other, name)
+        return not mine or not theirs or bool(closest(mine, [theirs], 0.65))
+
+    close = set(filter(is_close, names))
+    best = max(sorted(close), key=likeness, default="")
+    if not best or likeness(best) < 0.7:
+        return []
+    if rest(best, name) and not rest(name, best):
+        return sorted(one for one in close if not rest(name, one))
+    return sorted(one for one in close if likeness(one) == likeness(best))
+
+
+# These errors mean a lack of file descriptors or memory. EAGAIN means a lack of processes only if it comes from the
+# start of one.
+SHORTAGES = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)

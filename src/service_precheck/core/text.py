@@ -1,0 +1,101 @@
+"""Causes and verdicts, and how to show text and secrets to people.
+
+A verdict is immutable. The text output, the JSON lines and the library all use the same object.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+
+def percent_decoded(text: str) -> str:
+    """Return `text` without its percent-encoding. An invalid `%` stays as it is."""
+    first, *rest = text.encode("utf-8", "surrogateescape").split(b"%")
+    decoded = first
+    for part in rest:
+        try:
+            decoded += bytes.fromhex(part[:2].decode("ascii").ljust(2, "-")) + part[2:]
+        except ValueError:
+            decoded += b"%" + part
+    return decoded.decode("utf-8", "replace")
+
+
+def percent_encoded(text: str, plain: Collection[int]) -> str:
+    """Return `text` in UTF-8, with each byte percent-encoded except those in `plain`."""
+    raw = text.encode("utf-8", "surrogateescape")
+    return "".join(chr(byte) if byte in plain else f"%{byte:02X}" for byte in raw)
+
+
+def escaped(text: str, limit: int = 500) -> str:
+    """Return `text` as one line that no terminal and no CI system can take for a command.
+
+    Control characters, bidirectional characters and the marks of CI commands are escaped. A text of more than
+    `limit` characters is cut and ends with "...".
+    """
+    cut = text[:limit]
+    if not cut.isprintable():
+        cut = "".join(c if c.isprintable() else _escape(ord(c)) for c in cut)
+    if "##" in cut or "::" in cut:
+        cut = _without_commands(cut)
+    return f"{cut}..." if len(text) > limit else cut
+
+
+def _without_commands(text: str) -> str:
+    """Escape the marks with which a line of a log becomes a command of a CI system.
+
+    Azure Pipelines, GitHub Actions and TeamCity search the whole line for `##[`, `##vso[` or `##teamcity[`.
+    GitHub Actions also runs a line that starts with `::NAME::` or `::NAME KEY=VALUE::`.
+    """
+    text = text.replace("##", "\\x23\\x23")
+    if text.count("::") > 1:
+        words = text.split(" ")
+        text = " ".join(
+            f"\\x3a{word[1:]}" if word.startswith("::") and word[2:3].isalpha() else word
+            for word in words
+        )
+    return text
+
+
+def _escape(code: int) -> str:
+    return (
+        f"\\x{code:02x}"
+        if code < 0x100
+        else f"\\u{code:04x}"
+        if code < 0x10000
+        else f"\\U{code:08x}"
+    )
+
+
+def seconds(duration: float) -> str:
+    """Write a duration for people: `20 ms`, `0.4 s`, `12 s`, `2 min 5 s`, `1 h 4 min`."""
+    if 0 < duration < 0.05:
+        return f"{max(1, round(duration * 1000))} ms"
+    if duration < 9.95:
+        return f"{duration:.1f}".removesuffix(".0") + " s"
+    whole = round(duration)
+    if whole < 60:
+        return f"{whole} s"
+    if whole < 3600:
+        return f"{whole // 60} min {whole % 60} s" if whole % 60 else f"{whole // 60} min"
+    minutes = whole % 3600 // 60
+    return f"{whole // 3600} h {minutes} min" if minutes else f"{whole // 3600} h"
+
+
+_MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
+
+
+def epoch(year_text: str, month: str, day_text: str, clock: str) -> float:
+    """Return the Unix time of a date and time in UTC, such as "2026", "Nov", "23", "04:15:00".
+
+    Raises ValueError if they are invalid. Certificates and HTTP headers contain times in this form.
+    """
+    parts = (year_text, day_text, *clock.split(":"))
+    if not all(part.isascii() and part.isdecimal() and len(part) < 5 for part in parts):
+        raise ValueError("no such moment")
+    year, day, hour, minute, second = map(int, parts)
+    number = _MONTHS.index(month) + 1
+    # Count days since 1970. Years start in March, so that a leap day is the last day of a year.
+    year -= number < 3
+    days = 365 * year + year // 4 - year // 100 + year // 400
+    days += (153 * ((number + 9) % 12) + 2) // 5 + day - 719_469
+    return float(days * 86_400 + hour * 3600 + minute * 60 + second)

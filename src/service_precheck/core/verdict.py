@@ -1,0 +1,64 @@
+"""The result of a probe. The text output, JSON and the library all use the same object."""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import Any
+
+from .causes import Cause
+from .text import escaped
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Verdict:
+    """The result of one probe.
+
+    cause: None if the dependency is ready. An unknown cause raises ValueError.
+    seen: what the probe proved, or what it saw and expected, in one sentence without a full stop.
+    hint: what the reader can do about it; empty if unknown.
+    retry_after: the number of seconds to wait before a retry can be useful; None if unknown.
+    final: True if waiting longer cannot change the result.
+    inconclusive: True if the verdict proves nothing about the dependency itself, because the probe
+        failed or saw only a part of it. Such a verdict never makes `not(...)` ready.
+    age: how many seconds earlier another target's probe learned this; 0 if this probe did.
+    shortage: True if the probe could not run for lack of descriptors, memory or processes.
+    urgent: True if the user may have to change the target. The log then shows the hint at once.
+    """
+
+    cause: Cause | None
+    seen: str
+    hint: str = ""
+    retry_after: float | None = None
+    final: bool = False
+    inconclusive: bool = False
+    age: float = 0.0
+    shortage: bool = False
+    urgent: bool = False
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "seen", escaped(self.seen))
+        object.__setattr__(self, "hint", escaped(self.hint))
+        # A scheme from another package may pass a plain string, or another kind of number.
+        if self.cause is not None:
+            object.__setattr__(self, "cause", Cause(self.cause))
+        if self.retry_after is not None:
+            object.__setattr__(self, "retry_after", float(self.retry_after))
+
+    @property
+    def ready(self) -> bool:
+        """True if the dependency is ready."""
+        return self.cause is None
+
+    @property
+    def urgent_hint(self) -> str:
+        """The hint if the verdict is urgent, or else ""."""
+        return self.hint if self.urgent else ""
+
+    def replace(self, **changes: Any) -> Verdict:  # noqa: ANN401 the types of the fields
+        """Return a copy with some fields changed."""
+        return dataclasses.replace(self, **changes)
+
+
+def ready(seen: str) -> Verdict:
+    """Return the verdict for a dependency that is ready. `seen` states what was proven ("accepts writes")."""
+    return Verdict(None, seen)

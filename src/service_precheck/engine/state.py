@@ -1,0 +1,162 @@
+"""What the engine finds out: the state of each dependency, and the outcome of a wait.
+
+Both are immutable and contain no secrets. Reports, JSON, metrics and the library use the same objects.
+"""
+
+from __future__ import annotations
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.verdict import Verdict
+from service_precheck.targets.groups import Group
+
+# Exit statuses.
+OPEN, FAILED, MISTAKE, TIMED_OUT = 0, 1, 2, 124
+
+# The sentence about a group names at most this many members, and counts the others.
+MOST_LISTED = 8
+
+
+class State(Frozen):
+    """The state of a dependency, or of a group of them.
+
+    `name` is the `name` option, or else the target without its options. `target` is the whole target.
+    `verdict` is the last verdict, or None before the first one. `waited` is the time from the start of the
+    wait to that verdict, in seconds. `retry_in` is the time until the next attempt, in seconds. It is None
+    during an attempt, and if no attempt is planned. `failed` is True if the gate has given up on the
+    dependency. `optional` is True if nothing waits for it.
+    """
+
+    __slots__ = (
+        "attempts",
+        "failed",
+        "members",
+        "name",
+        "optional",
+        "ready",
+        "retry_in",
+        "target",
+        "verdict",
+        "waited",
+    )
+    name: str
+    target: str
+    ready: bool
+    optional: bool
+    failed: bool
+    verdict: Verdict | None
+    waited: float
+    attempts: int
+    retry_in: float | None
+    members: tuple[State, ...]
+
+    def __init__(
+        self,
+        name: str,
+        target: str,
+        *,
+        ready: bool,
+        optional: bool = False,
+        failed: bool = False,
+        verdict: Verdict | None = None,
+        waited: float = 0.0,
+        attempts: int = 0,
+        retry_in: float | None = None,
+        members: tuple[State, ...] = (),
+    ) -> None:
+        self._set(
+            name=name,
+            target=target,
+            ready=ready,
+            optional=optional,
+            failed=failed,
+            verdict=verdict,
+            waited=waited,
+            attempts=attempts,
+            retry_in=retry_in,
+            members=members,
+        )
+
+    @property
+    def cause(self) -> Cause | None:
+        """The cause if the dependency is not ready. None if it is ready, or if there is no verdict yet."""
+        return self.verdict.cause if self.verdict is not None and not self.ready else None
+
+    def __bool__(self) -> bool:
+        return self.ready
+
+
+class Outcome(Frozen):
+    """How a wait ended: the gate's exit status, the seconds it took, and the state of each dependency."""
+
+    __slots__ = ("states", "status", "waited")
+    status: int
+    waited: float
+    states: tuple[State, ...]
+
+    def __init__(self, status: int, waited: float, states: tuple[State, ...]) -> None:
+        self._set(status=status, waited=waited, states=states)
+
+    @property
+    def ready(self) -> bool:
+        """True if all dependencies are ready, except optional ones."""
+        return self.status == OPEN
+
+    def __bool__(self) -> bool:
+        return self.ready
+
+
+def blocking(states: tuple[State, ...]) -> list[State]:
+    """Return the dependencies that are not ready, except optional ones."""
+    return [state for state in states if not (state.ready or state.optional)]
+
+
+def unready_optional(states: tuple[State, ...]) -> list[State]:
+    """Return the optional dependencies that are not ready."""
+    return [state for state in states if state.optional and not state.ready]
+
+
+def group_verdict(group: Group, ready: bool, members: tuple[State, ...]) -> Verdict | None:
+    """Return a verdict on a group.
+
+    If the group is ready, the text names its ready members. Otherwise, it names the other members and says
+    why they are not ready. The members are in parentheses, so that a report can leave them out.
+    """
+    known = [member for member in members if member.verdict is not None]
+    if not known:
+        return None
+    if group.kind == "not":
+        (verdict,) = (member.verdict for member in known)
+        assert verdict is not None
+        if ready:
+            # Nobody waits for the member, so the text has neither "yet" nor "needed".
+            seen = verdict.seen.removesuffix(" yet")
+            (inner,) = group.members
+            if isinstance(inner, Group):
+                seen = seen.replace(f", {inner.need} needed", "", 1)
+            return Verdict(None, f"{seen}, so it is gone")
+        if verdict.ready:
+            return Verdict(Cause.NOT_READY, f"{verdict.seen}, so it is still there", verdict.hint)
+        # The usual hint is to create the object, but the operator wants it to be gone.
+        is_missing = verdict.cause in (Cause.MISSING_OBJECT, Cause.NO_SUCH_DATABASE)
+        hint = "this does not prove that it is gone; see not(...) in docs/targets.md"
+        seen = f"{verdict.seen}, so it may still be there"
+        return verdict.replace(
+            seen=seen, hint=hint if is_missing and not verdict.inconclusive else verdict.hint
+        )
+    good = [member.name for member in members if member.ready]
+    count = f"{len(good)} of {len(members)} ready"
+    if ready:
+        return Verdict(None, f"{count} ({_listed(good, ', ')})")
+    bad = [_explained(member) for member in members if not member.ready]
+    return Verdict(Cause.TOO_FEW, f"{count}, {group.need} needed ({_listed(bad, '; ')})")
+
+
+def _explained(member: State) -> str:
+    seen = "no answer yet" if member.verdict is None else member.verdict.seen
+    return seen if seen.startswith(f"{member.name} ") else f"{member.name}: {seen}"
+
+
+def _listed(texts: list[str], between: str) -> str:
+    more = f"{between}and {len(texts) - MOST_LISTED} more" if len(texts) > MOST_LISTED else ""
+    return between.join(texts[:MOST_LISTED]) + more

@@ -1,0 +1,1 @@
+"""Signals, threads, subprocesses and secret files."""

@@ -1,0 +1,75 @@
+"""Read secrets and certificates from files, and secrets from environment variables.
+
+Nothing is cached, because secrets rotate. If a value is missing or unusable, all functions raise NotReady
+(`local`), because somebody may still provide the value.
+"""
+
+from __future__ import annotations
+
+import os
+from stat import S_IFIFO, S_IFMT
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.core.secrets import keep_secret
+
+from .environment import secret_problem
+
+# The most bytes that a file with one secret may have. Even the token of a large directory has only a few
+# KiB.
+MOST = 65_536
+
+
+def read_secret(path: str) -> str:
+    """Return the text of a file without its final line break, and mask it in all output."""
+    return keep_secret(read_text(path))
+
+
+def read_text(path: str) -> str:
+    """Return the text of a file without its final line break."""
+    text = read_whole(path, MOST).rstrip("\r\n")
+    if not text:
+        raise blocked(Cause.LOCAL, f"{path} is empty")
+    return text
+
+
+def read_whole(path: str, most: int) -> str:
+    """Return the text of a file that has at most `most` bytes."""
+    try:
+        # Without O_NONBLOCK, a pipe without a writer would block the probe forever.
+        descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK)
+        try:
+            status = os.fstat(descriptor)
+            if S_IFMT(status.st_mode) == S_IFIFO:
+                hint = "each attempt reads the file again, so use a regular file or an environment variable"
+                raise blocked(Cause.LOCAL, f"{path} is a pipe, which can be read only once", hint)
+            # Allocate no more memory than the file needs. Files in /proc do not report a size.
+            raw = os.read(descriptor, min(max(MOST, status.st_size), most) + 1)
+        finally:
+            os.close(descriptor)
+        text = raw.decode()
+    except OSError as error:
+        why = os.strerror(error.errno or 0)
+        raise blocked(Cause.LOCAL, f"{path} cannot be read: {why}") from error
+    except UnicodeDecodeError as error:
+        raise blocked(Cause.LOCAL, f"{path} is not valid UTF-8") from error
+    if len(raw) > most:
+        raise blocked(Cause.LOCAL, f"{path} is longer than {most >> 10} KiB")
+    return text
+
+
+def secret_from_environment(name: str) -> str:
+    """Return the value of an environment variable, and mask it in all output."""
+    secret = os.environ.get(name, "")
+    if wrong := secret_problem(secret):
+        raise blocked(Cause.LOCAL, f"the environment variable {name} {wrong}")
+    return keep_secret(secret)
+
+
+def file_version(path: str) -> object:
+    """Return a value that changes when a file is changed or replaced, or None if the file does not exist."""
+    try:
+        status = os.stat(path)
+    except OSError:
+        return None
+    return status.st_mtime_ns, status.st_ino, status.st_size

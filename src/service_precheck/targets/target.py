@@ -1,0 +1,652 @@
+"""Schemes, their options, and targets.
+
+Each scheme has one table of its options. The parser, the error messages, the documentation and the
+shell completion all use that table.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Iterator
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.frozen import Frozen
+from service_precheck.core.text import escaped, percent_decoded, percent_encoded
+from service_precheck.core.verdict import Verdict
+from service_precheck.net.addresses import host_port
+from service_precheck.net.stream import Attempt
+
+from .values import DURATION, FLAG, NUMBER, TEXT, VARIABLE, Kind, choice
+
+
+class Option(Frozen):
+    """One option of a scheme: a row of its table.
+
+    `meaning` explains it in one sentence without a full stop. `default` is its value if it is not given.
+    An option with `many` may be repeated, and its value is a tuple. The value of a `secret` option is
+    masked. `check` is like a scheme's `check`, and runs for every scheme that has this option.
+    """
+
+    __slots__ = ("check", "default", "kind", "many", "meaning", "name", "secret")
+    name: str
+    kind: Kind
+    meaning: str
+    default: object
+    many: bool
+    secret: bool
+    check: Callable[[Target], tuple[str, ...]] | None
+
+    def __init__(
+        self,
+        name: str,
+        kind: Kind,
+        meaning: str,
+        default: object = None,
+        *,
+        many: bool = False,
+        secret: bool = False,
+        check: Callable[[Target], tuple[str, ...]] | None = None,
+    ) -> None:
+        if many and default is None:
+            default = ()
+        self._set(
+            name=name,
+            kind=kind,
+            meaning=meaning,
+            default=default,
+            many=many,
+            secret=secret,
+            check=check,
+        )
+
+    def read(self, text: str) -> tuple[object, ...]:
+        """Return the values in a text. Raises Wrong.
+
+        If the option may be repeated and accepts only certain words, one text may list several: `200|404`.
+        """
+        if self.many and "|" in self.kind.shape:
+            return tuple(self.kind.read(one.strip()) for one in text.replace(",", "|").split("|"))
+        return (self.kind.read(text),)
+
+    def default_text(self) -> str:
+        """Return the default as it is written in a target, or "" if there is none."""
+        if self.default is None or self.default == ():
+            return ""
+        if self.many and isinstance(self.default, tuple):
+            return ", ".join(self.kind.write(value) for value in self.default)
+        return self.kind.write(self.default)
+
+    def shown(self, value: object) -> str:
+        """Return a value as text, with its secrets masked."""
+        if self.secret or (self.kind is VARIABLE and not is_usual_name(str(value))):
+            return "***"
+        text = self.kind.write(value)
+        if self.name == "user" and ":" in text:
+            # Some people write `user:password` as the value.
+            return f"{text.partition(':')[0]}:***"
+        return text
+
+
+NAME = Option("name", TEXT, "the name to show for this dependency")
+TIMEOUT = Option("timeout", DURATION, "give up on this target after this long")
+OPTIONAL = Option("optional", FLAG, "report this target, but do not wait for it", False)
+ON_LOST = Option(
+    "on-lost",
+    choice("stay", "leave"),
+    "whether the replica stays in service or leaves when the monitor loses this target",
+    "stay",
+)
+# The options that every target has. A group has only the first four.
+COMMON = (
+    NAME,
+    TIMEOUT,
+    OPTIONAL,
+    ON_LOST,
+    Option("attempt-timeout", DURATION, "the time limit of one attempt"),
+    Option("successes", NUMBER, "how many attempts in a row must succeed", 1),
+    Option("interval", DURATION, "the longest delay between two attempts"),
+)
+
+
+def is_usual_name(text: str) -> bool:
+    """Return True if a text looks like the name of a variable. Any other text may be the secret itself."""
+    return text.isidentifier() and (text.isupper() or text.islower())
+
+
+# These causes prove that nobody serves at a host: its name does not exist or has no address, or its port refuses
+# connections.
+NOBODY = (Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES, Cause.REFUSED)
+
+
+_FORMS = ("name", "host:port", "url", "hosts", "path", "object")
+
+
+class Scheme(Frozen):
+    """A kind of target, and how to probe it.
+
+    form: the form of the text after `://`: "name", "host:port", "url", "hosts" (a URL with one or more
+        hosts), "path" or "object" (words with slashes between them).
+    probe: makes one attempt. It blocks until the attempt's deadline at most, and returns a verdict or raises
+        NotReady.
+    watch: replaces `probe` if the server reports changes. It yields a verdict for each change, and raises
+        NotReady if it must start again. The deadline limits its requests, but not the waiting.
+    check: returns the mistakes in a target, each as "what is wrong; what to write instead". The parser has
+        already checked the value of each option. The shared options for TLS and logins bring their own checks.
+    proves: what "ready" means.
+    not_proves: completes the sentence "It does not prove ...".
+    cost: what an attempt costs the server.
+    floor: the shortest delay after an attempt that reached the server, in seconds. The higher the `cost`, the
+        longer it is.
+    port: the default port. Without one, a target must have a port.
+    logins: the supported login methods, by the protocol's own names.
+    causes: the causes that the probe can report, in addition to those of a connection.
+    gone: the causes that prove that the target is gone, which `not(...)` waits for. For a scheme with a host, the
+        default is NOBODY. For others, the default is empty, and the parser rejects `not(...)`. If a server of the
+        target accepted a connection, the causes in NOBODY prove nothing.
+    query: the parameters of a URL's query that the scheme reads, except the login. Their values are not secrets.
+    plain: for a scheme that always uses TLS, the name of the same scheme without TLS.
+    translate: returns the target that a text means which is written for another tool, such as
+        `kube://job/migrate` for `kubectl wait job/migrate`, or "" if it means none. Only messages show it.
+    common_name: True if the protocol's usual clients accept a certificate that contains the server's name only
+        as its common name (CN). Go's clients and browsers never do.
+    databases: True if the path selects one of the server's databases. `quorum` and `atleast` count servers, so
+        they reject two members that differ only in their database or their login.
+    not_implies: the name of a flag that `not(...)` sets, because the probe could not otherwise prove that the
+        target is gone.
+    objects: the options that each name an object that must exist. The probe stops at the first missing object, so
+        a target in `not(...)` may name only one.
+    """
+
+    __slots__ = (
+        "attempt_timeout",
+        "causes",
+        "check",
+        "common_name",
+        "cost",
+        "databases",
+        "example",
+        "floor",
+        "form",
+        "gone",
+        "logins",
+        "name",
+        "not_implies",
+        "not_proves",
+        "objects",
+        "options",
+        "plain",
+        "port",
+        "probe",
+        "proves",
+        "query",
+        "translate",
+        "watch",
+    )
+    name: str
+    form: str
+    probe: Callable[[Target, Attempt], Verdict]
+    proves: str
+    not_proves: str
+    example: str
+    cost: str
+    logins: tuple[str, ...]
+    causes: tuple[str, ...]
+    gone: tuple[str, ...]
+    query: tuple[str, ...]
+    options: tuple[Option, ...]
+    port: int | None
+    floor: float
+    attempt_timeout: float
+    check: Callable[[Target], tuple[str, ...]] | None
+    watch: Callable[[Target, Attempt], Iterator[Verdict]] | None
+    translate: Callable[[str], str] | None
+    plain: str
+    common_name: bool
+    databases: bool
+    not_implies: str
+    objects: tuple[str, ...]
+
+    def __init__(
+        self,
+        name: str,
+        form: str,
+        probe: Callable[[Target, Attempt], Verdict],
+        *,
+        proves: str,
+        not_proves: str,
+        example: str,
+        cost: str = "",
+        logins: tuple[str, ...] = (),
+        causes: tuple[str, ...] = (),
+        gone: tuple[str, ...] | None = None,
+        query: tuple[str, ...] = (),
+        options: tuple[Option, ...] = (),
+        port: int | None = None,
+        floor: float = 0.025,
+        attempt_timeout: float = 5.0,
+        check: Callable[[Target], tuple[str, ...]] | None = None,
+        watch: Callable[[Target, Attempt], Iterator[Verdict]] | None = None,
+        translate: Callable[[str], str] | None = None,
+        plain: str = "",
+        common_name: bool = False,
+        databases: bool = False,
+        not_implies: str = "",
+        objects: tuple[str, ...] = (),
+    ) -> None:
+        if form not in _FORMS:
+            raise ValueError(f"there is no form {form!r}; the forms are {', '.join(_FORMS)}")
+        self._set(
+            name=name,
+            form=form,
+            probe=probe,
+            proves=proves,
+            not_proves=not_proves,
+            example=example,
+            cost=cost,
+            logins=logins,
+            causes=causes,
+            gone=(() if form in ("path", "object") else NOBODY) if gone is None else gone,
+            query=query,
+            options=options,
+            port=port,
+            floor=floor,
+            attempt_timeout=attempt_timeout,
+            check=check,
+            watch=watch,
+            translate=translate,
+            plain=plain,
+            common_name=common_name,
+            databases=databases,
+            not_implies=not_implies,
+            objects=objects,
+        )
+
+    def over_tls(
+        self, name: str, example: str, options: tuple[Option, ...], **changes: object
+    ) -> Scheme:
+        """Return a new scheme `name`, which speaks the protocol of this one over TLS.
+
+        It has the options of this scheme except `tls`, and those in `options` that this scheme lacks.
+        `changes` replaces other fields, such as `port`.
+        """
+        row = {field: getattr(self, field) for field in self.__slots__}
+        row["proves"] = f"the server has a trusted TLS certificate; {self.proves}"
+        # Compare by identity: two different options with one name are a mistake, which a test reports.
+        unique = {
+            id(option): option for option in (*self.options, *options) if option.name != "tls"
+        }
+        row["options"] = tuple(unique.values())
+        row |= {"name": name, "example": example, "plain": self.name, "floor": 0.1, **changes}
+        return Scheme(**row)
+
+    def mistakes(self, target: Target) -> tuple[str, ...]:
+        """Return the mistakes that the checks of this scheme and of its options find, each only once."""
+        checks = (self.check, *(option.check for option in self.options))
+        return tuple(dict.fromkeys(found for check in checks if check for found in check(target)))
+
+    def option(self, name: str) -> Option | None:
+        """Return the option with this name, or None if the scheme does not have it."""
+        return next((option for option in (*self.options, *COMMON) if option.name == name), None)
+
+
+# In replies, mask a user or a parameter only if it is longer than this.
+SHORT = 5
+
+
+class Target(Frozen):
+    """A dependency as the operator described it.
+
+    `host` is a name, or an IP address without brackets. `hosts` contains every host with its port, and
+    `host` and `port` repeat the first one. `path` starts with `/` or is empty. `given` contains the options
+    that the target was written with, in their order. The methods below also return defaults. `bare` is True
+    for a target without a scheme. If other targets have the same address, `apart` contains the options that
+    the display name must show to tell this target from them. `secrets` contains the secrets in the target's text.
+    `notes` contains sentences for the start of the log. Comparisons of targets ignore these three.
+    """
+
+    __slots__ = (
+        "apart",
+        "bare",
+        "given",
+        "host",
+        "hosts",
+        "notes",
+        "password",
+        "path",
+        "port",
+        "query",
+        "scheme",
+        "secrets",
+        "user",
+    )
+    scheme: Scheme
+    host: str
+    port: int | None
+    hosts: tuple[tuple[str, int], ...]
+    path: str
+    query: str
+    user: str
+    password: str
+    given: tuple[tuple[str, object], ...]
+    bare: bool
+    apart: tuple[tuple[str, object], ...]
+    secrets: tuple[str, ...]
+    notes: tuple[str, ...]
+
+    def __init__(
+        self,
+        scheme: Scheme,
+        *,
+        host: str = "",
+        port: int | None = None,
+        more: tuple[tuple[str, int], ...] = (),
+        path: str = "",
+        query: str = "",
+        user: str = "",
+        password: str = "",
+        given: tuple[tuple[str, object], ...] = (),
+        bare: bool = False,
+        secrets: Collection[str] = (),
+        notes: Collection[str] = (),
+    ) -> None:
+        """Create a target. `secrets` contains the secrets in its options."""
+        if password or query:
+            secrets = {*secrets, password, *_secrets_in(query, scheme.query)} - {""}
+        self._set(
+            scheme=scheme,
+            host=host,
+            port=port,
+            hosts=() if port is None else ((host, port), *more),
+            path=path,
+            query=query,
+            user=user,
+            password=password,
+            given=given,
+            bare=bare,
+            apart=(),
+            secrets=tuple(secrets),
+            notes=tuple(notes),
+        )
+        if len(user) > SHORT and not self.has_password():
+            self._set(secrets=(*secrets, user))
+
+    def _values(self) -> tuple[object, ...]:
+        ignored = ("apart", "notes", "secrets")
+        return tuple(getattr(self, name) for name in self.__slots__ if name not in ignored)
+
+    def values(self, name: str) -> tuple[object, ...]:
+        """Return the values of an option that may be repeated, or its default."""
+        given = tuple(value for option, value in self.given if option == name)
+        if given:
+            return given
+        option = self.scheme.option(name)
+        assert option is not None
+        assert isinstance(option.default, tuple)
+        return option.default
+
+    def option(self, name: str) -> object:
+        """Return the value of an option, or its default."""
+        for option, value in reversed(self.given):
+            if option == name:
+                return value
+        row = self.scheme.option(name)
+        assert row is not None, f"{self.scheme.name}:// declares no option #{name}"
+        return row.default
+
+    def text(self, name: str) -> str:
+        """Return the value of a text option, or "" if it is not given."""
+        value = self.option(name)
+        return value if isinstance(value, str) else ""
+
+    def texts(self, name: str) -> tuple[str, ...]:
+        """Return the values of a text option that may be repeated."""
+        return tuple(value for value in self.values(name) if isinstance(value, str))
+
+    def number(self, name: str) -> float | None:
+        """Return the value of a numeric option, or None if it is not given.
+
+        Durations are in seconds, and sizes in bytes.
+        """
+        value = self.option(name)
+        return value if isinstance(value, int | float) else None
+
+    def flag(self, name: str) -> bool:
+        """Return True if a flag is set."""
+        return self.option(name) is True
+
+    @property
+    def parameters(self) -> tuple[tuple[str, str], ...]:
+        """The names and decoded values of the parameters in the URL's query. Names may be repeated."""
+        pairs = (pair.partition("=") for pair in self.query.split("&") if pair)
+        return tuple((name, percent_decoded(value)) for name, _, value in pairs)
+
+    def is_plain(self) -> bool:
+        """Return True for a name, a port or a page without a login and options.
+
+        An attempt on such a target only waits for the network. It accesses no file that the operator names, and
+        computes nothing that takes long.
+        """
+        return self.scheme.name in ("dns", "tcp", "http") and not self.user and not self.given
+
+    def has_login(self) -> bool:
+        """Return True if the target contains a login or another secret, or names a file that does."""
+        return str(self) != self.spelled() or any(
+            name.endswith(("-file", "-env")) for name, _ in self.given
+        )
+
+    def has_password(self) -> bool:
+        """Return True if the target names a password. A user without a password may be a token, a secret."""
+        return bool(self.password) or any(name.startswith("password-") for name, _ in self.given)
+
+    def where(self) -> str:
+        """Return `host:port`, or only the host if there is no port. Commas separate several hosts."""
+        return ",".join(host_port(*one) for one in self.hosts) or self.host
+
+    def address(self) -> str:
+        """Return the target without its options, with its secrets masked."""
+        return self._spell(masked=True)
+
+    @property
+    def name(self) -> str:
+        """The display name: the `name` option, or else the address with the options in `apart`."""
+        return escaped(self.text("name")) or self.address() + self._spell_options(True, self.apart)
+
+    def set_apart(self, common: Collection[tuple[str, object]]) -> None:
+        """Show options in the name: all except those that are `common` to the targets with this address."""
+        self._set(apart=tuple(pair for pair in self.given if pair not in common))
+
+    def add_secrets(self, values: Iterable[str]) -> None:
+        """Mask more secrets in the replies to this target."""
+        self._set(secrets=tuple({*self.secrets, *values}))
+
+    def add_note(self, text: str) -> None:
+        """Add a sentence for the start of the log."""
+        self._set(notes=(*self.notes, text))
+
+    def note_unknown(self, known: Collection[str]) -> list[tuple[str, str]]:
+        """Add a note about the parameters in the query that are not `known`, and return them. Ignore case."""
+        names = {name.lower() for name in known}
+        # A part without a value may be the end of a password.
+        unknown = [pair for pair in self.parameters if pair[1] and pair[0].lower() not in names]
+        if unknown:
+            self.add_note(unknown_note([name for name, _ in unknown], self.query))
+        return unknown
+
+    def __str__(self) -> str:
+        """Return the target with its options, with its secrets masked."""
+        return self._spell(masked=True) + self._spell_options(True, self.given)
+
+    def __repr__(self) -> str:
+        """Return the masked text, because debuggers and error trackers show it."""
+        return f"{type(self).__name__}({str(self)!r})"
+
+    def spelled(self) -> str:
+        """Return the target as text that can be parsed again. It contains the secrets."""
+        return self._spell(masked=False) + self._spell_options(False, self.given)
+
+    def _spell(self, masked: bool) -> str:
+        where = self.where()
+        if self.bare:
+            return where
+        if self.scheme.form in ("path", "object"):
+            return f"{self.scheme.name}://{quoted(self.path, IN_PATH + b'$')}"
+        user = quoted(self.user, b":/?@$")
+        password = quoted(self.password, b":/?@$")
+        if masked:
+            password = "***" if password else ""
+            user = user if self.has_password() or not user else "***"
+        if password:
+            user += f":{password}"
+        at = "@" if user else ""
+        query = masked_query(self.query, self.scheme.query) if masked else self.query
+        mark = "?" if query else ""
+        return f"{self.scheme.name}://{user}{at}{where}{self.path}{mark}{query}"
+
+    def _spell_options(self, masked: bool, given: tuple[tuple[str, object], ...]) -> str:
+        spelled = ""
+        for name, value in given:
+            option = self.scheme.option(name)
+            assert option is not None
+            text = quoted(option.shown(value) if masked else option.kind.write(value))
+            if swallows_target(f"{name}={text}", spelled.rpartition("#")[2]):
+                text = text.replace(" ", "%20")
+            spelled += f"#{name}" if value is True else f"#{name}={text}"
+        return spelled
+
+
+def swallows_target(option: str, previous: str) -> bool:
+    """Return True if the text of an option may contain the next target. `previous` is the option before it.
+
+    A folded text in YAML joins its lines with spaces. The gate would open without the targets in such a value.
+    """
+    name, _, value = option.partition("=")
+    if name == "query" or (previous.startswith("arg=-") and previous.endswith("c")):
+        # Queries and the scripts of `sh -c` may contain any word.
+        return False
+    if name in ("header", "metadata"):
+        value = value.partition(":")[2].lstrip()
+    # A wrong name does not keep the gate closed, and each word in it may be a host.
+    return any(name == "name" or _is_like_target(word) for word in value.split(" ")[1:])
+
+
+def _is_like_target(word: str) -> bool:
+    """Return True for a word that starts a URL or a group, and for `HOST:PORT`."""
+    host, _, port = word.rpartition(":")
+    return (
+        ("://" in word and word[0].isalpha())
+        or word.startswith(("all(", "any(", "atleast(", "not(", "quorum("))
+        or (port.isdecimal() and bool(host) and not host.replace(":", "").isdecimal())
+    )
+
+
+def _secrets_in(query: str, harmless: Collection[str]) -> Iterator[str]:
+    """Yield the values in a URL's query, as written and decoded, except those of `harmless` parameters."""
+    for pair in query.split("&"):
+        key, equals, value = pair.partition("=")
+        secret = value if value.strip("=") else key
+        if len(secret) > SHORT and not (equals and key in harmless):
+            yield secret
+            yield (plain := percent_decoded(secret.replace("+", " ")))
+            yield from enclosed(plain)
+
+
+def enclosed(text: str) -> Iterator[str]:
+    """Yield the words of a secret text that touch quotes or tags, because a server may repeat them alone.
+
+    Leave out short words, and the names of fields, tags and attributes. Ordinary replies contain them, too.
+    """
+    for word in text.split():
+        parts = word.replace("'", '"').replace(">", '"').replace("<", '"<').split('"')
+        if len(parts) == 1:
+            continue
+        if parts[0].endswith("=") and parts[1][:1].isalnum():
+            # This is the name of an attribute, not the end of base64.
+            del parts[0]
+        for part, after in zip(parts, (*parts[1:], ""), strict=True):
+            is_name = part.startswith("<") or after.startswith(":")
+            if not is_name and len(value := part.strip("\\:,;()[]{}")) > SHORT:
+                yield value
+
+
+def cut_password(authority: str, query: str) -> str:
+    """Return the mistake if a bare `?` in a password has ended a URL's login, or "" if it has not."""
+    # The name of a real parameter contains no @.
+    is_cut = ":" in authority and "@" in query.partition("=")[0]
+    return "the password contains a ? that is not encoded; write %3F" if is_cut else ""
+
+
+def second_query(query: str) -> str:
+    """Return the mistake if a URL's query contains `?NAME=`, as after a template has appended parameters, or ""."""
+    for pair in query.split("&"):
+        before, _, after = pair.partition("?")
+        # A password may contain any text, and some drivers do not decode it.
+        if "=" in after and not password_start(before):
+            return "the URL contains a second ?; write & between parameters, or %3F in a value"
+    return ""
+
+
+def password_start(text: str) -> int:
+    """Return the position after the first `password=`, `passwd=` or `pwd=`, or 0 if there is none.
+
+    As in libpq and ADO.NET, there may be white space before the `=`.
+    """
+    start = 0
+    while end := text.find("=", start) + 1:
+        if text[start : end - 1].rstrip().lower().endswith(("password", "passwd", "pwd")):
+            break
+        start = end
+    return end
+
+
+def masked_query(query: str, harmless: Collection[str] = ()) -> str:
+    """Return a URL's query with its values masked.
+
+    The parameters in `harmless` keep their values if the values are single words or paths. A part without `=`
+    counts as a value, and so does a part that only ends with `=`, as base64 does.
+    """
+    if not query:
+        return ""
+    shown = []
+    for pair in query.split("&"):
+        key, equals, value = pair.partition("=")
+        # Show only a single word. In a group, the text after it may belong to the next member.
+        word = key in harmless and all(c.isalnum() or c in "-_.$%/" for c in value)
+        masked = f"{key}=***" if value.strip("=") else "***" if pair else ""
+        shown.append(pair if word and equals else masked)
+        if password_start(value):
+            # This is a connection string, in which an & does not end the password.
+            break
+    return "&".join(shown)
+
+
+# The characters that the path of a file must encode, besides those that `quoted` always encodes.
+IN_PATH = b" *?[{"
+_PLAIN = frozenset(
+    b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~!$&'(),*+;=:/?[]{}|^\"<> `\\"
+)
+
+
+def unknown_note(names: Collection[str], url: str) -> str:
+    """Return the note about parameters of a URL that the gate does not know. It names none after a password."""
+    # If a password contains an &, its end looks like another parameter.
+    after = percent_decoded(url[password_start(url) or len(url) :])
+    shown = [f"?{one}=" for one in dict.fromkeys(names) if one.isidentifier() and one not in after]
+    count = len(set(names))
+    if more := count - len(shown):
+        other = "other " if shown else ""
+        shown.append(
+            f"{more} {other}parameters" if more > 1 else f"{'another' if shown else 'a'} parameter"
+        )
+    return f"the gate does not know {', '.join(shown)}, and ignores {'them' if count > 1 else 'it'}"
+
+
+def quoted(text: str, also: bytes = b"") -> str:
+    """Return `text` as users write it in a target: percent-encoded where necessary.
+
+    This encodes `#`, `%`, `$(`, spaces at both ends, everything but printable ASCII, and the bytes in `also`.
+    """
+    spelled = percent_encoded(text, _PLAIN.difference(also))
+    if spelled[:1] == " ":
+        spelled = f"%20{spelled[1:]}"
+    if spelled[-1:] == " ":
+        spelled = f"{spelled[:-1]}%20"
+    return spelled.replace("$(", "$%28")

@@ -1,0 +1,271 @@
+"""`precheck monitor`: its log, its mistakes, its end, and the modules that it loads."""
+
+from __future__ import annotations
+
+import signal
+import time
+import urllib.error
+import urllib.request
+from pathlib import Path
+
+import pytest
+
+from tests.bed.fixtures import Enter
+from tests.bed.limits import PID1, Cgroup
+from tests.bed.pages import ScriptedHTTP, page
+from tests.bed.ports import free_port
+from tests.bed.process import SOURCE, TOOLBOX, Gate, Wrapper, run
+from tests.bed.sockets import Full, Server, hang
+from tests.bed.world import Pod
+from tests.test_imports import LEAN, LOOKUP, interpreters, split
+
+# This runs the verb like the image does: without the module `site`, and the modules that `site` imports. When the
+# process ends, it writes the names of all loaded modules.
+REPORT = f"""
+import sys
+before = set(sys.modules)
+sys.path.insert(0, {str(SOURCE)!r})
+import posix
+leave = posix._exit
+def report(status):
+    posix.write(1, " ".join(sorted(set(sys.modules) - before)).encode())
+    leave(status)
+posix._exit = report
+from service_precheck.cli.precheck import main
+sys.exit(main())
+"""
+# The modules that the monitor loads besides those of every gate, and besides those of its targets.
+OWN = {
+    *("library", "monitor", "toolbox", "toolbox.monitor", "toolbox.targets", "net.digests"),
+    *(
+        f"monitor.{part}"
+        for part in (
+            "board",
+            "family",
+            "forks",
+            "health",
+            "helpers",
+            "pages",
+            "runner",
+            "server",
+            "watcher",
+        )
+    ),
+    *("protocols", "protocols.dns", "protocols.tcp", "report.words"),
+}
+
+
+def start(
+    enter: Enter,
+    port: int,
+    *arguments: str,
+    env: dict[str, str] | None = None,
+    pid1: bool = False,
+    pod: Pod | None = None,
+) -> Gate:
+    """Start a monitor, by default in a pod of its own, and wait until it serves its pages."""
+    words = ("monitor", f"--port={port}", *arguments)
+    inside: list[Wrapper] = [pod or enter(Pod())]
+    inside += [PID1] if pid1 else []
+    monitor = enter(Gate(*words, command=TOOLBOX, env=env, inside=inside))
+    monitor.wait_output("; see http://")
+    return monitor
+
+
+def status(port: int) -> int:
+    """Return the status of the page for readiness probes."""
+    try:
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/readyz", timeout=20) as reply:
+            return int(reply.status)
+    except urllib.error.HTTPError as error:
+        with error:
+            return error.code
+
+
+def until_ready(port: int) -> None:
+    end = time.monotonic() + 30
+    while status(port) != 200:
+        assert time.monotonic() < end
+        time.sleep(0.02)
+
+
+def log(monitor: Gate) -> list[str]:
+    """Return the lines of the log without their times."""
+    return [line.partition("Z ")[2] for line in monitor.stderr.splitlines()]
+
+
+def test_log_has_a_line_for_each_change(enter: Enter) -> None:
+    """The log says when a dependency goes down, why and what to do, and when it is up again. In between, it stays
+    silent."""
+    good, pages = enter(Server(hang)), enter(ScriptedHTTP())
+    pages.on("/", page(200))
+    port = free_port()
+    target = f"{pages.url}/#name=api"
+    monitor = start(enter, port, "--every=100ms", good.address, target)
+    until_ready(port)
+    pages.on("/", page(401))
+    monitor.wait_output("down: api")
+    probed = len(pages.requests)
+    while len(pages.requests) < probed + 10:
+        time.sleep(0.02)
+    pages.on("/", page(200))
+    monitor.wait_output("up: api")
+    assert log(monitor) == [
+        f"watching 2 targets; see http://localhost:{port}/",
+        "down: api: GET / returned 401 Unauthorized [auth-required]",
+        "  hint: log in with #user= and #password-file= (Basic), or with #token-file= (Bearer)",
+        "up: api: GET / returned 200",
+    ]
+    assert monitor.stdout == ""
+
+
+def test_log_names_what_is_down_from_the_start(enter: Enter) -> None:
+    """A dependency that has never been up is news, too. One that is up from the start is not."""
+    good, shut = enter(Server(hang)), enter(Server(hang, opened=False))
+    monitor = start(enter, free_port(), good.address, shut.address)
+    monitor.wait_output("down: ")
+    shut.open()
+    monitor.wait_output("up: ")
+    assert log(monitor)[1:] == [
+        f"down: {shut.address} refused the connection [refused]",
+        f"up: {shut.address} accepts connections",
+    ]
+
+
+def test_log_after_a_restart_names_what_is_still_down(enter: Enter) -> None:
+    """`kubectl logs` shows only the log since the last restart. So it repeats what went down before."""
+    good, server, pod, port = enter(Server(hang)), enter(Server(hang)), enter(Pod()), free_port()
+    words = ("--every=100ms", good.address, server.address)
+    first = start(enter, port, *words, pod=pod)
+    until_ready(port)
+    server.shut()
+    first.wait_output("down: ")
+    first.signal(signal.SIGTERM)
+    first.wait()
+    second = start(enter, port, *words, pod=pod)
+    second.wait_output("down: ")
+    assert log(second)[1:] == [f"down: {server.address} refused the connection [refused]"]
+    assert status(port) == 200
+
+
+def test_a_group_is_not_down_before_its_members_have_answered(enter: Enter) -> None:
+    """While one member of `any` is down and the other one has not answered yet, nobody knows the group's state."""
+    pages = enter(ScriptedHTTP())
+    pages.on("/", [0.5, page(200)])
+    port = free_port()
+    monitor = start(enter, port, f"any(127.0.0.1:1, {pages.url}/)")
+    until_ready(port)
+    assert len(log(monitor)) == 1
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        (
+            (),
+            "there is no target in the command line; write precheck monitor TARGET..., or set PRECHECK_TARGETS",
+        ),
+        (("--port=x", "db:1"), "--port: 'x' is not a whole number"),
+        (("--port=127.0.0.1", "db:1"), "; write 127.0.0.1:8081"),
+        (("--port=localhost:80", "db:1"), "'localhost' is not an IP address"),
+        (("--port=:80", "db:1"), "; write 127.0.0.1:80, or only 80 for all"),
+        (("--port=::1:80", "db:1"), "; write 127.0.0.1:8081 or [::1]:8081"),
+        (("--port=127.0.0.1:0", "db:1"), "--port: 0 is out of range"),
+        (
+            ("--port=192.0.2.1:8081", "127.0.0.1:1"),
+            "; use an address of this machine, or --port=8081 for all addresses",
+        ),
+        (("--every=0s", "db:1"), "--every: the duration must be greater than zero"),
+        (("tpc://db:1",), "there is no scheme 'tpc'"),
+        (("db:1", "--", "true"), "precheck monitor cannot run a command"),
+    ],
+)
+def test_mistakes(arguments: tuple[str, ...], message: str) -> None:
+    """After a mistake in the command line, the monitor exits with status 2 and names the mistake."""
+    done = run("monitor", *arguments, command=TOOLBOX)
+    assert (done.status, done.stdout) == (2, "")
+    assert message in done.stderr
+
+
+def test_port_in_use(enter: Enter) -> None:
+    """If another program uses the port, the monitor exits with status 2 and names the option to change."""
+    server = enter(Server(hang))
+    done = run("monitor", f"--port={server.port}", "127.0.0.1:1", command=TOOLBOX)
+    assert done.status == 2
+    assert f"cannot listen on port {server.port}: Address already in use; choose" in done.stderr
+
+
+@pytest.mark.parametrize("address", ["127.0.0.2", "[::1]"])
+def test_one_address(enter: Enter, address: str) -> None:
+    """With an address in `--port`, the monitor listens only there."""
+    port = free_port()
+    words = ("monitor", f"--port={address}:{port}", "file:///etc")
+    monitor = enter(Gate(*words, command=TOOLBOX, inside=[enter(Pod())]))
+    monitor.wait_output(f"; see http://{address}:{port}/")
+    urllib.request.urlopen(f"http://{address}:{port}/livez", timeout=20).close()
+    with pytest.raises(urllib.error.URLError, match="refused"):
+        status(port)
+
+
+def test_targets_of_the_gate(enter: Enter, tmp_path: Path) -> None:
+    """The monitor reads `--from` and `PRECHECK_TARGETS`, like the gate, so that both can share them."""
+    one, two = enter(Server(hang)), enter(Server(hang))
+    (tmp_path / "targets").write_text(f"# a comment\n{one.address}\n")
+    port = free_port()
+    environment = {"PRECHECK_TARGETS": two.address}
+    monitor = start(enter, port, f"--from={tmp_path / 'targets'}", env=environment)
+    assert "watching 2 targets" in monitor.stderr
+
+
+@pytest.mark.parametrize(("number", "code"), [(signal.SIGTERM, 143), (signal.SIGINT, 130)])
+def test_a_signal_ends_process_one_at_once(enter: Enter, number: int, code: int) -> None:
+    """As process 1, the monitor ends at once after a signal, even while a dependency is silent."""
+    silent = enter(Full())
+    target = f"127.0.0.1:{silent.port}#attempt-timeout=60s"
+    monitor = start(enter, free_port(), target, pid1=True)
+    began = time.monotonic()
+    monitor.signal(number)
+    assert monitor.wait().status == code
+    assert time.monotonic() - began < 5
+
+
+def test_process_1_reaps_orphans(enter: Enter) -> None:
+    """As process 1, the monitor reaps the processes that `exec` targets leave behind."""
+    target = "exec:///bin/sh#arg=-c#arg=(sleep 0.01 & ) ; exit 0"
+    port = free_port()
+    monitor = start(enter, port, target, "--every=20ms", pid1=True)
+    until_ready(port)
+    children = Path(f"/proc/{monitor.pid}/task/{monitor.pid}/children")
+    most = 0
+    for _ in range(100):
+        most = max(most, len(children.read_text().split()))
+        time.sleep(0.02)
+    assert most < 10
+
+
+def test_loads_only_what_it_needs(enter: Enter) -> None:
+    """A sidecar runs in every pod, so each module costs memory many times."""
+    server = enter(Server(hang))
+    for python in interpreters().values():
+        port = free_port()
+        command = [python, "-IS", "-c", REPORT]
+        words = ("monitor", f"--port={port}", server.address, "localhost")
+        with Gate(*words, command=command, inside=[enter(Pod())]) as monitor:
+            monitor.wait_output("; see http://")
+            until_ready(port)
+            monitor.signal(signal.SIGTERM)
+            modules = set(monitor.wait().stdout.split())
+        ours, others = split(modules | {"service_precheck.cli.start"})
+        assert others <= LEAN | {"_contextvars", "_sha256", "_sha2", "atexit", "fcntl"}
+        assert ours == OWN | LOOKUP
+
+
+@pytest.mark.parametrize("pids", [1, 2])
+def test_too_few_threads(enter: Enter, pids: int) -> None:
+    """The monitor needs a thread for its pages, and one for its probes. Without them, it names the limit."""
+    inside: list[Wrapper] = [enter(Cgroup(pids=pids))]
+    done = run("monitor", f"--port={free_port()}", "127.0.0.1:1", command=TOOLBOX, inside=inside)
+    assert (done.status, done.stderr) == (
+        2,
+        "precheck monitor: cannot start a thread; raise the limit on processes (pids) to 20 or more\n",
+    )

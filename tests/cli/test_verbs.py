@@ -1,0 +1,159 @@
+"""`precheck` without a verb, with an unknown verb, and with each verb's `--help`."""
+
+from __future__ import annotations
+
+import importlib
+import os
+import subprocess
+import sys
+
+import pytest
+
+from service_precheck.cli import precheck as toolbox
+from service_precheck.cli.gate import VERSION
+from tests.bed.process import TOOLBOX, Finished, run
+
+
+def precheck(*arguments: str) -> Finished:
+    return run(*arguments, command=TOOLBOX)
+
+
+@pytest.mark.parametrize("word", ["--help", "-h", "help"])
+def test_help_lists_every_verb(word: str) -> None:
+    """The help goes to standard output and explains each verb."""
+    done = precheck(word)
+    assert (done.status, done.stderr) == (0, "")
+    for verb, meaning in toolbox.VERBS.items():
+        assert f"  {verb:12}{meaning}\n" in done.stdout
+
+
+def test_version_is_the_package_s() -> None:
+    """`--version` prints the command and its version."""
+    assert precheck("--version").stdout == f"precheck {VERSION}\n"
+
+
+@pytest.mark.parametrize("verb", sorted(toolbox.VERBS))
+def test_every_verb_is_there_and_has_help(verb: str) -> None:
+    """Each listed verb has a module with a function `run`, and accepts `--help`."""
+    assert callable(importlib.import_module(f"service_precheck.cli.{verb}").run)
+    done = precheck(verb, "--help")
+    assert done.status == 0
+    assert f"precheck {verb}" in done.stdout
+
+
+def test_no_verb_is_a_mistake_that_helps() -> None:
+    """Without a verb, `precheck` prints its help to standard error, and exits with status 2."""
+    done = precheck()
+    assert (done.status, done.stdout) == (2, "")
+    assert done.stderr.startswith("usage: precheck [OPTIONS] TARGET...")
+
+
+OR_THE_NAME = "To wait for the name, write service-precheck"
+
+
+@pytest.mark.parametrize(
+    ("given", "message"),
+    [
+        ("chek", f"there is no verb 'chek'; did you mean check? {OR_THE_NAME} chek"),
+        ("causs", f"there is no verb 'causs'; did you mean causes? {OR_THE_NAME} causs"),
+        ("chcek", f"there is no verb 'chcek'; did you mean check? {OR_THE_NAME} chcek"),
+        ("lintt", f"there is no verb 'lintt'; did you mean lint? {OR_THE_NAME} lintt"),
+        ("Rbak", f"there is no verb 'Rbak'; did you mean rbac? {OR_THE_NAME} Rbak"),
+        ("wait", "there is no verb 'wait'; write precheck TARGET..."),
+    ],
+)
+def test_unknown_verb_names_the_nearest(given: str, message: str) -> None:
+    """For a verb with a typing error, the message suggests the right one. The exit status is 2."""
+    done = precheck(given, "localhost")
+    assert (done.status, done.stderr) == (2, f"precheck: {message}\n")
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        ("localhost",),
+        ("--quiet", "localhost"),
+        ("-v", "localhost"),
+        ("any(localhost, x)",),
+        ("localhost", "--", "true"),
+    ],
+)
+def test_a_target_instead_of_a_verb_runs_the_gate(words: tuple[str, ...]) -> None:
+    """People type the project's name first, so `precheck TARGET...` waits, as `service-precheck` does."""
+    assert precheck(*words).status == 0
+
+
+@pytest.mark.parametrize("host", ["cache", "mongo", "monitoring"])
+def test_a_host_that_resembles_a_verb_runs_the_gate(host: str) -> None:
+    """A word is a misspelt verb only if it is one edit away from the verb."""
+    assert precheck(host, "x:99999").stderr.startswith("service-precheck: 1 mistake in the input")
+
+
+def test_mistakes_in_a_target_are_those_of_the_gate() -> None:
+    """A word with a dot, colon or slash is never a verb, even if it is wrong."""
+    done = precheck("check:x")
+    assert done.status == 2
+    assert done.stderr.startswith("service-precheck: 1 mistake in the input")
+
+
+def test_reader_that_leaves_is_no_error() -> None:
+    """If the reader closes the pipe early, as in `precheck causes | head -1`, there is no traceback."""
+    reading, writing = os.pipe()
+    os.close(reading)
+    done = subprocess.run(
+        [*TOOLBOX, "--help"], stdout=writing, stderr=subprocess.PIPE, timeout=50, check=False
+    )
+    os.close(writing)
+    assert (done.returncode, done.stderr) == (141, b"")
+
+
+@pytest.mark.parametrize(
+    ("words", "status"),
+    [(["--help"], 0), (["causes"], 0), (["check", "localhost"], 0), (["check", "file:///no"], 1)],
+)
+def test_full_or_closed_output_changes_no_status(words: list[str], status: int) -> None:
+    """If standard output is full or closed, the exit status stays the same (fault 44)."""
+    with open("/dev/full", "wb") as full:
+        done = subprocess.run(
+            [*TOOLBOX, *words], stdout=full, stderr=subprocess.PIPE, timeout=50, check=False
+        )
+    assert (done.returncode, done.stderr) == (status, b"")
+    closed = subprocess.run(
+        ["/bin/sh", "-c", 'exec "$@" >&-', "sh", *TOOLBOX, *words],
+        stderr=subprocess.PIPE,
+        timeout=50,
+        check=False,
+    )
+    assert (closed.returncode, closed.stderr) == (status, b"")
+
+
+def test_a_verb_loads_no_other() -> None:
+    """`precheck` loads only the module of the verb that you call, so that it starts quickly."""
+    code = (
+        "import sys; from service_precheck import toolbox; sys.argv = ['precheck', '--version']; "
+        "toolbox.main(); print([m for m in sys.modules if '.toolbox.' in m])"
+    )
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
+    assert done.stdout.splitlines()[-1] == "[]"
+
+
+def test_verb_that_was_left_out_is_told(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """Some installations lack a verb. For example, the image lacks `demo`. If you call such a verb, the
+    message says that it is missing, and the exit status is 2."""
+    monkeypatch.setattr(sys, "argv", ["precheck", "absent"])
+    monkeypatch.setitem(toolbox.VERBS, "absent", "")
+    assert toolbox.main() == 2
+    assert capsys.readouterr().err == "precheck: absent is not part of this installation\n"
+
+
+@pytest.mark.parametrize("verb", ["check", "explain", "rbac"])
+def test_a_host_after_h_is_a_mistake(verb: str) -> None:
+    """`-h HOST` belongs to another tool. A script must not take the help for a successful check."""
+    done = precheck(verb, "pg_isready", "-h", "db")
+    assert (done.status, done.stdout) == (2, "")
+    assert done.stderr.endswith("; write postgresql://db\n")
+    assert precheck(verb, "db:5432", "-h", "db").status == 2
+    assert precheck(verb, "-h", "db").status == 2
+    assert precheck(verb, "db:5432", "-h").stdout.startswith(f"usage: precheck {verb}")

@@ -1,0 +1,109 @@
+"""The command line of `precheck why`, with a kubectl that answers from a snapshot."""
+
+from __future__ import annotations
+
+import json
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.bed.process import SOURCE, TOOLBOX, Finished, run
+from tests.stack.snapshot import install_kubectl
+
+
+def why(folder: Path, *words: str) -> Finished:
+    return run("why", *words, command=TOOLBOX, env={"PATH": str(folder)})
+
+
+@pytest.mark.parametrize(("stack", "status"), [("48", 0), ("47", 1), ("04", 1)])
+def test_exit_status(tmp_path: Path, stack: str, status: int) -> None:
+    """The exit status is 0 only if everything is up."""
+    install_kubectl(tmp_path, stack)
+    done = why(tmp_path)
+    assert (done.status, done.stderr) == (status, "")
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "web",
+        "deployment/web",
+        "deploy web",
+        "Deployment.apps/web",
+        "web -n shop",
+        "-nshop web",
+        "-n=shop web",
+    ],
+)
+def test_spellings(tmp_path: Path, words: str) -> None:
+    """`why` accepts the spellings of kubectl."""
+    install_kubectl(tmp_path, "04")
+    assert why(tmp_path, *words.split()).stdout.startswith(
+        "web is not up: there is no secret api-database.\n"
+    )
+
+
+def test_options_reach_kubectl(tmp_path: Path) -> None:
+    """Each request goes to the chosen cluster, and so does the next step."""
+    requests = install_kubectl(tmp_path, "09")
+    done = why(
+        tmp_path, "web", "--context", "my staging", "--kubeconfig=/k", "-n", "shop", "-o", "json"
+    )
+    (cause,) = json.loads(done.stdout)["causes"]
+    assert cause["command"].endswith(" -n shop '--context=my staging' --kubeconfig=/k")
+    lines = requests.read_text().splitlines()
+    assert {line.partition(" ")[0] for line in lines} == {"get", "logs"}
+    assert all(line.endswith(" --context=my staging --kubeconfig=/k") for line in lines)
+
+
+@pytest.mark.parametrize(
+    ("words", "message"),
+    [
+        ("wep", "there is no workload wep in the namespace shop; did you mean deployment/web?"),
+        ("job/web", "there is no job web in the namespace shop; did you mean deployment/web?"),
+        (
+            "-n empty",
+            "there are no active workloads in the namespace empty; choose another with -n NAMESPACE",
+        ),
+        ("-A", "this explains one namespace at a time; write -n NAMESPACE"),
+        ("web api", "there is more than one name; write one, or none for the whole namespace"),
+        (
+            "postgres://a:hunter2@db",
+            "this is not the name of a workload (argument 1); write NAME or KIND/NAME",
+        ),
+        ("-n", "the value is missing (argument 1: '--namespace'); write --namespace TEXT"),
+        ("-o yaml", "use text, json or mermaid"),
+    ],
+)
+def test_mistakes(tmp_path: Path, words: str, message: str) -> None:
+    """For a mistake, `why` prints what to write instead, and exits with status 2."""
+    install_kubectl(tmp_path, "04")
+    done = why(tmp_path, *words.split())
+    assert (done.status, done.stdout) == (2, "")
+    assert done.stderr.startswith("precheck why: ")
+    assert message in done.stderr
+
+
+def test_without_kubectl(tmp_path: Path) -> None:
+    """If kubectl is missing or fails, `why` says so, and exits with status 2."""
+    done = why(tmp_path)
+    assert (done.status, done.stdout) == (2, "")
+    assert "cannot run kubectl: No such file or directory; install it" in done.stderr
+    (tmp_path / "kubectl").write_text(
+        "#!/bin/sh\necho E1225 noise >&2; echo The server is away >&2; exit 1"
+    )
+    (tmp_path / "kubectl").chmod(0o755)
+    done = why(tmp_path)
+    assert (done.status, done.stdout) == (2, "")
+    assert done.stderr.startswith("precheck why: kubectl failed: The server is away; check that")
+
+
+def test_without_other_packages(tmp_path: Path) -> None:
+    """`why` needs nothing but Python's standard library."""
+    install_kubectl(tmp_path, "04")
+    start = f"import sys; sys.path.insert(0, {str(SOURCE)!r}); from service_precheck.cli.precheck import main; main()"
+    done = run(
+        "why", "web", command=[sys.executable, "-IS", "-c", start], env={"PATH": str(tmp_path)}
+    )
+    assert done.stdout.startswith("web is not up: ")
