@@ -1,11 +1,10 @@
 """Wait until the services a workload depends on are usable, and learn which one blocks and why.
 
-The library consists of `wait`, `check` and `wait_async`, their results and their exceptions. Each of these
-is loaded when it is first used, which keeps the gate's start short.
+The library consists of `wait`, `check` and `wait_async`, their results and their exceptions. Each
+of these is loaded when it is first used, which keeps the gate's start short.
 """
 
-from __future__ import annotations
-
+from importlib import import_module
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -38,18 +37,14 @@ __all__ = [
     "wait_async",
 ]
 
+# Type checkers would take any misspelled name for the result of `__getattr__`.
 if not TYPE_CHECKING:
 
     def __getattr__(name: str) -> object:
         if name not in __all__:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        if name == "Monitor":
-            from service_precheck.monitor.api import Monitor
-
-            return Monitor
-        from service_precheck import library
-
-        return getattr(library, name)
+        module = ".monitor.api" if name == "Monitor" else ".library"
+        return getattr(import_module(module, __name__), name)
 
     def __dir__() -> list[str]:
         # Include the names that are not loaded yet, so that a Python shell can complete them.

@@ -1,66 +1,65 @@
 """Errors, sorted by who can fix them.
 
-The operator fixes an `OperatorError`. This error lists all mistakes in the input, and ends the gate with
-exit status 2 before the first probe. `NotReady` is about a dependency. It becomes a verdict, and the gate
-retries. Any other exception is a defect in service-precheck or in a scheme from another package, and the gate
-prints a traceback. If the exception ended an attempt, it also becomes a verdict, and the gate retries. If it
-kept a scheme from another package from reading a target, it is listed as a mistake in the input.
+The operator fixes an `OperatorError`. This error lists all mistakes in the input, and ends the gate
+with exit status 2 before the first probe. `NotReady` is about a dependency. It becomes a verdict,
+and the gate retries. Any other exception is a defect in service-precheck or in a scheme from
+another package, and the gate prints a traceback. If the exception ended an attempt, it also becomes
+a verdict, and the gate retries. If it kept a scheme from another package from reading a target, it
+is listed as a mistake in the input.
 """
 
 from __future__ import annotations
 
 import errno
+import shlex
 from collections.abc import Iterable
+from dataclasses import dataclass, field, replace
 from difflib import SequenceMatcher, get_close_matches
 from typing import Literal
 
 from .causes import Cause
-from .frozen import Frozen
 from .text import escaped
 from .verdict import Verdict
 
 
 class Masked(str):
-    """A text without secrets. A `Mistake` quotes only such a text, so mypy finds a caller that forgets to mask.
+    """A text without secrets.
 
-    `targets.masking.mask` returns one for any input. Create one yourself only if the text cannot contain a secret.
+    A `Mistake` quotes only such a text, so mypy finds a caller that forgets to mask.
+
+    `targets.masking.mask` returns one for any input. Create one yourself only if the text cannot
+    contain a secret.
     """
 
     __slots__ = ()
 
 
-class Mistake(Frozen):
+@dataclass(frozen=True)
+class Mistake:
     """One mistake of the operator.
 
-    `wrong` states what is wrong, `given` is the text in question with its secrets masked, and `place`
-    says where it is ("argument 2", "targets.txt:7"). `right` says what to write instead. `is_unset` is True if
-    a target needs an environment variable that is not set.
+    `wrong` states what is wrong, `given` is the text in question with its secrets masked, and
+    `place` says where it is ("argument 2", "targets.txt:7"). `right` says what to write instead.
+    `is_unset` is True if a target needs an environment variable that is not set.
+
+    Without `right`, `wrong` may also contain the advice, after a semicolon.
     """
 
-    __slots__ = ("given", "is_unset", "place", "right", "wrong")
-    given: str
-    place: str
+    given: Masked | Literal[""]
     wrong: str
-    right: str
-    is_unset: bool
+    right: str = ""
+    place: str = ""
+    is_unset: bool = field(default=False, kw_only=True)
 
-    def __init__(
-        self,
-        given: Masked | Literal[""],
-        wrong: str,
-        right: str = "",
-        place: str = "",
-        *,
-        is_unset: bool = False,
-    ) -> None:
-        """Create a mistake. Without `right`, `wrong` may also contain the advice, after a semicolon."""
-        if not right:
-            wrong, right = split_advice(wrong)
-        self._set(given=str(given), place=place, wrong=wrong, right=right, is_unset=is_unset)
+    def __post_init__(self) -> None:
+        if not self.right:
+            problem, advice = split_advice(self.wrong)
+            object.__setattr__(self, "wrong", problem)
+            object.__setattr__(self, "right", advice)
 
     def at(self, place: str) -> Mistake:
         """Return this mistake with `place` as its place."""
-        return Mistake(Masked(self.given), self.wrong, self.right, place, is_unset=self.is_unset)
+        return replace(self, place=place)
 
     def __str__(self) -> str:
         given = self.given if len(self.given) <= 200 else f"{self.given[:200]}..."
@@ -75,12 +74,15 @@ def split_advice(text: str, mark: str = "; ") -> tuple[str, str]:
 
     If the text does not contain `mark`, the advice is empty.
     """
-    wrong, _, right = text.rpartition(mark)
-    return (wrong, right) if wrong else (text, "")
+    problem, _, advice = text.rpartition(mark)
+    return (problem, advice) if problem else (text, "")
 
 
 class PrecheckError(Exception):
-    """The base of all errors that this package raises. The gate exits with the status `exit_status`."""
+    """The base of all errors that this package raises.
+
+    The gate exits with the status `exit_status`.
+    """
 
     exit_status = 1
 
@@ -115,9 +117,10 @@ def blocked(cause: Cause, seen: str, hint: str = "", retry_after: float | None =
 
 
 def origin(error: BaseException, code: object = None) -> str:
-    """Return the type of an exception and where it was raised: "KeyError in smtp/probe.py, line 12".
+    """Return the type and the place of an exception: "KeyError in smtp/probe.py, line 12".
 
-    If the exception has passed through the function with this code object, name the line in that function.
+    If the exception has passed through the function with this code object, name the line in that
+    function.
     """
     what, trace = type(error).__name__, error.__traceback__
     while trace is not None and trace.tb_next is not None and trace.tb_frame.f_code is not code:
@@ -129,14 +132,18 @@ def origin(error: BaseException, code: object = None) -> str:
 
 
 def for_shell(word: str) -> str:
-    """Return a word as it must be written in a shell command. Use it for every word that is not our own."""
-    if word and all(c.isascii() and (c.isalnum() or c in "-_./:,=@%+") for c in word):
-        return word
-    return "'" + word.replace("'", "'\\''") + "'"
+    """Return a word as it must be written in a shell command.
+
+    Use it for every word that is not our own.
+    """
+    return shlex.quote(word)
 
 
 def suggestion(*arguments: str) -> str:
-    """Return the advice to write these arguments. Each one that a shell would change is in single quotes."""
+    """Return the advice to write these arguments.
+
+    Each one that a shell would change is in single quotes.
+    """
     # Most targets contain a #, which starts a comment only at the start of a word.
     plain = {word: word[:1] + word[1:].replace("#", "") for word in arguments}
     words = (
@@ -146,8 +153,11 @@ def suggestion(*arguments: str) -> str:
 
 
 def closest(name: str, known: Iterable[str], likeness: float = 0.6) -> str:
-    """Return the known name that is most similar to `name`, or "" if none is. The case does not matter."""
-    names = {one.lower(): one for one in known}
+    """Return the known name that is most similar to `name`, or "" if none is.
+
+    The case does not matter.
+    """
+    names = {candidate.lower(): candidate for candidate in known}
     near = get_close_matches(name[:80].lower(), names, 1, likeness)
     return names[near[0]] if near else ""
 
@@ -155,13 +165,14 @@ def closest(name: str, known: Iterable[str], likeness: float = 0.6) -> str:
 def similar(name: str, names: Iterable[str], separator: str = "-") -> list[str]:
     """Return the name that somebody probably meant, or all names that are equally likely.
 
-    Shared words alone do not count: `shop-prod-db` is not a misspelling of `shop-prod-web`. The length of a
-    missing word does not count either: `redis` may mean `redis-master` just as well as `redis-slave`.
+    Shared words alone do not count: `shop-prod-db` is not a misspelling of `shop-prod-web`. The
+    length of a missing word does not count either: `redis` may mean `redis-master` just as well as
+    `redis-slave`.
     """
 
-    def rest(one: str, other: str) -> str:
+    def rest(text: str, other: str) -> str:
         shared = other.lower().split(separator)
-        return separator.join(word for word in one.lower().split(separator) if word not in shared)
+        return separator.join(word for word in text.lower().split(separator) if word not in shared)
 
     def likeness(other: str) -> float:
         return SequenceMatcher(None, other.lower(), name[:80].lower()).ratio()
@@ -175,10 +186,10 @@ def similar(name: str, names: Iterable[str], separator: str = "-") -> list[str]:
     if not best or likeness(best) < 0.7:
         return []
     if rest(best, name) and not rest(name, best):
-        return sorted(one for one in close if not rest(name, one))
-    return sorted(one for one in close if likeness(one) == likeness(best))
+        return sorted(other for other in close if not rest(name, other))
+    return sorted(other for other in close if likeness(other) == likeness(best))
 
 
-# These errors mean a lack of file descriptors or memory. EAGAIN means a lack of processes only if it comes from the
-# start of one.
+# These errors mean a lack of file descriptors or memory. EAGAIN means a lack of processes only if
+# it comes from the start of one.
 SHORTAGES = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)

@@ -1,20 +1,13 @@
-"""Find secrets in text from outside, however they are spelled there, and replace them with `***`.
+"""Find secrets in text from outside, however they are spelled, and replace them with `***`."""
 
-The gate loads this module only if a target has a secret and a message contains text from outside.
-"""
+import base64
+from collections.abc import Collection, Iterator
 
-from __future__ import annotations
+from .escapes import decoded, spread
 
-from binascii import b2a_base64
-from collections.abc import Iterator
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from .secrets import Secrets
-
-# Words from the usual messages of servers. Some people use such a word as their password. If it were masked,
-# everybody could guess it from the rest of the sentence.
-_USUAL = (
+# Words from the usual messages of servers. Some people use such a word as their password. If it
+# were masked, everybody could guess it from the rest of the sentence.
+_USUAL_WORDS = (
     "access account administrator authenticate authentication authorization basic bearer broker "
     "client cluster connection credentials database default denied digest disabled elastic error "
     "exception failed failure forbidden gateway guest host internal invalid kafka localhost login "
@@ -24,33 +17,39 @@ _USUAL = (
     "starting status system test timeout token unauthorized unavailable unknown username welcome "
     "zookeeper using password: wrong"
 )
-# A server may cut the text that it repeats. At least SHORTEST characters of a secret are found next to one of
-# these marks, and at the start and the end of a text. Elsewhere, at least PART characters are found.
+# A server may cut the text that it repeats. At least MIN_CUT_LENGTH characters of a secret are
+# found next to one of these marks, and at the start and the end of a text. Elsewhere, at least
+# MIN_PART_LENGTH characters are found.
 _CUTS = ("'", '"', "`", "...", "\u2026")
-SHORTEST, PART = 4, 8
+MIN_CUT_LENGTH = 4
+MIN_PART_LENGTH = 8
 
-# The first characters of the escapes in JSON, URLs and HTML. A text may have passed through several encoders,
-# so up to _LAYERS of them are undone, in every order. This bounds the number of passes over a text.
+# The first characters of the escapes in JSON, URLs and HTML. A text may have passed through several
+# encoders, so up to MAX_LAYERS of them are undone, in every order. This bounds the number of passes
+# over a text.
 _MARKS = "\\%&"
-_LAYERS = 3
+MAX_LAYERS = 3
 
 
-def redact(text: str, secrets: Secrets) -> str:
-    """Return `text` with `***` in place of each word that contains a secret, or a part of one."""
-    if secrets.forms is None:
-        # Many programs remove the white space around a value.
-        values = {*secrets.values, *(one.strip() for one in secrets.values if one.strip()[2:])}
-        hidden = {value for value in values if not _is_public(value, secrets.public)}
-        # A server may leave a part of a secret as it is, although this part looks like an escape.
-        plain = {one for value in hidden for _, one in _decodings(value) if len(one) >= SHORTEST}
-        # Host names and many identifiers are converted to one case.
-        plain |= {
-            case(one) for one in hidden if len(one) >= SHORTEST for case in (str.lower, str.upper)
-        }
-        forms = {form for value in hidden for form in (value, *_spellings(value))}
-        forms |= {one for one in plain if not _is_public(one, secrets.public)}
-        secrets.forms = tuple({_spaced(form) for form in forms})
-    flags = _find_in_layers(text, secrets.forms, _spaced(secrets.public), _LAYERS, {})
+def spellings(secrets: Collection[str], public: str) -> tuple[str, ...]:
+    """Return the texts that would reveal these secrets. Everybody may read the text `public`."""
+    # Many programs remove the white space around a value.
+    values = {*secrets, *(secret.strip() for secret in secrets if len(secret.strip()) > 2)}
+    hidden = {value for value in values if not _is_public(value, public)}
+    # A server may leave a part of a secret as it is, although this part looks like an escape.
+    variants = {plain for value in hidden for _, plain in _decodings(value)}
+    # Host names and many identifiers are converted to one case.
+    variants |= {case(value) for value in hidden for case in (str.lower, str.upper)}
+    forms = {form for value in hidden for form in (value, *_encodings(value))}
+    forms |= {
+        form for form in variants if len(form) >= MIN_CUT_LENGTH and not _is_public(form, public)
+    }
+    return tuple({_spaced(form) for form in forms})
+
+
+def redact(text: str, forms: tuple[str, ...], public: str) -> str:
+    """Return `text` with `***` for each word that contains one of `spellings`, or a part of it."""
+    flags = _find_in_layers(text, forms, _spaced(public), MAX_LAYERS, {})
     parts: list[str] = []
     end = 0
     while (at := flags.find(1, end)) >= 0:
@@ -66,13 +65,11 @@ def _spaced(text: str) -> str:
 
 
 def _decodings(text: str) -> Iterator[tuple[str, str]]:
-    """Yield the mark of each kind of escape that `text` contains, and the text with these escapes decoded."""
+    """Yield the mark of each kind of escape that `text` contains, and the text with these escapes
+    decoded."""
     for mark in _MARKS:
-        if mark in text:
-            from .escapes import decoded
-
-            if (plain := decoded(text, mark)) != text:
-                yield mark, plain
+        if mark in text and (plain := decoded(text, mark)) != text:
+            yield mark, plain
 
 
 def _find_in_layers(
@@ -80,7 +77,8 @@ def _find_in_layers(
 ) -> bytearray:
     """Return 1 for each character of `text` that must be masked, and 0 for all others.
 
-    `seen` contains the decoded texts that were searched already, each with its number of further layers.
+    `seen` contains the decoded texts that were searched already, each with its number of further
+    layers.
     """
     flags = _find(_spaced(text), forms, public)
     for mark, plain in _decodings(text) if layers else ():
@@ -89,8 +87,6 @@ def _find_in_layers(
         seen[plain] = layers - 1
         inner = _find_in_layers(plain, forms, public, layers - 1, seen)
         if 1 in inner:
-            from .escapes import spread
-
             flags = bytearray(map(max, flags, spread(inner, text, mark)))
     return flags
 
@@ -113,7 +109,8 @@ def _find(text: str, forms: tuple[str, ...], public: str) -> bytearray:
 def _flag_word(flags: bytearray, text: str, at: int, end: int) -> int:
     """Set the flags between two positions, and return the position after the last one that was set.
 
-    If this part is inside a word, flag the whole word. The rest of it could help to guess the secret.
+    If this part is inside a word, flag the whole word. The rest of it could help to guess the
+    secret.
     """
     while at and text[at - 1].isalnum():
         at -= 1
@@ -126,15 +123,15 @@ def _flag_word(flags: bytearray, text: str, at: int, end: int) -> int:
 def _is_public(value: str, public: str) -> bool:
     """Return True if everybody may read a text, although it is also a secret.
 
-    An example is the login `postgres:postgres`. Servers repeat the user's name in their messages, and a `***`
-    in its place would reveal the password.
+    An example is the login `postgres:postgres`. Servers repeat the user's name in their messages,
+    and a `***` in its place would reveal the password.
     """
-    return value in public or value.lower() in _USUAL
+    return value in public or value.lower() in _USUAL_WORDS
 
 
 def _flag_starts(flags: bytearray, text: str, form: str, public: str) -> None:
     """Set the flags of each word that contains only the start of a secret."""
-    start = form[:SHORTEST]
+    start = form[:MIN_CUT_LENGTH]
     end = 0
     while (at := text.find(start, end)) >= 0:
         end = at + len(start)
@@ -145,7 +142,8 @@ def _flag_starts(flags: bytearray, text: str, form: str, public: str) -> None:
 
 
 def _is_part(text: str, at: int, end: int, public: str) -> bool:
-    """Return True if a text between two positions is probably the start of a secret, and not a usual word."""
+    """Return True if a text between two positions is probably the start of a secret, and not a
+    usual word."""
     part = text[at:end]
     if _is_public(part, public):
         return False
@@ -154,11 +152,11 @@ def _is_part(text: str, at: int, end: int, public: str) -> bool:
         after = text[end + 1 : end + 9]
         end += 1 + len(after) - len(after.lstrip("#ux0123456789abcdefABCDEF"))
     if end == len(text) or text.startswith(_CUTS, end):
-        return len(part) >= PART or not (at and text[at - 1].isalnum())
-    return len(part) >= PART and not part.isalpha()
+        return len(part) >= MIN_PART_LENGTH or not (at and text[at - 1].isalnum())
+    return len(part) >= MIN_PART_LENGTH and not part.isalpha()
 
 
-def _spellings(value: str) -> Iterator[str]:
+def _encodings(value: str) -> Iterator[str]:
     """Yield the spellings of a value that a server may use, apart from those with escapes."""
     try:
         # A variable may contain bytes that are not UTF-8.
@@ -166,11 +164,11 @@ def _spellings(value: str) -> Iterator[str]:
     except UnicodeEncodeError:
         raw = value.encode("utf-8", "surrogatepass")
     for before in range(3):
-        # In base64, a text looks different after one or two other bytes. Leave out the characters that also
-        # depend on the text around the value.
-        encoded = b2a_base64(b"\0" * before + raw, newline=False).decode("ascii")
+        # In base64, a text looks different after one or two other bytes. Leave out the characters
+        # that also depend on the text around the value.
+        encoded = base64.b64encode(b"\0" * before + raw).decode("ascii")
         found = encoded[before and before + 1 : (before + len(raw)) * 4 // 3]
-        if len(found) >= SHORTEST:
+        if len(found) >= MIN_CUT_LENGTH:
             yield found
             yield found.replace("+", "-").replace("/", "_")
     yield raw.hex()

@@ -1,23 +1,14 @@
-"""Causes and verdicts, and how to show text and secrets to people.
-
-A verdict is immutable. The text output, the JSON lines and the library all use the same object.
-"""
+"""Make text and durations safe and easy to read."""
 
 from __future__ import annotations
 
 from collections.abc import Collection
+from urllib.parse import unquote
 
 
 def percent_decoded(text: str) -> str:
-    """Return `text` without its percent-encoding. An invalid `%` stays as it is."""
-    first, *rest = text.encode("utf-8", "surrogateescape").split(b"%")
-    decoded = first
-    for part in rest:
-        try:
-            decoded += bytes.fromhex(part[:2].decode("ascii").ljust(2, "-")) + part[2:]
-        except ValueError:
-            decoded += b"%" + part
-    return decoded.decode("utf-8", "replace")
+    """Return `text` without its percent-encoding. Invalid UTF-8 becomes U+FFFD."""
+    return unquote(text.encode("utf-8", "surrogateescape"))
 
 
 def percent_encoded(text: str, plain: Collection[int]) -> str:
@@ -29,8 +20,8 @@ def percent_encoded(text: str, plain: Collection[int]) -> str:
 def escaped(text: str, limit: int = 500) -> str:
     """Return `text` as one line that no terminal and no CI system can take for a command.
 
-    Control characters, bidirectional characters and the marks of CI commands are escaped. A text of more than
-    `limit` characters is cut and ends with "...".
+    Control characters, bidirectional characters and the marks of CI commands are escaped. A text of
+    more than `limit` characters is cut and ends with "...".
     """
     cut = text[:limit]
     if not cut.isprintable():
@@ -43,8 +34,9 @@ def escaped(text: str, limit: int = 500) -> str:
 def _without_commands(text: str) -> str:
     """Escape the marks with which a line of a log becomes a command of a CI system.
 
-    Azure Pipelines, GitHub Actions and TeamCity search the whole line for `##[`, `##vso[` or `##teamcity[`.
-    GitHub Actions also runs a line that starts with `::NAME::` or `::NAME KEY=VALUE::`.
+    Azure Pipelines, GitHub Actions and TeamCity search the whole line for `##[`, `##vso[` or
+    `##teamcity[`. GitHub Actions also runs a line that starts with `::NAME::` or
+    `::NAME KEY=VALUE::`.
     """
     text = text.replace("##", "\\x23\\x23")
     if text.count("::") > 1:
@@ -57,13 +49,7 @@ def _without_commands(text: str) -> str:
 
 
 def _escape(code: int) -> str:
-    return (
-        f"\\x{code:02x}"
-        if code < 0x100
-        else f"\\u{code:04x}"
-        if code < 0x10000
-        else f"\\U{code:08x}"
-    )
+    return f"\\x{code:02x}" if code < 0x100 else chr(code).encode("unicode_escape").decode()
 
 
 def seconds(duration: float) -> str:

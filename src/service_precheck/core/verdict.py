@@ -60,5 +60,8 @@ class Verdict:
 
 
 def ready(seen: str) -> Verdict:
-    """Return the verdict for a dependency that is ready. `seen` states what was proven ("accepts writes")."""
+    """Return the verdict for a dependency that is ready.
+
+    `seen` states what was proven ("accepts writes").
+    """
     return Verdict(None, seen)
