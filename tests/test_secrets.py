@@ -21,7 +21,6 @@ from pathlib import Path
 import pytest
 
 from service_precheck import check
-from service_precheck.core import redaction
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import Secrets
 from service_precheck.net.stream import Attempt, Shared, connect
@@ -629,14 +628,14 @@ def test_masking_searches_only_for_the_secrets_of_one_target(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """With the secrets of all targets, the work would grow with the square of their number."""
-    redact = redaction.redact
+    redact = Secrets.redact
     searched: list[int] = []
 
-    def counting(text: str, secrets: Secrets) -> str:
+    def counting(secrets: Secrets, text: str) -> str:
         searched.append(len(secrets.values))
-        return redact(text, secrets)
+        return redact(secrets, text)
 
-    monkeypatch.setattr(redaction, "redact", counting)
+    monkeypatch.setattr(Secrets, "redact", counting)
     totals = []
     with ScriptedHTTP() as pages:
         pages.on("*", page(200))

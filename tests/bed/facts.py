@@ -19,23 +19,6 @@ FOLDER = Path(__file__).parents[1] / "protocols"
 
 
 @dataclass(frozen=True)
-class Loads:
-    """The modules that the gate needs for the server of one recording, besides those that it loads for
-    every target.
-
-    `own` contains the names of modules in `service_precheck`, without that prefix. `builtin` contains
-    the names of the interpreter's C modules. The name `_sha2` also covers `_sha256` and `_sha512` of
-    Python 3.11.
-    """
-
-    own: frozenset[str]
-    builtin: frozenset[str] = frozenset()
-
-    def __or__(self, other: Loads) -> Loads:
-        return Loads(self.own | other.own, self.builtin | other.builtin)
-
-
-@dataclass(frozen=True)
 class Lie:
     """A change to a server's recorded reply, after which the server no longer meets the target's
     requirements.
@@ -55,13 +38,14 @@ class Lie:
 class Facts:
     """The facts about one protocol.
 
-    The keys of `loads` and `lies` are the names of recordings. Each recording needs an entry in both. Only
+    The keys of `lies` are the names of recordings. Each recording needs an entry. Only
     a recording named `NAME-tls` may have none: it then uses the entries of the recording without TLS.
     """
 
     # The names and versions of the servers that the tests run, like "MariaDB 10.11".
     tested: tuple[str, ...] = ()
-    loads: Mapping[str, Loads] = field(default_factory=dict)
+    # "http" or "grpc", if a service with a source folder of its own speaks that protocol.
+    speaks: str = ""
     lies: Mapping[str, tuple[Lie, ...]] = field(default_factory=dict)
     # The parts of a target, like "#queue=x", that the gate can check only after it has logged in.
     needs_login: tuple[str, ...] = ()
@@ -72,14 +56,6 @@ class Facts:
     uses_path: bool = False
     # True if a user name without a password is valid in a target.
     user_alone: bool = False
-
-
-def load(*modules: str, builtin: tuple[str, ...] = ()) -> Loads:
-    """Return a `Loads` with these modules, and with the packages that contain them."""
-    packages = {
-        name.rsplit(".", depth)[0] for name in modules for depth in range(1, name.count(".") + 1)
-    }
-    return Loads(frozenset((*modules, *packages)), frozenset(builtin))
 
 
 @functools.cache
@@ -115,11 +91,7 @@ def path_of(name: str) -> str:
 
 def protocol_of(scheme: str) -> str:
     """Return the protocol that a scheme speaks, such as `http` for `https`, `influxdb` and `s3`."""
-    # A service with a source folder of its own speaks HTTP or gRPC if it loads our client for it.
-    modules = {module for loads in facts_of(scheme).loads.values() for module in loads.own}
-    clients = {"net.grpc": "grpc", "net.http1": "http"}
-    folder = schemes.BUILT_IN[scheme].partition(".")[0]
-    return next((name for client, name in clients.items() if client in modules), folder)
+    return facts_of(scheme).speaks or schemes.BUILT_IN[scheme].partition(".")[0]
 
 
 def check_version(scheme: str, server: str) -> None:

@@ -39,10 +39,10 @@ import socket
 import ssl
 import sys
 import threading
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from random import Random
-from typing import Any, TypeVar
+from typing import Any
 
 from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.net.stream import Attempt, Shared
@@ -50,11 +50,9 @@ from service_precheck.system import clock
 from service_precheck.targets import grammar, schemes
 from service_precheck.targets.security import TLS as TLS_FIRST
 from service_precheck.targets.target import Scheme, Target
-from tests.bed.facts import Lie, Loads, facts_of, folder_of
+from tests.bed.facts import Lie, facts_of, folder_of
 from tests.bed.sockets import Behaviour, Connection, Server
 from tests.bed.tls import TLS, Authority, Certificate
-
-T = TypeVar("T")
 
 FOLDER = Path(__file__).parents[1] / "protocols"
 
@@ -115,20 +113,14 @@ class Recording:
         """True if any part of the exchange uses TLS."""
         return any(BEGIN_TLS in steps for steps in self.connections)
 
-    def loads(self) -> Loads:
-        """Return this recording's entry in `Facts.loads`."""
-        return self._entry("loads", facts_of(self.scheme.name).loads)
-
     def lies(self) -> tuple[Lie, ...]:
         """Return this recording's entry in `Facts.lies`."""
-        return self._entry("lies", facts_of(self.scheme.name).lies)
-
-    def _entry(self, field: str, entries: Mapping[str, T]) -> T:
+        entries = facts_of(self.scheme.name).lies
         name = self.name
         if name not in entries and name.endswith("-tls"):
             name = self.scheme.plain or name.removesuffix("-tls")
         assert name in entries, (
-            f"add {name} to `{field}` in the protocol's facts.py; see tests/bed/facts.py"
+            f"add {name} to `lies` in the protocol's facts.py; see tests/bed/facts.py"
         )
         return entries[name]
 

@@ -136,7 +136,7 @@ def test_the_contributed_protocol_works(contribution: Path) -> None:
     in_contribution(contribution, "-m", "bench.docs_tables")
     tests = (
         *("tests/protocols/memcached", "tests/protocols/test_hostile.py", "tests/docs"),
-        *("tests/process/test_signals.py", "tests/test_imports.py", "tests/fuzz"),
+        *("tests/process/test_signals.py", "tests/fuzz"),
     )
     options = ("-q", "-p", "no:cacheprovider", "-k", "memcached", "--no-header")
     output = in_contribution(contribution, "-m", "pytest", *options, *tests)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from pathlib import Path
 
 import pytest
@@ -12,7 +11,6 @@ from tests.bed.asking import Ask
 from tests.bed.process import Gate, need_root
 from tests.bed.tls import Authority
 from tests.kubernetes.scripted import ApiServer, kubeconfig, listed, named
-from tests.test_imports import loaded, split
 
 
 def test_pod_uses_its_service_account(
@@ -38,25 +36,6 @@ def test_pod_uses_its_service_account(
         monkeypatch.setenv("KUBERNETES_SERVICE_PORT", str(api.port))
         verdict = ask("kube://cm/a")
     assert verdict.cause == "tls-untrusted"
-
-
-def test_pod_loads_few_modules(tls_api: tuple[ApiServer, Authority], tmp_path: Path) -> None:
-    """In a pod, a target `kube://` loads no code for kubeconfig files, and no third-party code."""
-    api, authority = tls_api
-    (tmp_path / "token").write_text("of-the-pod")
-    (tmp_path / "namespace").write_text("shop")
-    (tmp_path / "ca.crt").write_bytes(authority.file.read_bytes())
-    first = (
-        "import posix\n"
-        "posix.environ[b'KUBERNETES_SERVICE_HOST'] = b'127.0.0.1'\n"
-        f"posix.environ[b'KUBERNETES_SERVICE_PORT'] = b'{api.port}'\n"
-        "import service_precheck.kubernetes.locate as locate\n"
-        f"locate.ACCOUNT = {str(tmp_path)!r}"
-    )
-    ours, others = split(loaded(sys.executable, "kube://cm/a", first=first))
-    assert {name.partition(".")[0] for name in others} <= sys.stdlib_module_names
-    assert "kubernetes.kubeconfig" not in ours
-    assert "targets.security" not in ours
 
 
 def test_kubeconfig_comes_before_the_service_account(

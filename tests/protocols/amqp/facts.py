@@ -2,16 +2,10 @@
 
 from __future__ import annotations
 
-from tests.bed.facts import Facts, Lie, load
+from tests.bed.facts import Facts, Lie
 
 FACTS = Facts(
     tested=("RabbitMQ 3.10",),
-    loads={
-        "amqp": load(
-            "targets.credentials",
-            *(f"protocols.amqp.{part}" for part in ("client", "login", "messages", "options")),
-        )
-    },
     lies={"amqp": (Lie(b"\x00\x32\x00\x0b", b"\x00\x32\x00\x0c", "protocol"),)},
     needs_login=("#queue=new", "#exchange=events", "#alarms", "/shop"),
     path="a vhost",

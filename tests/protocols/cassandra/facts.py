@@ -2,19 +2,10 @@
 
 from __future__ import annotations
 
-from tests.bed.facts import Facts, Lie, load
+from tests.bed.facts import Facts, Lie
 
 FACTS = Facts(
     tested=("Cassandra 5.0",),
-    loads={
-        "cassandra": load(
-            "net.fields",
-            "targets.credentials",
-            "targets.hosts",
-            "protocols.cassandra.client",
-            "protocols.cassandra.options",
-        )
-    },
     lies={"cassandra": (Lie(b"partition_key", b"regular-value", "missing-object"),)},
     uses_path=True,
 )

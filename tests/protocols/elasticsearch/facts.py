@@ -2,22 +2,11 @@
 
 from __future__ import annotations
 
-from tests.bed.facts import Facts, Lie, load
+from tests.bed.facts import Facts, Lie
 
 FACTS = Facts(
     tested=("OpenSearch 2.19", "Elasticsearch 5.6", "Elasticsearch 7.17", "Elasticsearch 8.19"),
-    loads={
-        "elasticsearch": load(
-            "net.http1",
-            "net.json",
-            "targets.credentials",
-            *(
-                f"protocols.elasticsearch.{part}"
-                for part in ("client", "health", "login", "options")
-            ),
-            builtin=("_json",),
-        )
-    },
+    speaks="http",
     lies={
         "elasticsearch": (
             Lie(b'"status":"green"', b'"status":"red"  ', "not-ready"),

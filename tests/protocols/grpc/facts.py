@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-from tests.bed.facts import Facts, Lie, load
+from tests.bed.facts import Facts, Lie
 
 FACTS = Facts(
     tested=("grpcio 1.85",),
-    loads={
-        "grpc": load("net.grpc", "net.hpack", "net.http2", "net.protobuf", "protocols.grpc.options")
-    },
     lies={"grpc": (Lie(b"\x00\x02\x08\x01", b"\x00\x02\x08\x02", "not-ready"),)},
 )

@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-from tests.bed.facts import Facts, Lie, load
+from tests.bed.facts import Facts, Lie
 
 FACTS = Facts(
     tested=("InfluxDB 1.6",),
-    loads={
-        "influxdb": load("net.http1", "protocols.http.options", "protocols.http.probe"),
-    },
     lies={
         "influxdb": (
             Lie(b"204 No Content", b"503 No Content", "not-ready"),

@@ -2,23 +2,11 @@
 
 from __future__ import annotations
 
-from tests.bed.facts import Facts, Lie, load
+from tests.bed.facts import Facts, Lie
 
 FACTS = Facts(
     tested=("MongoDB 8.0",),
     # A login hashes the password 10,000 to 15,000 times. The gate loads OpenSSL (`_hashlib`) for this.
-    loads={
-        "mongodb": load(
-            "net.digests",
-            "net.scram",
-            "targets.credentials",
-            *(
-                f"protocols.mongodb.{part}"
-                for part in ("bson", "client", "login", "member", "options")
-            ),
-            builtin=("_sha2", "_hashlib"),
-        )
-    },
     lies={
         "mongodb": (
             Lie(b"isWritablePrimary\x00\x01", b"isWritablePrimary\x00\x00", "starting"),

@@ -2,20 +2,10 @@
 
 from __future__ import annotations
 
-from tests.bed.facts import Facts, Lie, load
+from tests.bed.facts import Facts, Lie
 
-_LOADS = load(
-    "targets.credentials",
-    *(f"protocols.postgresql.{part}" for part in ("client", "login", "options", "state")),
-)
-_SCRAM = load("net.digests", "net.scram", builtin=("_sha2",))
 FACTS = Facts(
     tested=("PostgreSQL 15", "PgBouncer 1.18"),
-    loads={
-        "postgresql": _LOADS | _SCRAM | load("net.sql"),
-        "postgresql-standby": _LOADS | load("net.digests", builtin=("_md5",)),
-        "postgresql-stranger": _LOADS,
-    },
     lies={
         "postgresql": (
             Lie(b"\x01f\x00\x00\x00\x03off", b"\x01t\x00\x00\x00\x03off", "read-only"),

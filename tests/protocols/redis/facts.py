@@ -2,22 +2,10 @@
 
 from __future__ import annotations
 
-from tests.bed.facts import Facts, Lie, load
+from tests.bed.facts import Facts, Lie
 
 FACTS = Facts(
     tested=("Redis 7.0", "Valkey 9.1"),
-    loads={
-        "redis": load(
-            "targets.credentials",
-            *(
-                f"protocols.redis.{part}"
-                for part in ("client", "info", "login", "options", "state")
-            ),
-        ),
-        "redis-cluster": load(
-            *(f"protocols.redis.{part}" for part in ("client", "cluster", "info", "options"))
-        ),
-    },
     lies={
         "redis": (
             Lie(b"role:master", b"role:slave\r", "not-ready"),

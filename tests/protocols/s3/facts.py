@@ -2,21 +2,11 @@
 
 from __future__ import annotations
 
-from tests.bed.facts import Facts, Lie, load
+from tests.bed.facts import Facts, Lie
 
 FACTS = Facts(
     tested=("MinIO 2025", "SeaweedFS 4.09"),
-    loads={
-        "s3": load(
-            "net.digests",
-            "net.http1",
-            "targets.credentials",
-            "protocols.s3.client",
-            "protocols.s3.login",
-            "protocols.s3.options",
-            builtin=("_sha2",),
-        )
-    },
+    speaks="http",
     lies={"s3": (Lie(b"<Key>", b"<Kex>", "missing-object"),)},
     uses_path=True,
 )

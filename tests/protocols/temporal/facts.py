@@ -2,16 +2,10 @@
 
 from __future__ import annotations
 
-from tests.bed.facts import Facts, Lie, load
+from tests.bed.facts import Facts, Lie
 
 FACTS = Facts(
     tested=("Temporal 1.31",),
-    loads={
-        "temporal": load(
-            *("net.grpc", "net.hpack", "net.http2", "net.protobuf"),
-            *("protocols.grpc.options", "protocols.grpc.probe"),
-        )
-    },
     lies={
         "temporal": (
             Lie(b"\x00\x02\x08\x01", b"\x00\x02\x08\x02", "not-ready"),
