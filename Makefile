@@ -10,6 +10,9 @@
 MAKEFLAGS += --no-print-directory
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
+# Without cached bytecode, each test process would compile everything again.
+unexport PYTHONDONTWRITEBYTECODE
+export PIP_DISABLE_PIP_VERSION_CHECK := 1
 
 # A command named python3.12 may not work: version managers leave launchers for disabled versions,
 # and Debian's Python has no ensurepip. So each candidate has to run and import the module $(1).
@@ -23,6 +26,9 @@ WORKERS ?= $(shell cores=$$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 1); \
 
 BIN := .venv/bin
 PYTEST = $(BIN)/python -m pytest
+LOCAL_TESTS = -n $(WORKERS) --ignore=tests/image --ignore=tests/cluster --ignore-glob='*/real'
+# The tests of the code that uses libraries.
+LIBRARY_TESTS = $(LOCAL_TESTS) -m 'not system' tests/cli
 # uv can write one lock file for all supported versions of Python. Only `make lock` needs it, so it
 # is not in the lock file itself.
 UV := uv==0.13.9
@@ -32,15 +38,24 @@ help: ## list these targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: demo
-demo: PYTHON ?= $(call find-python,os)
-demo: ## watch a gate wait for services that start one after another (15 seconds)
-	@test -n "$(PYTHON)" || { echo "no Python 3.11 or later found; set PYTHON=/path/to/python" >&2; exit 1; }
-	@"$(PYTHON)" -c 'import sys; sys.path.insert(0, "src"); \
-	from service_precheck.cli.precheck import main; sys.exit(main())' demo $(ARGS)
+demo: .venv/package.stamp ## watch a gate wait for services that start one after another (15 seconds)
+	@$(BIN)/precheck demo $(ARGS)
 
 .PHONY: test
-test: .venv/dev.stamp servers ## run the main tests (ten minutes on two cores; as root on Debian, this installs the servers that they need)
-	$(PYTEST) -n $(WORKERS) --ignore=tests/image --ignore=tests/cluster --ignore-glob='*/real' $(ARGS)
+test: .venv/dev.stamp ## run the main tests (four minutes on two cores; needs only Python)
+	$(PYTEST) $(LOCAL_TESTS) -m 'not system' $(ARGS)
+
+.PHONY: lowest-test
+lowest-test: .venv/lowest/stamp ## test with the lowest versions of the libraries (needs Python 3.11 or 3.12)
+	.venv/lowest/bin/python -m pytest $(LIBRARY_TESTS) $(ARGS)
+
+.PHONY: newest-test
+newest-test: .venv/newest/stamp ## test with the newest libraries (downloads the newest Python with micromamba)
+	.venv/newest/bin/python -m pytest $(LIBRARY_TESTS) $(ARGS)
+
+.PHONY: system-test
+system-test: .venv/dev.stamp servers ## run the tests that need root or other programs (installs DNS servers, proxies and Chromium)
+	$(PYTEST) $(LOCAL_TESTS) -m system $(ARGS)
 
 .PHONY: macos-test
 macos-test: .venv/dev.stamp ## run the tests that a Mac can run: they need neither Linux nor other servers
@@ -93,7 +108,7 @@ format: .venv/dev.stamp ## format the code and apply the linter's automatic fixe
 .PHONY: coverage
 coverage: .venv/dev.stamp servers ## run the main tests and report their branch coverage
 	$(BIN)/coverage erase
-	$(BIN)/coverage run -m pytest -n $(WORKERS) --ignore=tests/image --ignore=tests/cluster --ignore-glob='*/real' $(ARGS)
+	$(BIN)/coverage run -m pytest $(LOCAL_TESTS) $(ARGS)
 	$(BIN)/coverage combine --quiet
 	$(BIN)/coverage report
 
@@ -178,6 +193,23 @@ python:
 .venv/dev.stamp: requirements/dev.txt pyproject.toml | .venv/bin/python
 	$(BIN)/python -m pip install --quiet --no-deps --require-hashes -r requirements/dev.txt
 	$(BIN)/python -m pip install --quiet --no-deps --no-build-isolation --editable .
+	@touch $@
+
+# The demo needs only the package, which installs much faster than the tools.
+.venv/package.stamp: pyproject.toml | .venv/bin/python
+	@$(BIN)/python -m pip install --quiet --editable .
+	@touch $@
+
+.venv/lowest/bin/python: | .venv/bin/python
+	$(BIN)/python -m venv .venv/lowest
+
+.venv/newest/bin/python: | .venv/dev.stamp
+	@$(BIN)/python -m tools.servers python
+	"$$($(BIN)/python -c 'from tools.servers import cache; print(cache())')/bin/python3.15" -m venv .venv/newest
+
+.venv/%/stamp: requirements/%.txt pyproject.toml | .venv/%/bin/python
+	$(@D)/bin/python -m pip install --quiet --no-deps --require-hashes -r $<
+	$(@D)/bin/python -m pip install --quiet --no-deps --no-build-isolation --editable .
 	@touch $@
 
 .venv/fuzz.stamp: requirements/fuzz.txt | .venv/dev.stamp

@@ -15,6 +15,7 @@ from email.parser import Parser
 from pathlib import Path
 
 import pytest
+from packaging.version import Version
 
 ROOT = Path(__file__).resolve().parent.parent
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
@@ -25,9 +26,9 @@ def canonical(requirement: str) -> str:
     return re.sub(r"[-_.]+", "-", name).lower()
 
 
-def locked() -> dict[str, str]:
-    """Return the entries of `dev.txt`, with their hashes. The keys are the packages' names."""
-    text = (ROOT / "requirements/dev.txt").read_text().replace("\\\n", " ")
+def locked(name: str = "dev") -> dict[str, str]:
+    """Return the entries of a lock file, with their hashes. The keys are the packages' names."""
+    text = (ROOT / f"requirements/{name}.txt").read_text().replace("\\\n", " ")
     lines = [
         line for line in text.splitlines() if line.strip() and not line.lstrip().startswith("#")
     ]
@@ -67,7 +68,6 @@ def make(*arguments: str) -> subprocess.CompletedProcess[str]:
     )
 
 
-@pytest.mark.skipif(shutil.which("make") is None, reason="needs make")
 def test_help_is_the_default_and_lists_the_promised_targets() -> None:
     """`make` without arguments lists all targets that the documentation mentions."""
     listing = make()
@@ -77,7 +77,6 @@ def test_help_is_the_default_and_lists_the_promised_targets() -> None:
     assert promised <= listed.keys()
 
 
-@pytest.mark.skipif(shutil.which("make") is None, reason="needs make")
 def test_listed_targets_exist() -> None:
     """Each target that `make` lists exists."""
     for line in make("help").stdout.splitlines():
@@ -97,9 +96,13 @@ def test_licence_file_matches_the_metadata() -> None:
     assert "Permission is hereby granted, free of charge" in text
 
 
-def test_no_runtime_dependencies() -> None:
-    """The package has no dependencies at run time."""
-    assert PROJECT["dependencies"] == []
+def test_dependencies_have_tested_lower_bounds() -> None:
+    """Each dependency has only a lower bound, and `make lowest-test` uses exactly that version."""
+    lowest = locked("lowest")
+    for requirement in PROJECT["dependencies"]:
+        name, bound = requirement.split(" >=")
+        pinned = lowest[canonical(name)].split()[0].partition("==")[2]
+        assert Version(pinned) == Version(bound), name
 
 
 def test_every_test_has_a_docstring() -> None:
@@ -159,7 +162,7 @@ def test_wheel_contains_only_the_package(built: Path) -> None:
 
 
 def test_wheel_metadata_matches_the_project(built: Path) -> None:
-    """The metadata has the right name, licence, Python version and commands, and no dependencies."""
+    """The metadata has the right name, licence, Python version, dependencies and commands."""
     (wheel,) = built.glob("*.whl")
     metadata = f"service_precheck-{PROJECT['version']}.dist-info"
     with zipfile.ZipFile(wheel) as archive:
@@ -168,9 +171,7 @@ def test_wheel_metadata_matches_the_project(built: Path) -> None:
     assert fields["Name"] == "service-precheck"
     assert fields["License-Expression"] == "MIT"
     assert fields["Requires-Python"] == ">=3.11"
-    assert fields.get_all("Requires-Dist") == [
-        f'PyYAML >=6 ; extra == "{extra}"' for extra in ("kubeconfig", "lint")
-    ]
+    assert fields.get_all("Requires-Dist") == PROJECT["dependencies"]
     assert "service-precheck=service_precheck.cli.start:main" in entry_points.replace(" ", "")
     for name in ("precheck", "kubectl-precheck"):
         assert f"\n{name}=service_precheck.cli.precheck:main" in entry_points.replace(" ", "")
@@ -213,7 +214,8 @@ exit 0
     )
     assert ran.returncode == status, ran.stderr
     log = (tmp_path / "log").read_text().splitlines()
-    targets = ["check", "test", "services-test", "image", "image-test", "cluster-test"]
+    targets = ["check", "test", "lowest-test", "newest-test", "system-test", "services-test"]
+    targets += ["image", "image-test", "cluster-test"]
     expected = [f"make {target}" for target in targets]
     if times:
         done = targets.index(fails) + 1
@@ -225,21 +227,11 @@ exit 0
     assert ("failed at first" in ran.stdout) == (times == 1 and fails != "check")
 
 
-@pytest.mark.parametrize(
-    "package", sorted((ROOT / "src").rglob("__init__.py")), ids=lambda path: path.parent.name
-)
-def test_packages_do_not_hide_their_modules(package: Path) -> None:
-    """No `__init__.py` defines or imports a name that is also the name of another of its modules.
-
-    `from . import NAME` would then return either of them, depending on what was imported first.
-    """
-    modules = {path.stem for path in package.parent.iterdir()} - {"__init__", "__pycache__"}
-    names = set()
-    for node in ast.parse(package.read_text()).body:
-        if isinstance(node, ast.FunctionDef | ast.ClassDef):
-            names.add(node.name)
-        elif isinstance(node, ast.ImportFrom) and node.module is not None:
-            names |= {alias.asname or alias.name for alias in node.names}
-        elif isinstance(node, ast.Assign | ast.AnnAssign):
-            names |= {one.id for one in ast.walk(node) if isinstance(one, ast.Name)}
-    assert not names & modules
+def test_the_rooms() -> None:
+    """The root has at most five modules, and the `__init__.py` of a room has only a docstring."""
+    package = ROOT / "src/service_precheck"
+    assert len(list(package.glob("*.py"))) <= 5
+    for file in package.glob("*/**/__init__.py"):
+        module = ast.parse(file.read_text())
+        assert ast.get_docstring(module), file
+        assert len(module.body) == 1, file

@@ -14,7 +14,10 @@ from tools.servers import chroot, conda, debian, golang, maven
 def base() -> None:
     debian.install(debian.BASE)
     golang.coredns()
-    conda.install(conda.BASE)
+
+
+def python() -> None:
+    conda.install(conda.PYTHON)
 
 
 def services() -> None:
@@ -41,7 +44,7 @@ def image() -> None:
     debian.install(debian.BASE + debian.IMAGE)
 
 
-SETS = {"base": base, "services": services, "cluster": cluster, "image": image}
+SETS = {"base": base, "python": python, "services": services, "cluster": cluster, "image": image}
 
 if __name__ == "__main__":
     try:

@@ -14,8 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 # Each package with its version and build, and the programs in it that the tests use.
-# The gate uses private modules of CPython, which change. So the tests also run it with the newest version.
-BASE = {"python=3.15.1=h6e52b48_100_cp315": ("python3.15",)}
+PYTHON = {"python=3.15.1=h6e52b48_100_cp315": ("python3.15",)}
 SERVICES = {
     "consul=1.7.3=h375a9b1_0": ("consul",),
     "minio-server=2025.01.20.14.49.07=hbcca054_1": ("minio",),
