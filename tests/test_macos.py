@@ -22,8 +22,8 @@ from pathlib import Path
 import pytest
 
 from service_precheck.net import tls
+from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
-from service_precheck.net.stream import Shared
 from tests.bed import macos
 from tests.bed.asking import Ask, probe
 from tests.bed.fixtures import Enter

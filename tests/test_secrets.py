@@ -23,7 +23,8 @@ import pytest
 from service_precheck import check
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import Secrets
-from service_precheck.net.stream import Attempt, Shared, connect
+from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.net.connect import connect
 from service_precheck.net.tls import Settings
 from service_precheck.targets import schemes
 from service_precheck.targets.grammar import parse

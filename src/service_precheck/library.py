@@ -16,7 +16,7 @@ from types import FrameType
 from service_precheck.core.errors import Masked, Mistake, OperatorError, PrecheckError
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.gate import Gate
-from service_precheck.engine.state import TIMED_OUT, Outcome, State
+from service_precheck.engine.state import ExitStatus, Outcome, State
 from service_precheck.engine.workers import Workers
 from service_precheck.report.words import reasons, sentence
 from service_precheck.system import clock, signals, threads
@@ -163,7 +163,11 @@ async def wait_async(
 def _ready(outcome: Outcome) -> Outcome:
     if outcome.ready:
         return outcome
-    raise WaitTimeout(outcome) if outcome.status == TIMED_OUT else DependencyFailed(outcome)
+    raise (
+        WaitTimeout(outcome)
+        if outcome.status == ExitStatus.TIMED_OUT
+        else DependencyFailed(outcome)
+    )
 
 
 def _gate(

@@ -20,7 +20,8 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.net.stream import Attempt, Stream
+from service_precheck.net.attempt import Attempt
+from service_precheck.net.stream import Stream
 from service_precheck.targets.credentials import password
 from service_precheck.targets.security import (
     LOGIN_OPTIONS,

@@ -7,7 +7,7 @@ from typing import Protocol
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import Secrets
 from service_precheck.core.verdict import Verdict
-from service_precheck.net.stream import Attempt, Shared
+from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
 from service_precheck.targets import grammar
 from service_precheck.targets.target import Target

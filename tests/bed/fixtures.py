@@ -25,7 +25,7 @@ from typing import Protocol, TypeVar
 import pytest
 
 from service_precheck.core.verdict import Verdict
-from service_precheck.net.stream import Shared
+from service_precheck.net.attempt import Shared
 from tests.bed.asking import Ask, probe
 from tests.bed.names import ScriptedDNS
 from tests.bed.pages import ScriptedHTTP

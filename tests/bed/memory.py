@@ -28,7 +28,8 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.net import sockets
 from service_precheck.net.addresses import endpoint
-from service_precheck.net.stream import Attempt, Shared, Stream
+from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.net.stream import Stream
 from service_precheck.net.tls import Session
 from service_precheck.system import clock, polling
 from tests.bed.asking import verdict_on

@@ -19,8 +19,9 @@ from service_precheck.core import secrets
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import yaml
 from service_precheck.net import json, location
+from service_precheck.net.attempt import Attempt
 from service_precheck.net.http1 import Location
-from service_precheck.net.stream import Attempt, Stream
+from service_precheck.net.stream import Stream
 from service_precheck.system.command import Command
 
 # Private characters around marked text that an f-string has inserted. Some probes percent-encode them.

@@ -45,7 +45,7 @@ from random import Random
 from typing import Any
 
 from service_precheck.core.errors import NotReady, OperatorError
-from service_precheck.net.stream import Attempt, Shared
+from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
 from service_precheck.targets import grammar, schemes
 from service_precheck.targets.security import TLS as TLS_FIRST

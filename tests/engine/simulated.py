@@ -35,7 +35,7 @@ from service_precheck.targets.target import Option, Scheme, Target
 from service_precheck.targets.values import TEXT
 
 if TYPE_CHECKING:
-    from service_precheck.net.stream import Attempt
+    from service_precheck.net.attempt import Attempt
 
 DOWN = Verdict(Cause.REFUSED, "refused the connection")
 UP = ready("accepts connections")

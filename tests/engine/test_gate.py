@@ -16,9 +16,9 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.engine import prober
 from service_precheck.engine.schedule import ceiling
-from service_precheck.engine.state import FAILED, OPEN, TIMED_OUT
+from service_precheck.engine.state import ExitStatus
 from service_precheck.engine.tree import Leaf
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
 from service_precheck.targets.grammar import leaves, parse
 from service_precheck.targets.target import NOBODY, Target
 from tests.engine.simulated import DOWN, UP, Record, Simulation
@@ -40,7 +40,7 @@ def causes(sim: Simulation, name: str) -> list[str | None]:
 def test_single_ready_target_is_probed_once(sim: Simulation) -> None:
     """If the only target is ready, the gate probes it once and opens at once."""
     sim.returns("a", UP)
-    assert sim.run("x://a").status == OPEN
+    assert sim.run("x://a").status == ExitStatus.OPEN
     assert sim.probed == {"a": [0.0]}
 
 
@@ -50,7 +50,7 @@ def test_ready_target_is_left_alone(sim: Simulation) -> None:
     sim.returns("a", UP)
     sim.up("b", 30.0)
     outcome = sim.run("x://a", "x://b")
-    assert outcome.status == OPEN
+    assert outcome.status == ExitStatus.OPEN
     assert len(sim.probed["a"]) == 2
     assert 30.0 <= sim.probed["a"][1] == outcome.waited < 30.7
 
@@ -60,7 +60,7 @@ def test_fresh_verdict_is_not_checked_again(sim: Simulation) -> None:
     within the last second."""
     sim.returns("a", UP)
     sim.up("b", 0.9)
-    assert sim.run("x://a", "x://b").status == OPEN
+    assert sim.run("x://a", "x://b").status == ExitStatus.OPEN
     assert sim.probed["a"] == [0.0]
 
 
@@ -69,11 +69,13 @@ def test_short_interval_shortens_how_long_a_verdict_is_fresh(sim: Simulation) ->
     those that it has probed within the last 100 ms."""
     sim.returns("a", UP)
     sim.up("b", 0.9)
-    assert sim.run("x://a#interval=100ms", "x://b").status == OPEN
+    assert sim.run("x://a#interval=100ms", "x://b").status == ExitStatus.OPEN
     assert len(sim.probed["a"]) == 2
 
 
-@pytest.mark.parametrize(("changes", "status"), [((0.0,), OPEN), ((0.0, 33.0), TIMED_OUT)])
+@pytest.mark.parametrize(
+    ("changes", "status"), [((0.0,), ExitStatus.OPEN), ((0.0, 33.0), ExitStatus.TIMED_OUT)]
+)
 def test_quick_targets_follow_a_slow_last_check(
     sim: Simulation, changes: tuple[float, ...], status: int
 ) -> None:
@@ -97,7 +99,7 @@ def test_gate_stays_closed_if_a_ready_target_is_lost(sim: Simulation) -> None:
     sim.up("a", 0.0, 20.0, 40.0)
     sim.up("b", 30.0)
     outcome = sim.run("x://a", "x://b")
-    assert outcome.status == OPEN
+    assert outcome.status == ExitStatus.OPEN
     assert 40.0 <= outcome.waited < 41.0
     assert causes(sim, "x://a") == [None, "lost", "refused", None]
     lost = next(call.state for call in sim.record.changes if call.state.cause == "lost")
@@ -124,13 +126,13 @@ def test_slow_last_check_decides(sim: Simulation) -> None:
     sim.up("a", 0.0, 8.0, 30.0)
     sim.up("b", 9.0)
     outcome = sim.run("x://a", "x://b")
-    assert (outcome.status, outcome.waited >= 30.0) == (OPEN, True)
+    assert (outcome.status, outcome.waited >= 30.0) == (ExitStatus.OPEN, True)
 
 
 def test_successes_are_consecutive(sim: Simulation) -> None:
     """With `successes=3`, a target is ready after three successes in a row. A failure resets the count."""
     sim.returns("a", UP, UP, DOWN, UP, UP, UP)
-    assert sim.run("x://a#successes=3").status == OPEN
+    assert sim.run("x://a#successes=3").status == ExitStatus.OPEN
     assert len(sim.probed["a"]) == 6
     cause = causes(sim, "x://a#successes=3")
     assert cause == ["not-ready", "refused", None]
@@ -145,7 +147,7 @@ def test_not_needs_proof(sim: Simulation, cause: str) -> None:
     other causes, such as `starting`, leave `not(...)` waiting."""
     sim.returns("a", Verdict(cause, "some news"))
     status = sim.run("not(x://a)", timeout=10.0).status
-    assert status == (OPEN if cause in NOBODY else TIMED_OUT)
+    assert status == (ExitStatus.OPEN if cause in NOBODY else ExitStatus.TIMED_OUT)
 
 
 def test_not_explains_that_its_member_may_still_be_there(sim: Simulation) -> None:
@@ -169,14 +171,14 @@ def test_not_never_advises_to_create_its_member(sim: Simulation, cause: str) -> 
 def test_not_ignores_a_stale_refusal(sim: Simulation) -> None:
     """A refusal proves nothing if the probe saw only a part of the target."""
     sim.returns("a", DOWN.replace(inconclusive=True))
-    assert sim.run("not(x://a)", timeout=10.0).status == TIMED_OUT
+    assert sim.run("not(x://a)", timeout=10.0).status == ExitStatus.TIMED_OUT
 
 
 def test_not_keeps_probing_a_failed_member(sim: Simulation) -> None:
     """A failed job still exists, so `not(...)` waits until somebody deletes it."""
     sim.script("a", lambda t: FINAL if t < 20 else DOWN)
     outcome = sim.run("not(x://a)")
-    assert outcome.status == OPEN
+    assert outcome.status == ExitStatus.OPEN
     assert 20.0 <= outcome.waited < 21.0
 
 
@@ -190,7 +192,7 @@ def test_not_is_ready_when_its_member_is_gone(sim: Simulation) -> None:
     """`not(a)` waits while a is up, and while its state is unknown."""
     sim.script("a", lambda t: UP if t < 5 else NOWHERE if t < 10 else DOWN)
     outcome = sim.run("not(x://a)")
-    assert outcome.status == OPEN
+    assert outcome.status == ExitStatus.OPEN
     assert 10.0 <= outcome.waited < 10.3
     assert outcome.states[0].verdict == ready("refused the connection, so it is gone")
 
@@ -199,7 +201,7 @@ def test_not_reports_when_a_whole_group_is_gone(sim: Simulation) -> None:
     """The log ends with "ready". It has no lines about the group itself, which the gate does not want to be ready."""
     sim.returns("a", DOWN)
     sim.returns("b", DOWN)
-    assert sim.run("not(any(x://a, x://b))").status == OPEN
+    assert sim.run("not(any(x://a, x://b))").status == ExitStatus.OPEN
     assert {call.state.target for call in sim.record.changes} == {"not(any(x://a, x://b))"}
     assert sim.record.changes[-1].state.verdict == ready(
         "0 of 2 ready (x://a: refused the connection; x://b: refused the connection), so it is gone"
@@ -210,7 +212,7 @@ def test_not_explains_that_its_member_is_still_there(sim: Simulation) -> None:
     """If a is up, the verdict on `not(a)` says so. The gate does not report that a itself is ready."""
     sim.returns("a", UP)
     outcome = sim.run("not(x://a)", timeout=3.0)
-    assert (outcome.status, outcome.states[0].cause) == (TIMED_OUT, "not-ready")
+    assert (outcome.status, outcome.states[0].cause) == (ExitStatus.TIMED_OUT, "not-ready")
     assert [call.state.target for call in sim.record.changes] == ["not(x://a)"]
     assert outcome.states[0].verdict is not None
     assert outcome.states[0].verdict.seen == "accepts connections, so it is still there"
@@ -239,7 +241,7 @@ def test_groups(sim: Simulation, text: str, opens: float) -> None:
     if text == "not(all(x://a, x://leaves))":
         sim.returns("a", UP)
     outcome = sim.run(text)
-    assert outcome.status == OPEN
+    assert outcome.status == ExitStatus.OPEN
     assert opens <= outcome.waited <= opens * 1.02 + 0.03
 
 
@@ -273,7 +275,7 @@ def test_no_time_limit_by_default(sim: Simulation) -> None:
     """Without a time limit, a gate may wait for hours."""
     sim.up("a", 8 * 3600.0)
     outcome = sim.run("x://a")
-    assert outcome.status == OPEN
+    assert outcome.status == ExitStatus.OPEN
     assert outcome.waited - 8 * 3600.0 <= ceiling(8 * 3600.0)
 
 
@@ -282,7 +284,7 @@ def test_time_limit_is_exact(sim: Simulation) -> None:
     sim.takes = 7.0
     sim.returns("a", DOWN)
     outcome = sim.run("x://a", timeout=10.0)
-    assert (outcome.status, outcome.waited) == (TIMED_OUT, 10.0)
+    assert (outcome.status, outcome.waited) == (ExitStatus.TIMED_OUT, 10.0)
 
 
 def test_time_limit_of_a_target_ends_the_gate(sim: Simulation) -> None:
@@ -290,7 +292,7 @@ def test_time_limit_of_a_target_ends_the_gate(sim: Simulation) -> None:
     sim.returns("a", UP)
     sim.returns("b", DOWN)
     outcome = sim.run("x://a", "x://b#timeout=5s")
-    assert (outcome.status, outcome.waited) == (TIMED_OUT, 5.0)
+    assert (outcome.status, outcome.waited) == (ExitStatus.TIMED_OUT, 5.0)
     assert [state.failed for state in outcome.states] == [False, True]
 
 
@@ -300,7 +302,7 @@ def test_any_does_not_need_a_member_whose_time_limit_has_passed(sim: Simulation)
     sim.up("a", 6.0)
     sim.up("b", 20.0)
     outcome = sim.run("any(x://a#timeout=5s, x://b)")
-    assert outcome.status == OPEN
+    assert outcome.status == ExitStatus.OPEN
     assert 20.0 <= outcome.waited < 21.0
     assert max(sim.probed["a"]) <= 5.0
 
@@ -309,7 +311,7 @@ def test_time_limit_does_not_matter_once_a_target_is_ready(sim: Simulation) -> N
     """A target that becomes ready before its time limit does not fail when the limit passes."""
     sim.returns("a", UP)
     sim.up("b", 20.0)
-    assert sim.run("x://a#timeout=5s", "x://b").status == OPEN
+    assert sim.run("x://a#timeout=5s", "x://b").status == ExitStatus.OPEN
 
 
 def test_target_that_is_lost_after_its_time_limit_has_failed(sim: Simulation) -> None:
@@ -317,7 +319,7 @@ def test_target_that_is_lost_after_its_time_limit_has_failed(sim: Simulation) ->
     sim.up("a", 0.0, 10.0)
     sim.up("b", 20.0)
     outcome = sim.run("x://a#timeout=5s", "x://b")
-    assert outcome.status == TIMED_OUT
+    assert outcome.status == ExitStatus.TIMED_OUT
     assert outcome.waited < 21.0
 
 
@@ -326,14 +328,14 @@ def test_group_has_its_own_time_limit(sim: Simulation) -> None:
     sim.up("a", 6.0)
     sim.returns("b", UP)
     outcome = sim.run("any(x://a)#timeout=5s", "x://b")
-    assert (outcome.status, outcome.waited) == (TIMED_OUT, 5.0)
+    assert (outcome.status, outcome.waited) == (ExitStatus.TIMED_OUT, 5.0)
 
 
 def test_time_limit_of_a_group_below_not(sim: Simulation) -> None:
     """If a group below `not` reaches its time limit, the group counts as gone, and `not` stays ready."""
     sim.returns("a", DOWN)
     sim.up("b", 20.0)
-    assert sim.run("not(any(x://a)#timeout=5s)", "x://b").status == OPEN
+    assert sim.run("not(any(x://a)#timeout=5s)", "x://b").status == ExitStatus.OPEN
 
 
 def test_final_verdict_ends_the_gate_at_once(sim: Simulation) -> None:
@@ -341,14 +343,14 @@ def test_final_verdict_ends_the_gate_at_once(sim: Simulation) -> None:
     sim.returns("a", DOWN)
     sim.returns("b", FINAL)
     outcome = sim.run("x://a", "x://b", timeout=60.0)
-    assert (outcome.status, outcome.waited) == (FAILED, 0.0)
+    assert (outcome.status, outcome.waited) == (ExitStatus.FAILED, 0.0)
 
 
 def test_any_does_not_need_a_failed_member(sim: Simulation) -> None:
     """When one member of `any(...)` has failed, the gate stops probing it and waits for the other."""
     sim.up("a", 10.0)
     sim.returns("b", FINAL)
-    assert sim.run("any(x://a, x://b)").status == OPEN
+    assert sim.run("any(x://a, x://b)").status == ExitStatus.OPEN
     assert sim.probed["b"] == [0.0]
 
 
@@ -356,7 +358,7 @@ def test_keep_waiting_retries_after_a_final_verdict(sim: Simulation) -> None:
     """With `--keep-waiting`, the gate keeps probing a target that has failed, and opens if it becomes
     ready after all."""
     sim.up("a", 10.0, down=FINAL)
-    assert sim.run("x://a", keep_waiting=True).status == OPEN
+    assert sim.run("x://a", keep_waiting=True).status == ExitStatus.OPEN
     assert len(sim.probed["a"]) > 10
 
 
@@ -364,8 +366,8 @@ def test_status_shows_whether_more_time_would_help(sim: Simulation) -> None:
     """The exit status is 124 if the gate might have opened with more time, and 1 if not."""
     sim.returns("a", DOWN)
     sim.returns("b", FINAL)
-    assert sim.run("any(x://a#timeout=5s, x://b)").status == TIMED_OUT
-    assert sim.run("atleast(2, x://a#timeout=5s, x://b)").status == FAILED
+    assert sim.run("any(x://a#timeout=5s, x://b)").status == ExitStatus.TIMED_OUT
+    assert sim.run("atleast(2, x://a#timeout=5s, x://b)").status == ExitStatus.FAILED
 
 
 def test_refused_login_backs_off(sim: Simulation) -> None:
@@ -410,7 +412,7 @@ def test_interval_limits_the_pause_after_a_refused_login(
 ) -> None:
     """An interval also limits these pauses, but they last at least a second."""
     sim.returns("a", *[Verdict(Cause.AUTH_REFUSED, "login refused")] * 4, UP)
-    assert sim.run(text, interval=interval).status == OPEN
+    assert sim.run(text, interval=interval).status == ExitStatus.OPEN
     assert sim.probed["a"] == pytest.approx(times)
 
 
@@ -431,27 +433,27 @@ def test_last_attempt_before_a_deadline(
     """The gate does not sleep through a deadline. It makes a last attempt a second before."""
     sim.up("a", 18.0, down=down)
     sim.returns("b", UP)
-    assert sim.run(text, timeout=timeout).status == OPEN
+    assert sim.run(text, timeout=timeout).status == ExitStatus.OPEN
     assert sim.probed["a"][-2:] == pytest.approx([15, 29])
 
 
 def test_no_last_attempt_on_an_overloaded_server(sim: Simulation) -> None:
     """A deadline does not shorten the pause that an overloaded server requires."""
     sim.returns("a", Verdict(Cause.OVERLOADED, "busy", retry_after=60.0), UP)
-    assert sim.run("x://a", timeout=30.0).status == TIMED_OUT
+    assert sim.run("x://a", timeout=30.0).status == ExitStatus.TIMED_OUT
     assert sim.probed["a"] == [0.0]
 
 
 def test_refused_login_may_be_final(sim: Simulation) -> None:
     """With `on-auth-refused=fail`, the first refused login ends the gate, except with `--keep-waiting`."""
     sim.returns("a", DOWN, Verdict(Cause.AUTH_REFUSED, "login refused"))
-    assert sim.run("x://a#on-auth-refused=fail", timeout=60.0).status == FAILED
+    assert sim.run("x://a#on-auth-refused=fail", timeout=60.0).status == ExitStatus.FAILED
     assert len(sim.probed["a"]) == 2
     sim.returns("a", Verdict(Cause.AUTH_REFUSED, "login refused"), UP)
     text = "x://a#on-auth-refused=fail"
-    assert sim.run(text, timeout=60.0, keep_waiting=True).status == OPEN
+    assert sim.run(text, timeout=60.0, keep_waiting=True).status == ExitStatus.OPEN
     sim.returns("a", Verdict(Cause.AUTH_REFUSED, "login refused"), UP)
-    assert sim.run("x://a#on-auth-refused=wait", timeout=60.0).status == OPEN
+    assert sim.run("x://a#on-auth-refused=wait", timeout=60.0).status == ExitStatus.OPEN
 
 
 def test_new_credentials_are_tried_soon(sim: Simulation, tmp_path: Path) -> None:
@@ -513,7 +515,7 @@ def test_retry_after_is_respected(sim: Simulation) -> None:
         Verdict(Cause.OVERLOADED, "busy", retry_after=9.0),
         UP,
     )
-    assert sim.run("x://a").status == OPEN
+    assert sim.run("x://a").status == ExitStatus.OPEN
     assert sim.probed["a"] == pytest.approx([0.0, 7.5, 16.5])
 
 
@@ -524,7 +526,7 @@ def test_shortest_delay_depends_on_whether_the_server_was_reached() -> None:
         sim.returns(
             "a", DOWN, DOWN, Verdict(Cause.STARTING, "soon"), Verdict(Cause.STARTING, "soon"), UP
         )
-        assert sim.run("x://a").status == OPEN
+        assert sim.run("x://a").status == ExitStatus.OPEN
         assert sim.probed["a"] == pytest.approx([0.0, 0.025, 0.05, 1.05, 2.05])
 
 
@@ -556,7 +558,7 @@ def test_process_stopped_past_its_time_limit(sim: Simulation) -> None:
     sim.up("a", 30.0)
     sim.stop(5.0, 60.0)
     outcome = sim.run("x://a", timeout=10.0)
-    assert outcome.status == OPEN
+    assert outcome.status == ExitStatus.OPEN
     assert 65.0 <= outcome.waited < 65.1
 
 
@@ -566,7 +568,7 @@ def test_process_stopped_past_its_time_limit_gives_up(sim: Simulation) -> None:
     sim.returns("a", DOWN)
     sim.stop(5.0, 60.0)
     outcome = sim.run("x://a", timeout=10.0)
-    assert outcome.status == TIMED_OUT
+    assert outcome.status == ExitStatus.TIMED_OUT
     assert any(65.0 <= moment < 65.1 for moment in sim.probed["a"])
     assert 65.0 <= outcome.waited <= 70.1
 
@@ -577,7 +579,7 @@ def test_process_stopped_past_the_time_limit_of_a_target(sim: Simulation) -> Non
     sim.up("a", 30.0)
     sim.up("b", 30.0)
     sim.stop(5.0, 60.0)
-    assert sim.run("x://a#timeout=10s", "any(x://b)#timeout=11s").status == OPEN
+    assert sim.run("x://a#timeout=10s", "any(x://b)#timeout=11s").status == ExitStatus.OPEN
 
 
 def test_process_stopped_before_its_time_limit(sim: Simulation) -> None:
@@ -586,7 +588,7 @@ def test_process_stopped_before_its_time_limit(sim: Simulation) -> None:
     sim.returns("a", DOWN)
     sim.stop(5.0, 60.0)
     outcome = sim.run("x://a", timeout=100.0)
-    assert (outcome.status, outcome.waited) == (TIMED_OUT, 100.0)
+    assert (outcome.status, outcome.waited) == (ExitStatus.TIMED_OUT, 100.0)
 
 
 def test_once_probes_each_target_once(sim: Simulation) -> None:
@@ -594,7 +596,7 @@ def test_once_probes_each_target_once(sim: Simulation) -> None:
     for name in "abcd":
         sim.returns(name, UP if name != "d" else DOWN)
     outcome = sim.run("x://a#successes=3", "any(x://b, x://c)", "not(x://d)", once=True)
-    assert outcome.status == OPEN
+    assert outcome.status == ExitStatus.OPEN
     assert {name: len(moments) for name, moments in sim.probed.items()} == dict.fromkeys("abcd", 1)
 
 
@@ -603,7 +605,7 @@ def test_once_returns_all_verdicts(sim: Simulation) -> None:
     sim.returns("a", UP)
     sim.returns("b", DOWN)
     outcome = sim.run("x://a", "x://b", once=True)
-    assert outcome.status == FAILED
+    assert outcome.status == ExitStatus.FAILED
     assert [state.verdict for state in outcome.states] == [UP, DOWN]
 
 
@@ -617,12 +619,12 @@ def test_cancel_ends_the_wait(sim: Simulation) -> None:
 
     sim.at(5.0, cancel)
     outcome = sim.run("x://a")
-    assert (outcome.status, outcome.waited) == (TIMED_OUT, 5.0)
+    assert (outcome.status, outcome.waited) == (ExitStatus.TIMED_OUT, 5.0)
 
 
 def test_gate_without_targets_opens(sim: Simulation) -> None:
     """A gate without targets opens, because there is nothing to wait for."""
-    assert sim.run().status == OPEN
+    assert sim.run().status == ExitStatus.OPEN
 
 
 @pytest.mark.parametrize("error", [ZeroDivisionError, RecursionError, AssertionError, SystemExit])
@@ -637,7 +639,7 @@ def test_a_defect_in_a_probe_is_a_verdict(sim: Simulation, error: type[BaseExcep
 
     sim.script("a", broken)
     sim.returns("b", UP)
-    assert sim.run("x://a", "x://b").status == OPEN
+    assert sim.run("x://a", "x://b").status == ExitStatus.OPEN
     assert causes(sim, "x://a") == ["local", None]
     verdict = sim.record.changes[0].state.verdict
     assert verdict is not None
@@ -661,7 +663,7 @@ def test_an_attempt_knows_how_long_connections_stayed_open() -> None:
 
     with Closing() as sim:
         sim.returns("a", DOWN, DOWN, UP)
-        assert sim.run("x://a").status == OPEN
+        assert sim.run("x://a").status == ExitStatus.OPEN
     assert received == [0.0, 0.25, 0.5]
 
 
@@ -673,7 +675,7 @@ def test_a_defect_does_not_prove_that_a_target_is_gone(sim: Simulation) -> None:
         raise ZeroDivisionError
 
     sim.script("a", broken)
-    assert sim.run("not(x://a)", timeout=10.0).status == TIMED_OUT
+    assert sim.run("not(x://a)", timeout=10.0).status == ExitStatus.TIMED_OUT
 
 
 def test_probe_must_return_a_verdict(sim: Simulation) -> None:
@@ -691,7 +693,7 @@ def test_defect_after_a_refused_login(sim: Simulation) -> None:
     schedule (fault 46d)."""
     refused = Verdict(Cause.AUTH_REFUSED, "login refused")
     sim.script("a", lambda t: refused if t < 0.5 else None)  # type: ignore[arg-type, return-value]
-    assert sim.run("x://a", timeout=20.0).status == TIMED_OUT
+    assert sim.run("x://a", timeout=20.0).status == ExitStatus.TIMED_OUT
     assert causes(sim, "x://a") == ["auth-refused", "local"]
     assert len(sim.probed["a"]) < 200
 
@@ -707,7 +709,7 @@ def test_lack_of_memory_is_a_local_cause(sim: Simulation) -> None:
         return UP
 
     sim.script("a", starved)
-    assert sim.run("x://a").status == OPEN
+    assert sim.run("x://a").status == ExitStatus.OPEN
     assert causes(sim, "x://a") == ["local", None]
 
 
@@ -787,10 +789,10 @@ def test_any_group_with_any_changes(text: str, changes: dict[str, list[float]]) 
         last = max((m for ms in changes.values() for m in ms), default=0.0)
         outcome = sim.run(text, timeout=200.0)
         # When the gate opens, each verdict is at most a second old.
-        if outcome.status == OPEN:
+        if outcome.status == ExitStatus.OPEN:
             assert possible(outcome.waited - 1.01, outcome.waited)
         if possible(100.0, 100.0):
-            assert outcome.status == OPEN
+            assert outcome.status == ExitStatus.OPEN
             assert outcome.waited <= last + 2 * (0.02 * last + 0.05) + 0.01
 
 
@@ -802,7 +804,7 @@ def test_many_targets_share_a_rate(sim: Simulation) -> None:
         sim.up(name, 1.0)
     sim.up(names[-1], 3.0)
     outcome = sim.run(*[f"x://{name}" for name in names])
-    assert outcome.status == OPEN
+    assert outcome.status == ExitStatus.OPEN
     early = sum(moment < 1.0 for name in names for moment in sim.probed[name])
     assert early == 100 + 200
     assert 3.0 <= outcome.waited <= 3.0 * 1.02 + 0.03

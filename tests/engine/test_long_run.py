@@ -12,7 +12,7 @@ import pytest
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
-from service_precheck.engine.state import TIMED_OUT
+from service_precheck.engine.state import ExitStatus
 from tests.bed.names import ScriptedDNS
 from tests.bed.pages import ScriptedHTTP, page
 from tests.bed.process import SOURCE
@@ -115,5 +115,5 @@ def test_half_a_year() -> None:
         sim.at(10 * DAY, count)
         sim.at(179 * DAY, count)
         texts = ("x://a", "x://b", "any(x://c, not(x://b))", "w://w")
-        assert sim.run(*texts, interval=300.0, timeout=180 * DAY).status == TIMED_OUT
+        assert sim.run(*texts, interval=300.0, timeout=180 * DAY).status == ExitStatus.TIMED_OUT
     assert counts[1] < counts[0] + 200

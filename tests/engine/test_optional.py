@@ -9,8 +9,8 @@ import pytest
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.gate import OPTIONAL_GRACE
-from service_precheck.engine.state import FAILED, OPEN, TIMED_OUT, blocking, unready_optional
-from service_precheck.net.stream import SETTLE
+from service_precheck.engine.state import ExitStatus, blocking, unready_optional
+from service_precheck.net.stream import SETTLE_SECONDS
 from service_precheck.report.words import sentence
 from tests.engine.simulated import DOWN, UP, Simulation
 
@@ -33,7 +33,7 @@ def test_gate_opens_without_an_optional_target(sim: Simulation, optional: str) -
     sim.returns("spare", DOWN)
     sim.returns("up", UP)
     outcome = sim.run("x://db", optional)
-    assert outcome.status == OPEN
+    assert outcome.status == ExitStatus.OPEN
     assert 10.0 <= outcome.waited < 10.3
     db, cache = outcome.states
     assert (db.ready, db.optional, cache.ready, cache.optional) == (True, False, False, True)
@@ -59,7 +59,7 @@ def test_silent_optional_target_costs_almost_nothing(
     sim.returns("cache", UP)
     sim.takes = 20.0
     outcome = sim.run("w://db", "x://cache#optional")
-    assert outcome.status == OPEN
+    assert outcome.status == ExitStatus.OPEN
     assert outcome.waited == pytest.approx(opens, abs=0.001)
     assert outcome.states[1].verdict is None
 
@@ -80,11 +80,13 @@ def test_failed_optional_target_does_not_end_the_gate(sim: Simulation) -> None:
     sim.returns("job", FINAL)
     sim.returns("cache", DOWN)
     outcome = sim.run("x://db", "x://job#optional", "x://cache#optional#timeout=5s")
-    assert outcome.status == OPEN
+    assert outcome.status == ExitStatus.OPEN
     assert [state.failed for state in outcome.states] == [False, True, True]
 
 
-@pytest.mark.parametrize(("cause", "status"), [(DOWN, TIMED_OUT), (FINAL, FAILED)])
+@pytest.mark.parametrize(
+    ("cause", "status"), [(DOWN, ExitStatus.TIMED_OUT), (FINAL, ExitStatus.FAILED)]
+)
 def test_optional_target_does_not_open_the_gate(
     sim: Simulation, cause: Verdict, status: int
 ) -> None:
@@ -99,12 +101,16 @@ def test_single_check_has_a_result_for_every_target(sim: Simulation) -> None:
     sim.takes = 2.0
     sim.returns("cache", DOWN)
     outcome = sim.run("x://cache#optional", once=True)
-    assert (outcome.status, outcome.waited, outcome.states[0].cause) == (OPEN, 2.0, "refused")
+    assert (outcome.status, outcome.waited, outcome.states[0].cause) == (
+        ExitStatus.OPEN,
+        2.0,
+        "refused",
+    )
 
 
 def test_healthy_optional_port_has_time_to_settle(sim: Simulation) -> None:
     """A port that sends nothing is ready only after the connection has stayed open for a moment."""
-    sim.takes = SETTLE + 0.05
+    sim.takes = SETTLE_SECONDS + 0.05
     sim.returns("cache", UP)
     assert sim.run("x://cache#optional").states[0].ready
 

@@ -11,9 +11,9 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.engine import prober, schedule
+from service_precheck.net.attempt import Attempt
 from service_precheck.net.dns import message
 from service_precheck.net.dns.message import Answer
-from service_precheck.net.stream import Attempt
 from service_precheck.system import clock
 from service_precheck.targets.target import Target
 from tests.engine.simulated import Simulation

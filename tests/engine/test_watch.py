@@ -10,7 +10,7 @@ import pytest
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict
-from service_precheck.engine.state import FAILED, OPEN, TIMED_OUT
+from service_precheck.engine.state import ExitStatus
 from service_precheck.engine.workers import MOST_WATCHES, News, Workers
 from service_precheck.system import threads
 from tests.engine.simulated import DOWN, UP, Simulation
@@ -45,7 +45,7 @@ def test_watched_target_is_always_fresh(sim: Simulation) -> None:
     change."""
     sim.reports("a", (0.0, UP))
     sim.up("b", 3600.0)
-    assert sim.run("w://a", "x://b").status == OPEN
+    assert sim.run("w://a", "x://b").status == ExitStatus.OPEN
     assert sim.watched == {"a": [0.0]}
     assert list(sim.probed) == ["b"]
 
@@ -94,7 +94,7 @@ def test_stale_verdict_does_not_prove_that_a_target_is_gone(sim: Simulation) -> 
         (5.0, AWAY),
         (5.0, Verdict(Cause.REFUSED, "no API server", inconclusive=True)),
     )
-    assert sim.run("not(w://a)", timeout=60).status == TIMED_OUT
+    assert sim.run("not(w://a)", timeout=60).status == ExitStatus.TIMED_OUT
 
 
 def test_watch_reports_that_a_target_is_gone(sim: Simulation) -> None:
@@ -108,7 +108,7 @@ def test_watch_counts_successes_on_the_schedule(sim: Simulation) -> None:
     target is lost in that time, the gate counts from zero again."""
     sim.reports("a", (0.0, UP), (0.03, DOWN), (100.0, UP))
     outcome = sim.run("w://a#successes=3")
-    assert outcome.status == OPEN
+    assert outcome.status == ExitStatus.OPEN
     assert 101.0 < outcome.waited < 103.0
     assert sim.watched == {"a": [0.0]}
     assert not sim.probed
@@ -137,7 +137,7 @@ def test_final_verdict_of_a_watch_ends_the_gate(sim: Simulation) -> None:
     """If a watch reports that the target can never become ready, the gate ends with status 1."""
     sim.reports("a", (0.0, DOWN), (7.0, FINAL), (9.0, UP))
     outcome = sim.run("w://a")
-    assert (outcome.status, outcome.waited) == (FAILED, 7.0)
+    assert (outcome.status, outcome.waited) == (ExitStatus.FAILED, 7.0)
 
 
 def test_watch_continues_after_a_complete_job(sim: Simulation) -> None:
@@ -145,7 +145,7 @@ def test_watch_continues_after_a_complete_job(sim: Simulation) -> None:
     sim.reports("job", (0.0, COMPLETE), (10.0, FINAL), (20.0, DELETED))
     sim.up("db", 30.0)
     outcome = sim.run("w://job", "x://db")
-    assert (outcome.status, outcome.waited) == (FAILED, 10.0)
+    assert (outcome.status, outcome.waited) == (ExitStatus.FAILED, 10.0)
 
 
 def test_new_job_with_the_same_name_counts(sim: Simulation) -> None:
@@ -174,14 +174,14 @@ def test_keep_waiting_keeps_the_watch(sim: Simulation) -> None:
     ready."""
     sim.reports("a", (0.0, DOWN), (7.0, FINAL), (9.0, UP))
     outcome = sim.run("w://a", keep_waiting=True)
-    assert (outcome.status, outcome.waited) == (OPEN, 9.0)
+    assert (outcome.status, outcome.waited) == (ExitStatus.OPEN, 9.0)
     assert sim.watched == {"a": [0.0]}
 
 
 def test_check_probes_instead_of_watching(sim: Simulation) -> None:
     """A single check of a watched target makes one attempt, and starts no watch."""
     sim.reports("a", (0.0, UP))
-    assert sim.run("w://a", once=True).status == OPEN
+    assert sim.run("w://a", once=True).status == ExitStatus.OPEN
     assert sim.probed == {"a": [0.0]}
     assert not sim.watched
 
@@ -199,7 +199,7 @@ def test_time_limit_of_a_watched_target(sim: Simulation) -> None:
     """When the time limit of a watched target passes, the target has failed."""
     sim.reports("a", (0.0, DOWN), (10.0, UP))
     outcome = sim.run("w://a#timeout=5s")
-    assert (outcome.status, outcome.waited) == (TIMED_OUT, 5.0)
+    assert (outcome.status, outcome.waited) == (ExitStatus.TIMED_OUT, 5.0)
 
 
 def test_watch_returns_verdicts_until_it_ends() -> None:

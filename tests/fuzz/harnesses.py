@@ -20,11 +20,11 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import discovery, kubeconfig
 from service_precheck.kubernetes.selector import check_selector
 from service_precheck.net import json
+from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.dns import config, message
 from service_precheck.net.dns.config import Files
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.json_rules import Rule, shown
-from service_precheck.net.stream import Attempt, Shared
 from service_precheck.net.tls import TlsClient
 from service_precheck.targets import grammar, schemes
 from service_precheck.targets.groups import leaves

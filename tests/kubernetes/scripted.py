@@ -16,7 +16,7 @@ import pytest
 
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import discovery, plugin
-from service_precheck.net.stream import Attempt, Shared
+from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.protocols.kube import probe
 from service_precheck.system import clock
 from service_precheck.targets.grammar import parse

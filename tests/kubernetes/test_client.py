@@ -12,7 +12,7 @@ from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import client, list_reader
 from service_precheck.kubernetes.access import Access
-from service_precheck.net.stream import Attempt, Shared
+from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
 from tests.bed.asking import Ask
 from tests.bed.sockets import Server, answer, close, hang

@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 
 from service_precheck.core.errors import NotReady
 from service_precheck.kubernetes import locate
-from service_precheck.net.stream import Attempt, Shared
+from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
 from tests.bed.asking import Ask
 from tests.bed.tls import Authority

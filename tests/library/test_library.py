@@ -40,7 +40,7 @@ from tests.bed.process import SOURCE, own_threads
 from tests.bed.sockets import Full, Server, hang
 
 if TYPE_CHECKING:
-    from service_precheck.net.stream import Attempt
+    from service_precheck.net.attempt import Attempt
     from service_precheck.targets.target import Target
     from tests.bed.fixtures import Enter
 

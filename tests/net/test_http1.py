@@ -15,8 +15,9 @@ from hypothesis import strategies as st
 
 from service_precheck.core.errors import NotReady
 from service_precheck.net import http1, location, sockets
+from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.http1 import Location, Response
-from service_precheck.net.stream import Attempt, Shared, Stream
+from service_precheck.net.stream import Stream
 from service_precheck.system import clock
 
 TOKENS = st.text(alphabet=sorted(http1.TOKEN), min_size=1, max_size=12)

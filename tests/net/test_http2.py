@@ -16,9 +16,10 @@ from hypothesis import strategies as st
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
-from service_precheck.net import hpack, stream
+from service_precheck.net import hpack
+from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.net.connect import connect
 from service_precheck.net.http2 import MOST_BODY, Connection, Response
-from service_precheck.net.stream import Attempt, Shared
 from service_precheck.system import clock
 from tests.bed.sockets import Behaviour, Server, close, hang, reset, say
 from tests.net.test_http1 import Scripted as ScriptedStream
@@ -41,7 +42,7 @@ def ask(
     """Send requests with these bodies on one connection, and return the responses."""
     with Server(behaviour) as server:
         attempt = Attempt(clock.monotonic() + timeout, Shared())
-        with stream.connect("127.0.0.1", server.port, attempt) as connected:
+        with connect("127.0.0.1", server.port, attempt) as connected:
             connection = Connection(connected, HINT)
             responses = [connection.request(HEADERS, secret, body) for body in bodies]
             connection.goodbye()
@@ -163,7 +164,7 @@ def test_request_after_a_canceled_one() -> None:
 
     with Server(Scripted(silence, both)) as server:
         attempt = Attempt(clock.monotonic() + 10, Shared())
-        with stream.connect("127.0.0.1", server.port, attempt) as connected:
+        with connect("127.0.0.1", server.port, attempt) as connected:
             connection = Connection(connected, HINT)
             connected.deadline = clock.monotonic() + 0.05
             with pytest.raises(NotReady) as caught:

@@ -15,7 +15,7 @@ import pytest
 
 from service_precheck.core.verdict import Verdict
 from service_precheck.net import sockets
-from service_precheck.net.stream import Shared
+from service_precheck.net.attempt import Shared
 from tests.bed.asking import probe
 from tests.bed.mesh import EXCLUDED, PORT6, SERVER, SERVER6, SILENT, Mesh
 from tests.bed.ports import free_port

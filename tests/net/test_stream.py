@@ -19,8 +19,11 @@ import pytest
 
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
-from service_precheck.net import sockets, stream, tls
-from service_precheck.net.stream import CHUNK, MOST_BUFFERED, Attempt, Shared, Stream
+from service_precheck.net import sockets, tls
+from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.net.connect import connect as connect_tcp
+from service_precheck.net.connect import connect_any, connect_unix
+from service_precheck.net.stream import CHUNK_BYTES, MAX_BUFFERED_BYTES, Stream
 from service_precheck.system import clock
 from tests.bed.fixtures import Enter
 from tests.bed.sockets import (
@@ -54,8 +57,8 @@ def connect(enter: Enter) -> Connect:
     def open_stream(server: Server, timeout: float = 10.0) -> Stream:
         limits = attempt(timeout)
         if server.path is not None:
-            return enter(stream.connect_unix(server.path, limits))
-        return enter(stream.connect(server.host, server.port, limits))
+            return enter(connect_unix(server.path, limits))
+        return enter(connect_tcp(server.host, server.port, limits))
 
     return open_stream
 
@@ -167,8 +170,11 @@ def test_fault_5_an_endless_greeting_is_bounded(enter: Enter, connect: Connect) 
     client = connect(enter(Server(flood())))
     seen = verdict(lambda: client.read_until(b"\n", what="its greeting"))
     assert seen.cause == "protocol"
-    assert seen.seen == f"{client.peer} sent {MOST_BUFFERED} bytes without the end of its greeting"
-    assert len(client._buffer) <= MOST_BUFFERED + CHUNK
+    assert (
+        seen.seen
+        == f"{client.peer} sent {MAX_BUFFERED_BYTES} bytes without the end of its greeting"
+    )
+    assert len(client._buffer) <= MAX_BUFFERED_BYTES + CHUNK_BYTES
 
 
 def test_reading_endless_data_stops_at_the_deadline(enter: Enter, connect: Connect) -> None:
@@ -269,7 +275,7 @@ def test_settle_keeps_a_greeting_and_accepts_silence(enter: Enter, connect: Conn
 def test_a_refused_address_does_not_delay_the_next(enter: Enter) -> None:
     """If an address refuses the connection, we try the next one at once (RFC 8305)."""
     good = enter(Server(echo, host="127.0.0.3"))
-    with stream.connect_any("host", ("127.0.0.2", "127.0.0.3"), good.port, attempt()) as client:
+    with connect_any("host", ("127.0.0.2", "127.0.0.3"), good.port, attempt()) as client:
         assert client.peer == f"127.0.0.3:{good.port}"
 
 
@@ -281,7 +287,7 @@ def test_a_silent_address_does_not_delay_the_next(enter: Enter) -> None:
 
     def reach() -> float:
         limits = attempt(30)
-        with stream.connect_any("host", ("10.53.0.3", "10.53.0.2"), server.port, limits) as client:
+        with connect_any("host", ("10.53.0.3", "10.53.0.2"), server.port, limits) as client:
             assert client.peer == f"10.53.0.2:{server.port}"
         return clock.monotonic() - limits.started
 
@@ -293,9 +299,7 @@ def test_the_message_names_every_address_that_failed(enter: Enter) -> None:
     precedence as the cause, because that address did reply."""
     full = enter(Full())
     limits = attempt(0.5)
-    seen = verdict(
-        lambda: stream.connect_any("host", ("127.0.0.2", "127.0.0.1"), full.port, limits)
-    )
+    seen = verdict(lambda: connect_any("host", ("127.0.0.2", "127.0.0.1"), full.port, limits))
     assert seen.cause == "refused"
     assert f"127.0.0.2:{full.port} refused the connection" in seen.seen
     assert f"127.0.0.1:{full.port} did not answer within 0.5 s" in seen.seen
@@ -307,7 +311,7 @@ def test_with_several_hosts_messages_name_the_host(enter: Enter) -> None:
     limits = attempt(0.5)
     limits.several_hosts = True
     share = limits.share(1)
-    seen = verdict(lambda: stream.connect_any("db", ("127.0.0.2", "127.0.0.1"), full.port, share))
+    seen = verdict(lambda: connect_any("db", ("127.0.0.2", "127.0.0.1"), full.port, share))
     assert seen.seen == (
         f"db (127.0.0.2:{full.port}) refused the connection; "
         f"db (127.0.0.1:{full.port}) did not answer within 0.5 s"
@@ -319,7 +323,7 @@ def test_with_several_hosts_messages_name_the_host(enter: Enter) -> None:
 
 def test_a_look_up_that_takes_all_the_time_is_reported() -> None:
     """If looking up the name takes all the time, the verdict says so and does not blame an address."""
-    seen = verdict(lambda: stream.connect_any("host", ("127.0.0.1",), 1, attempt(-1)))
+    seen = verdict(lambda: connect_any("host", ("127.0.0.1",), 1, attempt(-1)))
     assert seen.cause == "connect-timeout"
     assert seen.seen.endswith("left no time to connect")
 
@@ -338,7 +342,7 @@ def test_a_connection_at_the_deadline(enter: Enter, monkeypatch: pytest.MonkeyPa
         return sock
 
     monkeypatch.setattr(sockets, "start_connecting", start_slowly)
-    with stream.connect(server.host, server.port, limits) as connection:
+    with connect_tcp(server.host, server.port, limits) as connection:
         assert connection.peer == server.address
 
 
@@ -362,17 +366,15 @@ def test_fault_10_no_file_descriptor_left_is_local(enter: Enter) -> None:
                 descriptors.append(os.open("/dev/null", os.O_RDONLY))
             except OSError:
                 break
-        seen = verdict(lambda: stream.connect_any("host", ("127.0.0.1",), server.port, attempt()))
-        unix = verdict(lambda: stream.connect_unix("/nowhere", attempt()))
+        seen = verdict(lambda: connect_any("host", ("127.0.0.1",), server.port, attempt()))
+        unix = verdict(lambda: connect_unix("/nowhere", attempt()))
     finally:
         for descriptor in descriptors:
             os.close(descriptor)
         resource.setrlimit(resource.RLIMIT_NOFILE, limits)
     assert (seen.cause, unix.cause) == ("local", "local")
     assert "Too many open files" in seen.seen
-    with stream.connect_any(
-        "host", ("fe80::1%nowhere", "127.0.0.1"), server.port, attempt()
-    ) as client:
+    with connect_any("host", ("fe80::1%nowhere", "127.0.0.1"), server.port, attempt()) as client:
         assert client.peer == server.address
 
 
@@ -383,10 +385,10 @@ def test_every_descriptor_is_closed(enter: Enter) -> None:
     before = len(os.listdir("/proc/self/fd"))
     for _ in range(3):
         with pytest.raises(NotReady):
-            stream.connect_any("host", ("127.0.0.1", "127.0.0.2"), bad.port, attempt())
+            connect_any("host", ("127.0.0.1", "127.0.0.2"), bad.port, attempt())
         with pytest.raises(NotReady):
-            stream.connect_any("host", ("127.0.0.1",), full.port, attempt(0.1))
-        stream.connect_any("host", ("127.0.0.2", "127.0.0.1"), good.port, attempt()).close()
+            connect_any("host", ("127.0.0.1",), full.port, attempt(0.1))
+        connect_any("host", ("127.0.0.2", "127.0.0.1"), good.port, attempt()).close()
     # The test's servers close their own descriptors a little later.
     end = time.monotonic() + 10
     while len(os.listdir("/proc/self/fd")) > before:
@@ -409,10 +411,7 @@ def test_a_socket_that_connects_to_itself_is_refused(monkeypatch: pytest.MonkeyP
         return client
 
     monkeypatch.setattr(sockets, "start_connecting", from_that_port)
-    assert (
-        verdict(lambda: stream.connect_any("host", ("127.0.0.1",), port, attempt())).cause
-        == "refused"
-    )
+    assert verdict(lambda: connect_any("host", ("127.0.0.1",), port, attempt())).cause == "refused"
 
 
 def test_unix_sockets_work_like_tcp(enter: Enter, connect: Connect, folder: Path) -> None:

@@ -13,7 +13,7 @@ import pytest
 
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
-from service_precheck.net.stream import Shared
+from service_precheck.net.attempt import Shared
 from service_precheck.net.tls import Contexts, Settings
 from tests.bed.asking import probe
 from tests.bed.fixtures import Enter

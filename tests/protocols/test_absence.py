@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.engine.state import OPEN, TIMED_OUT
+from service_precheck.engine.state import ExitStatus
 from service_precheck.library import check
 from service_precheck.targets import schemes
 from tests.bed.fixtures import Enter
@@ -25,7 +25,7 @@ from tests.bed.world import Etc, World, resolv_conf
 
 def is_gone(target: str) -> bool:
     """Return True if one attempt on the target makes `not(...)` ready."""
-    return check(f"not({target})").status == OPEN
+    return check(f"not({target})").status == ExitStatus.OPEN
 
 
 @pytest.mark.parametrize("status", [200, 401, 403, 429, 500, 502, 503, 504])
@@ -154,9 +154,11 @@ def test_all_addresses_must_be_gone(world: World, enter: Enter) -> None:
     enter(Server(hang, host="10.53.0.2", port=open_port, place=world))
     for target in (f"db:{silent}", f"db:{silent}#each", f"db:{open_port}", f"db:{open_port}#each"):
         done = run(f"not({target})", "--timeout", "0.5s", inside=[world, etc])
-        assert done.status == TIMED_OUT
+        assert done.status == ExitStatus.TIMED_OUT
     for target in (f"db:{closed}", f"db:{closed}#each"):
-        assert run(f"not({target})", "--timeout", "5s", inside=[world, etc]).status == OPEN
+        assert (
+            run(f"not({target})", "--timeout", "5s", inside=[world, etc]).status == ExitStatus.OPEN
+        )
 
 
 def test_name_that_only_the_cluster_denies(world: World, enter: Enter) -> None:
@@ -168,9 +170,9 @@ def test_name_that_only_the_cluster_denies(world: World, enter: Enter) -> None:
     etc = enter(Etc(resolv_conf("10.53.0.2", search=search, options="ndots:5")))
     target = "not(db.example.com:5432)"
     done = run(target, "--timeout", "1s", inside=[world, etc])
-    assert (done.status, "so it may still be there" in done.stderr) == (TIMED_OUT, True)
+    assert (done.status, "so it may still be there" in done.stderr) == (ExitStatus.TIMED_OUT, True)
     dns.script("db.example.com", Reply("NXDOMAIN"))
-    assert run(target, "--timeout", "5s", inside=[world, etc]).status == OPEN
+    assert run(target, "--timeout", "5s", inside=[world, etc]).status == ExitStatus.OPEN
 
 
 @pytest.mark.parametrize(

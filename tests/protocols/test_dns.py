@@ -8,8 +8,8 @@ import pytest
 
 from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.core.verdict import Verdict
+from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.dns.resolver import Resolver
-from service_precheck.net.stream import Attempt, Shared
 from service_precheck.system import clock
 from service_precheck.targets import grammar
 from service_precheck.targets.target import Target

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
-from service_precheck.net.stream import Shared
 from service_precheck.targets import schemes
 from service_precheck.targets.grammar import Group, parse
 from tests.bed.asking import probe

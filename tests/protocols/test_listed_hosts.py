@@ -10,9 +10,9 @@ from collections.abc import Callable
 import pytest
 
 from service_precheck.core.errors import NotReady
+from service_precheck.net.attempt import Shared
 from service_precheck.net.dns import message
 from service_precheck.net.dns.resolver import Resolver
-from service_precheck.net.stream import Shared
 from tests.bed.asking import probe
 from tests.bed.fixtures import Enter
 from tests.bed.names import Reply, ScriptedDNS

@@ -15,9 +15,9 @@ import pytest
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.core.verdict import Verdict
-from service_precheck.net import stream
+from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.dns.resolver import Resolver
-from service_precheck.net.stream import SETTLE, Attempt, Shared
+from service_precheck.net.stream import SETTLE_SECONDS
 from service_precheck.system import clock
 from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
@@ -118,7 +118,7 @@ def test_a_connection_that_closes_soon_is_not_ready(ask: Ask, lifetime: float) -
             connection = server.connections[-1]
             assert connection.ended.wait(30)
             assert connection.ended_at is not None
-            assert connection.ended_at - begun > SETTLE
+            assert connection.ended_at - begun > SETTLE_SECONDS
             begun = time.monotonic()
     assert verdict.cause == "closed-early"
     assert "#settle=10ms" in verdict.hint
@@ -572,7 +572,7 @@ def test_a_port_that_opens_gets_one_connection(names: ScriptedDNS) -> None:
 def test_a_pod_that_moves_is_found_at_once(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     """If the old address no longer refuses connections, because its pod is gone, the same attempt looks up
     the name and connects to the new address (fault 35). Even a short attempt has enough time for this."""
-    monkeypatch.setattr(stream, "AT_ONCE", 60.0)
+    monkeypatch.setattr("service_precheck.net.connect.REFUSAL_SECONDS", 60.0)
     with (
         ScriptedDNS(host=FOUR, place=world) as inside,
         Server(say(b"welcome"), host=SIX, place=world) as server,

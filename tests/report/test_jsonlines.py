@@ -15,7 +15,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from service_precheck.core.causes import Cause
-from service_precheck.engine.state import TIMED_OUT, Outcome
+from service_precheck.engine.state import ExitStatus, Outcome
 from service_precheck.report.jsonlines import JsonLines, encode
 from tests.bed.process import Gate, run
 from tests.bed.sockets import Server, hang
@@ -156,7 +156,7 @@ def test_line_is_never_longer_than_a_pipe_takes_at_once(character: str) -> None:
         report.changed(crowd)
         report.changed(members[0])
         report.tick(0.0)
-        report.end(Outcome(TIMED_OUT, 1.0, gate.states()))
+        report.end(Outcome(ExitStatus.TIMED_OUT, 1.0, gate.states()))
 
     lines = written(use).splitlines(keepends=True)
     assert all(len(line) <= 4096 and line.endswith(b"\n") for line in lines)
@@ -181,7 +181,7 @@ def test_slow_reader_gets_complete_lines_and_a_gap_in_the_numbers() -> None:
         with pytest.raises(BlockingIOError):
             while True:
                 got += os.read(reading, 65536)
-        report.end(Outcome(TIMED_OUT, 1.0, (back,)))
+        report.end(Outcome(ExitStatus.TIMED_OUT, 1.0, (back,)))
         got += os.read(reading, 65536)
     finally:
         os.close(reading)

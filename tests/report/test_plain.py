@@ -10,7 +10,7 @@ from typing import Any, cast
 
 import pytest
 
-from service_precheck.engine.state import FAILED, OPEN, TIMED_OUT, Outcome
+from service_precheck.engine.state import ExitStatus, Outcome
 from service_precheck.report.plain import RECENT, Plain
 from service_precheck.report.words import advice, line, needs_advice, reasons, sentence
 from service_precheck.system import clock
@@ -78,7 +78,9 @@ def test_last_line_names_optional_dependencies_that_are_not_ready(text: str, see
         leaf(name.strip("?"), None if name in ready else "refused", optional="?" in name)
         for name in text.split()
     )
-    (last,) = written(lambda report: report.end(Outcome(OPEN, 1.0, found)), states.Gate(*found))
+    (last,) = written(
+        lambda report: report.end(Outcome(ExitStatus.OPEN, 1.0, found)), states.Gate(*found)
+    )
     assert last.startswith(f"open after 1 s: {seen}")
 
 
@@ -246,7 +248,7 @@ def test_end_repeats_only_what_is_long_ago(monkeypatch: pytest.MonkeyPatch) -> N
     now = 100.0
     monkeypatch.setattr(clock, "monotonic", lambda: now)
     blocked = leaf("a", "refused", "a refused"), leaf("b", "forbidden", "b refused", hint="ask c")
-    outcome = Outcome(TIMED_OUT, 60.0, blocked)
+    outcome = Outcome(ExitStatus.TIMED_OUT, 60.0, blocked)
     end = ["gave up after 1 min: a and b are not ready", f"{ADVICE} refused forbidden"]
 
     def use(report: Plain) -> None:
@@ -275,7 +277,7 @@ def test_end_repeats_an_old_hint(monkeypatch: pytest.MonkeyPatch) -> None:
         for _ in range(3):
             report.tick(now)
             now += 30.0
-        report.end(Outcome(TIMED_OUT, 120.0, (blocked,)))
+        report.end(Outcome(ExitStatus.TIMED_OUT, 120.0, (blocked,)))
 
     reminder = "still waiting after 12 s: b is silent [no-reply]"
     assert written(use, states.Gate(blocked)) == [
@@ -318,19 +320,22 @@ def test_each_end_has_its_sentence() -> None:
     """The last sentence says how the gate ended, and names the dependencies that were the reason. If the
     gate ended at once, the sentence contains no time."""
     good, bad = leaf("a"), leaf("b", "refused", "b refused")
-    assert sentence(Outcome(OPEN, 0.01, (good,))) == "open at once: a is ready"
-    assert sentence(Outcome(OPEN, 75.0, (good, good))) == (
+    assert sentence(Outcome(ExitStatus.OPEN, 0.01, (good,))) == "open at once: a is ready"
+    assert sentence(Outcome(ExitStatus.OPEN, 75.0, (good, good))) == (
         "open after 1 min 15 s: both dependencies are ready"
     )
-    assert sentence(Outcome(OPEN, 2.0, (good,) * 3)) == (
+    assert sentence(Outcome(ExitStatus.OPEN, 2.0, (good,) * 3)) == (
         "open after 2 s: all 3 dependencies are ready"
     )
-    assert sentence(Outcome(OPEN, 0.0, ())) == "open: no target was given"
-    late = sentence(Outcome(TIMED_OUT, 2.0, (good, bad, bad, bad, bad)))
+    assert sentence(Outcome(ExitStatus.OPEN, 0.0, ())) == "open: no target was given"
+    late = sentence(Outcome(ExitStatus.TIMED_OUT, 2.0, (good, bad, bad, bad, bad)))
     assert late == "gave up after 2 s: b, b, b and 1 more are not ready"
     failed = leaf("c", "failed", "c failed", failed=True)
-    assert sentence(Outcome(TIMED_OUT, 2.0, (bad, failed))) == "gave up after 2 s: c is not ready"
-    outcome = Outcome(FAILED, 2.0, (good, bad, failed))
+    assert (
+        sentence(Outcome(ExitStatus.TIMED_OUT, 2.0, (bad, failed)))
+        == "gave up after 2 s: c is not ready"
+    )
+    outcome = Outcome(ExitStatus.FAILED, 2.0, (good, bad, failed))
     assert sentence(outcome) == "failed after 2 s: c is not ready"
     assert advice(outcome) == (
         "service-precheck exits with status 1. What to do: precheck causes refused failed"
@@ -340,7 +345,7 @@ def test_each_end_has_its_sentence() -> None:
 def test_time_runs_out_during_the_last_check() -> None:
     """The gate checks all dependencies once more before it opens. If time runs out during this check, the
     output says that all were ready before."""
-    outcome = Outcome(TIMED_OUT, 2.0, (leaf("a"), leaf("b")))
+    outcome = Outcome(ExitStatus.TIMED_OUT, 2.0, (leaf("a"), leaf("b")))
     assert needs_advice(outcome)
     assert written(lambda report: report.end(outcome), states.Gate()) == [
         "gave up after 2 s: everything was ready, but the last check did not finish",

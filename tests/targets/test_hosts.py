@@ -8,7 +8,7 @@ import pytest
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.net.stream import Attempt, Shared
+from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
 from service_precheck.targets import grammar, hosts, schemes
 from service_precheck.targets.target import Target

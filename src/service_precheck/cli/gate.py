@@ -13,7 +13,7 @@ from service_precheck.core.errors import Masked, Mistake, OperatorError, closest
 from service_precheck.core.frozen import Frozen
 from service_precheck.core.text import escaped
 from service_precheck.engine.gate import Gate, Settings
-from service_precheck.engine.state import MISTAKE, OPEN, TIMED_OUT
+from service_precheck.engine.state import ExitStatus
 from service_precheck.report import formats, output
 from service_precheck.system import signals, threads
 from service_precheck.targets import schemes
@@ -99,7 +99,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     before = arguments[: arguments.index("--")] if "--" in arguments else arguments
     if text := information(before):
         output.write(output.STDOUT, text)
-        return OPEN
+        return ExitStatus.OPEN
     _note_misspelled_variables(environment)
     try:
         command = understand(arguments, environment, variables=environment, probed=True)
@@ -111,10 +111,10 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
         from service_precheck.report.termination import write_bounded
 
         write_bounded(_termination_log(before, environment), text)
-        return MISTAKE
+        return ExitStatus.MISTAKE
     except TimeoutError as error:
         output.write(output.STDERR, f"service-precheck: {error}\n")
-        return TIMED_OUT
+        return ExitStatus.TIMED_OUT
     options = command.options
     threads.tune_interpreter()
     timeout, interval = options["timeout"], options["interval"]

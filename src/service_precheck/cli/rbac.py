@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from service_precheck.core.errors import NotReady
 from service_precheck.kubernetes import kinds
 from service_precheck.kubernetes.rights import VERBS, Rule, role_name, rule
-from service_precheck.net.stream import Attempt, Shared
+from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.system import clock
 from service_precheck.targets.grammar import leaves

@@ -13,14 +13,14 @@ from collections.abc import Callable, Iterator
 from service_precheck.core.causes import Cause
 from service_precheck.core.frozen import Frozen
 from service_precheck.core.verdict import Verdict
-from service_precheck.net.stream import Shared
+from service_precheck.net.attempt import Shared
 from service_precheck.system import clock, signals
 from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Target
 
 from .prober import FOREVER, Prober
 from .reports import Report
-from .state import FAILED, OPEN, TIMED_OUT, Outcome, State
+from .state import ExitStatus, Outcome, State
 from .tree import Leaf, Node, Tree
 from .workers import Workers
 
@@ -248,21 +248,25 @@ class Gate:
         """Return the exit status, or None if the gate has to keep waiting."""
         tree = self._tree
         if self._cancelled:
-            return TIMED_OUT
+            return ExitStatus.TIMED_OUT
         if self.settings.once and tree.unchecked:
             return None
         if self._prober.confirm(now) and not (now < self._patience and tree.unchecked):
-            return OPEN
+            return ExitStatus.OPEN
         for node in self._deadlines.passed(now):
             tree.expire(node)
             self._tell(node)
         if tree.failures > self._judged:
             self._judged = tree.failures
             if not tree.root.outlook(ignore_deadline=False)[0]:
-                return TIMED_OUT if tree.root.outlook(ignore_deadline=True)[0] else FAILED
+                return (
+                    ExitStatus.TIMED_OUT
+                    if tree.root.outlook(ignore_deadline=True)[0]
+                    else ExitStatus.FAILED
+                )
         if now >= self._deadlines.end:
-            return None if self._deadlines.in_grace(now) else TIMED_OUT
-        return FAILED if self.settings.once else None
+            return None if self._deadlines.in_grace(now) else ExitStatus.TIMED_OUT
+        return ExitStatus.FAILED if self.settings.once else None
 
 
 class Deadlines:

@@ -16,7 +16,7 @@ from service_precheck.core.errors import SHORTAGES, NotReady, origin
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.addresses import host_port
-from service_precheck.net.stream import Attempt, Shared
+from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
 from service_precheck.targets import schemes
 from service_precheck.targets.target import NOBODY

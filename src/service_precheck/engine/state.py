@@ -5,16 +5,27 @@ Both are immutable and contain no secrets. Reports, JSON, metrics and the librar
 
 from __future__ import annotations
 
+from enum import IntEnum
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.frozen import Frozen
 from service_precheck.core.verdict import Verdict
 from service_precheck.targets.groups import Group
 
-# Exit statuses.
-OPEN, FAILED, MISTAKE, TIMED_OUT = 0, 1, 2, 124
-
 # The sentence about a group names at most this many members, and counts the others.
 MOST_LISTED = 8
+
+
+class ExitStatus(IntEnum):
+    """The exit statuses of the gate, except those for signals."""
+
+    OPEN = 0
+    FAILED = 1
+    MISTAKE = 2
+    DEFECT = 70
+    TIMED_OUT = 124
+    NOT_EXECUTABLE = 126
+    NOT_FOUND = 127
 
 
 class State(Frozen):
@@ -100,7 +111,7 @@ class Outcome(Frozen):
     @property
     def ready(self) -> bool:
         """True if all dependencies are ready, except optional ones."""
-        return self.status == OPEN
+        return self.status == ExitStatus.OPEN
 
     def __bool__(self) -> bool:
         return self.ready

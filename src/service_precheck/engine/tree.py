@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from service_precheck.core.causes import Cause
 from service_precheck.core.secrets import Secrets
 from service_precheck.core.verdict import Verdict
-from service_precheck.net.stream import Kept
+from service_precheck.net.attempt import Kept
 from service_precheck.system import clock
 from service_precheck.system.files import file_version
 from service_precheck.targets.groups import Group

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Self
 
-from service_precheck.net.stream import Kept
+from service_precheck.net.attempt import Kept
 
 if TYPE_CHECKING:
     from service_precheck.net.tls import Settings

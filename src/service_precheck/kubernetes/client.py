@@ -15,9 +15,11 @@ from typing import Self
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
-from service_precheck.net import http1, json, stream
+from service_precheck.net import http1, json
+from service_precheck.net.attempt import Attempt
+from service_precheck.net.connect import connect
 from service_precheck.net.http1 import Response
-from service_precheck.net.stream import Attempt, Stream
+from service_precheck.net.stream import Stream
 from service_precheck.system import clock
 
 from .access import Access
@@ -210,7 +212,7 @@ class Client:
 
     def _connect(self) -> Stream:
         access = self.access
-        connection = stream.connect(access.host, access.port, self._attempt)
+        connection = connect(access.host, access.port, self._attempt)
         try:
             if access.settings is not None:
                 connection.upgrade(access.settings, access.host)

@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.net.addresses import read_port
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
 from service_precheck.net.tls import Settings
 from service_precheck.system.files import file_version, read_secret, read_text
 

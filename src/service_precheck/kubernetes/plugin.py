@@ -20,8 +20,8 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.frozen import Frozen
 from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.core.text import seconds
-from service_precheck.net import http1, json, stream
-from service_precheck.net.stream import Attempt
+from service_precheck.net import http1, json
+from service_precheck.net.attempt import CANCEL_CHECK_SECONDS, Attempt, Cancelled
 from service_precheck.system import clock, threads
 from service_precheck.system.command import Command, keep_variables
 from service_precheck.system.environment import child_environment
@@ -141,7 +141,7 @@ class Plugin:
     def _wait(self, attempt: Attempt, refused: str | None) -> Login:
         while True:
             now = clock.monotonic()
-            look = min(attempt.deadline, now + stream.CANCEL_CHECK)
+            look = min(attempt.deadline, now + CANCEL_CHECK_SECONDS)
             if self._turn.acquire(timeout=max(0.0, look - now)):
                 try:
                     login = self._take_turn(look, refused)
@@ -150,7 +150,7 @@ class Plugin:
                 if login is not None:
                     return login
             if attempt.cancelled is not None and attempt.cancelled():
-                raise stream.Cancelled
+                raise Cancelled
             now = clock.monotonic()
             if now >= attempt.deadline:
                 waited = seconds(now - self._began) if self._run is not None else attempt.limit()

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from service_precheck.core.errors import Masked, Mistake, OperatorError, closest
-from service_precheck.engine.state import FAILED, OPEN, Outcome, State
+from service_precheck.engine.state import ExitStatus, Outcome, State
 from service_precheck.library import parsed, require_positive, wait_for
 from service_precheck.net.addresses import is_address
 from service_precheck.report import words
@@ -256,7 +256,9 @@ class Monitor:
         known = targets()
         states = tuple(one.state for one in known.dependencies)
         return Outcome(
-            OPEN if states and known.is_up else FAILED, clock.monotonic() - begun, states
+            ExitStatus.OPEN if states and known.is_up else ExitStatus.FAILED,
+            clock.monotonic() - begun,
+            states,
         )
 
     def serve(self, port: int, *, host: str = "", app: str = "") -> None:

@@ -20,7 +20,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import SHORTAGES, NotReady, blocked, origin
 from service_precheck.core.text import seconds
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
 from service_precheck.system import clock, threads
 from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Scheme, Target

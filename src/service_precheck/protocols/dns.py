@@ -11,10 +11,10 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.addresses import host_port, is_address, one_spelling, read_port
+from service_precheck.net.attempt import Attempt
 from service_precheck.net.dns import message
 from service_precheck.net.dns.exchange import Server
 from service_precheck.net.dns.resolver import Found
-from service_precheck.net.stream import Attempt
 from service_precheck.targets.target import Option, Scheme, Target
 from service_precheck.targets.values import FLAG, NUMBER, TEXT, Kind, Wrong, choice
 

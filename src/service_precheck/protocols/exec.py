@@ -14,7 +14,7 @@ from service_precheck.core.errors import NotReady, blocked, suggestion
 from service_precheck.core.secrets import Secrets, keep_secret, printable, redacted
 from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
 from service_precheck.system.clock import monotonic
 from service_precheck.system.command import SECRET_WORDS, Command, keep_variables
 from service_precheck.system.environment import child_environment

@@ -17,7 +17,7 @@ from service_precheck.core.errors import SHORTAGES, NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import seconds
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
 from service_precheck.targets.target import Option, Scheme, Target
 from service_precheck.targets.values import DURATION, FLAG, JSON, SIZE, TEXT
 

@@ -12,7 +12,8 @@ from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.core.text import seconds
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import stream
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
+from service_precheck.net.connect import connect, connect_any
 from service_precheck.targets.target import Option, Scheme, Target, enclosed
 from service_precheck.targets.values import DURATION, FLAG, Kind, Wrong
 
@@ -80,7 +81,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     port = target.port
     assert port is not None
     if not target.flag("each"):
-        with stream.connect(target.host, port, attempt) as connection:
+        with connect(target.host, port, attempt) as connection:
             return _check(target, connection, attempt)
     from service_precheck.targets import hosts
 
@@ -90,7 +91,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         # Open all connections first, so that their checks run at the same time.
         for address in attempt.addresses(target.host, IPV6_WAIT):
             try:
-                connection = stream.connect_any(target.host, (address,), port, attempt)
+                connection = connect_any(target.host, (address,), port, attempt)
                 connections.append(connection)
             except NotReady as error:
                 obstacles.append(error.verdict)

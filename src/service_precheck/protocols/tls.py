@@ -8,8 +8,8 @@ CPU time.
 from __future__ import annotations
 
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.net import stream
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
+from service_precheck.net.connect import connect
 from service_precheck.system import clock
 from service_precheck.targets.security import TLS_OPTIONS, tls_settings, try_tls_files
 from service_precheck.targets.target import Scheme, Target
@@ -26,7 +26,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the handshake succeeds and the certificate is valid for at least `min-days`."""
     assert target.port is not None
     try_tls_files(target, attempt)
-    with stream.connect(target.host, target.port, attempt) as connection:
+    with connect(target.host, target.port, attempt) as connection:
         began = clock.monotonic()
         session = connection.upgrade(tls_settings(target), target.host)
         least = LEAST_WAIT_AFTER_REQUEST if session.certificate_requested else LEAST_WAIT

@@ -9,8 +9,8 @@ from __future__ import annotations
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import suggestion
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.net import stream
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
+from service_precheck.net.connect import connect_unix
 from service_precheck.targets.target import Option, Scheme, Target
 from service_precheck.targets.values import DURATION
 
@@ -28,7 +28,7 @@ def check(target: Target) -> tuple[str, ...]:
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the server accepts a connection and keeps it open."""
-    with stream.connect_unix(target.path, attempt) as connection:
+    with connect_unix(target.path, attempt) as connection:
         connection.check_stays_open(target.number("settle"))
     return ready(f"{target.path} accepts connections")
 

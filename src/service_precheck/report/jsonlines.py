@@ -13,9 +13,7 @@ from collections.abc import Callable, Sequence
 from service_precheck.core.text import escaped
 from service_precheck.engine.gate import Gate
 from service_precheck.engine.state import (
-    FAILED,
-    OPEN,
-    TIMED_OUT,
+    ExitStatus,
     Outcome,
     State,
     blocking,
@@ -30,7 +28,7 @@ VERSION = 1
 WAITING = 30.0
 # The most bytes of a line.
 LONGEST = 4096
-RESULTS = {OPEN: "open", FAILED: "failed", TIMED_OUT: "timed-out"}
+RESULTS = {ExitStatus.OPEN: "open", ExitStatus.FAILED: "failed", ExitStatus.TIMED_OUT: "timed-out"}
 # Each pair limits the number of characters in a text and the number of items in a list. A line uses the
 # first pair that makes it fit into 4 KiB. An escaped character has up to 12 bytes, so a line always fits
 # with the last pair.

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from service_precheck.core.text import escaped, seconds
-from service_precheck.engine.state import FAILED, Outcome, State, blocking, unready_optional
+from service_precheck.engine.state import ExitStatus, Outcome, State, blocking, unready_optional
 
 LONGEST_NAME = 120
 # When a gate fails, its last message explains at most this many blocking dependencies, and counts the
@@ -113,7 +113,7 @@ def sentence(outcome: Outcome) -> str:
     # If some dependencies have failed, name only those. The others could still have become ready.
     failed = [state for state in blocked if state.failed]
     names = listed(failed or blocked, MOST_NAMED)
-    ending = "failed" if outcome.status == FAILED and failed else "gave up"
+    ending = "failed" if outcome.status == ExitStatus.FAILED and failed else "gave up"
     return f"{ending} {took}: {names} {_are(failed or blocked)} not ready"
 
 

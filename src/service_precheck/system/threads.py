@@ -172,3 +172,8 @@ def tune_interpreter() -> None:
     # Scanning them just once would add 3% to the start time.
     gc.freeze()
     gc.enable()
+
+
+def call(function: Callable[[], Any], name: str, timeout: float | None = None) -> Any:
+    """Return the result of a function that runs in another thread. Raises TimeoutError."""
+    return background(function, name).get(-1 if timeout is None else timeout)

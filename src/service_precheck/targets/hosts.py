@@ -10,7 +10,7 @@ from typing import TypeVar
 
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
 
 from .target import NOBODY, Target
 

@@ -11,7 +11,8 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import keep_secret
 from service_precheck.net.addresses import host_port, is_address, is_name
-from service_precheck.net.stream import Attempt, Stream
+from service_precheck.net.attempt import Attempt
+from service_precheck.net.stream import Stream
 
 from .target import Option, Scheme, Target, enclosed
 from .values import COUNT, FLAG, PATH, SECRET_PATH, TEXT, VARIABLE, Kind, Wrong, choice
@@ -262,7 +263,8 @@ def connect(
     can receive a login. If the target's own host ends in a dot, a host in the same domain is a full name, too.
     Any other host may be a Service's short name, which a stranger could own on the Internet.
     """
-    from service_precheck.net import stream
+    from service_precheck.net.connect import connect as connect_tcp
+    from service_precheck.net.connect import connect_unix
 
     if listed_by and target.host.endswith(".") and is_name(host) and not is_address(host):
         full = host.removesuffix(".") + "."
@@ -270,11 +272,11 @@ def connect(
         if full.lower().split(".")[-3:] == target.host.lower().split(".")[-3:]:
             host = full
     if not host and target.scheme.option("unix-socket") and target.text("unix-socket"):
-        connection = stream.connect_unix(target.text("unix-socket"), attempt)
+        connection = connect_unix(target.text("unix-socket"), attempt)
     else:
         port = port or target.port or 0
         assert port, "the target has no port"
-        connection = stream.connect(host or target.host, port, attempt, listed=bool(listed_by))
+        connection = connect_tcp(host or target.host, port, attempt, listed=bool(listed_by))
         if listed_by and attempt.sends_login():
             where = host_port(host, port)
             at = "" if where == connection.peer else f" at {connection.peer}"

@@ -13,7 +13,7 @@ from service_precheck.core.frozen import Frozen
 from service_precheck.core.text import escaped, percent_decoded, percent_encoded
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.addresses import host_port
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
 
 from .values import DURATION, FLAG, NUMBER, TEXT, VARIABLE, Kind, choice
 

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
 from service_precheck.targets import grammar
 from tests.bed.asking import Ask
 from tests.bed.fixtures import Enter

@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from service_precheck.core.errors import OperatorError
 from service_precheck.core.verdict import Verdict
 from service_precheck.net import fields
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
 from service_precheck.protocols.kafka import messages
 from service_precheck.protocols.kafka.client import MOST_REPLY, Client
 from service_precheck.protocols.kafka.login import Connector

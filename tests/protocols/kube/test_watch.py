@@ -13,7 +13,7 @@ import pytest
 from service_precheck import Monitor, library
 from service_precheck.core.errors import NotReady
 from service_precheck.net import stream
-from service_precheck.net.stream import Attempt, Shared
+from service_precheck.net.attempt import Attempt, Cancelled, Shared
 from service_precheck.system import clock
 from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Target
@@ -168,7 +168,7 @@ def test_cancelled_watch_ends(
     api: ApiServer, config: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """If the caller cancels a watch, the watch ends at once."""
-    monkeypatch.setattr(stream, "CANCEL_CHECK", 0.01)
+    monkeypatch.setattr(stream, "CANCEL_CHECK_SECONDS", 0.01)
     api.lists = [listed("10")]
     target = parse(f"kube://cm/a#kubeconfig={config}")
     assert isinstance(target, Target)
@@ -179,7 +179,7 @@ def test_cancelled_watch_ends(
     verdicts = target.scheme.watch(target, attempt)
     assert next(verdicts).cause == "missing-object"
     over.append(True)
-    with pytest.raises(stream.Cancelled):
+    with pytest.raises(Cancelled):
         next(verdicts)
 
 

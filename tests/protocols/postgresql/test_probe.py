@@ -15,7 +15,8 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.core.verdict import Verdict
 from service_precheck.net import saslprep
-from service_precheck.net.stream import Attempt, Shared, Stream
+from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.net.stream import Stream
 from service_precheck.protocols.postgresql import errors
 from service_precheck.protocols.postgresql import state as postgresql_state
 from service_precheck.protocols.postgresql.client import MAX_ROW, Client, ServerError

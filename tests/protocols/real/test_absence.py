@@ -10,7 +10,7 @@ from collections.abc import Callable
 import pytest
 
 from service_precheck import check
-from service_precheck.engine.state import OPEN
+from service_precheck.engine.state import ExitStatus
 from tests.bed.asking import Ask
 from tests.bed.fixtures import Enter
 from tests.bed.process import Gate
@@ -30,7 +30,7 @@ def test_postgresql_that_starts(gate: Callable[..., Gate], ask: Ask) -> None:
         waiting = gate(f"not({target})")
         waiting.wait_output("so it may still be there [starting]")
         server.stop()
-        assert waiting.wait().status == OPEN
+        assert waiting.wait().status == ExitStatus.OPEN
         assert "so it is gone" in waiting.stderr
         server.start()
 
@@ -49,7 +49,7 @@ def test_redis_that_loads(gate: Callable[..., Gate], enter: Enter, ask: Ask) -> 
     waiting.wait_output("so it may still be there [starting]")
     waiting.wait_output("so it is still there [not-ready]")
     server.stop()
-    assert waiting.wait().status == OPEN
+    assert waiting.wait().status == ExitStatus.OPEN
 
 
 def test_a_wrong_name_in_a_query_proves_nothing() -> None:

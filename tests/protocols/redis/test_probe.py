@@ -13,7 +13,8 @@ from hypothesis import strategies as st
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.core.verdict import ready
-from service_precheck.net.stream import Attempt, Shared, Stream
+from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.net.stream import Stream
 from service_precheck.protocols.redis import client, cluster, errors, sentinel, state
 from service_precheck.protocols.redis.client import Client, ServerError
 from service_precheck.protocols.redis.info import Info

@@ -8,9 +8,9 @@ from types import SimpleNamespace
 import pytest
 
 from service_precheck.core.errors import OperatorError
+from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.http1 import Location
-from service_precheck.net.stream import Shared
 from service_precheck.protocols.s3 import login
 from service_precheck.targets import grammar
 from tests.bed.asking import Ask, probe

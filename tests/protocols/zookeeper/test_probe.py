@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.net.stream import Shared
+from service_precheck.net.attempt import Shared
 from service_precheck.protocols.zookeeper.client import ServerError
 from service_precheck.protocols.zookeeper.options import Spec
 from service_precheck.targets import grammar

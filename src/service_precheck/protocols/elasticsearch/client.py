@@ -9,8 +9,8 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.text import percent_encoded
 from service_precheck.net import http1
+from service_precheck.net.attempt import Attempt
 from service_precheck.net.http1 import Response
-from service_precheck.net.stream import Attempt
 from service_precheck.targets.security import connect, wants_tls
 from service_precheck.targets.target import Target
 

@@ -21,7 +21,7 @@ from __future__ import annotations
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
 from service_precheck.targets.security import try_tls_files, wants_tls
 from service_precheck.targets.target import NOBODY, Scheme, Target
 

@@ -16,8 +16,9 @@ from service_precheck.core.errors import NotReady, blocked, for_shell
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import grpc
+from service_precheck.net.attempt import Attempt
 from service_precheck.net.grpc import StatusError
-from service_precheck.net.stream import Attempt, Stream
+from service_precheck.net.stream import Stream
 from service_precheck.system import clock
 from service_precheck.targets import hosts
 from service_precheck.targets.security import NO_LOGIN, connect, try_tls_files, wants_tls

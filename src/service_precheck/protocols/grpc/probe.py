@@ -14,7 +14,7 @@ from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import grpc, protobuf
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
 from service_precheck.targets.security import TLS_OPTIONS, connect, try_tls_files, wants_tls
 from service_precheck.targets.target import Scheme, Target
 

@@ -13,7 +13,7 @@ from service_precheck.core.secrets import printable
 from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict
 from service_precheck.net import grpc, protobuf
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
 from service_precheck.targets.security import TLS, TLS_OPTIONS
 from service_precheck.targets.target import NOBODY, Scheme, Target
 

@@ -15,7 +15,7 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
 from service_precheck.targets.security import (
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,

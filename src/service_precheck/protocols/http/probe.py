@@ -17,9 +17,11 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked, for_shell
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.net import http1, stream
+from service_precheck.net import http1
+from service_precheck.net.attempt import Attempt
+from service_precheck.net.connect import connect, connect_unix
 from service_precheck.net.http1 import Location, Response
-from service_precheck.net.stream import Attempt, Stream
+from service_precheck.net.stream import Stream
 from service_precheck.system import clock
 from service_precheck.targets.security import TLS_OPTIONS, tls_settings, try_tls_files
 from service_precheck.targets.target import NOBODY, Scheme, Target
@@ -77,11 +79,11 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 def _connect(spec: Spec, attempt: Attempt, location: Location, trusted: bool) -> Stream:
     if spec.unix_socket:
-        return stream.connect_unix(spec.unix_socket, attempt)
+        return connect_unix(spec.unix_socket, attempt)
     if not spec.proxy:
-        return stream.connect(location.host, location.port, attempt, listed=not trusted)
+        return connect(location.host, location.port, attempt, listed=not trusted)
     try:
-        connection = stream.connect(spec.proxy.host, spec.proxy.port, attempt, listed=not trusted)
+        connection = connect(spec.proxy.host, spec.proxy.port, attempt, listed=not trusted)
     except NotReady as error:
         seen = f"cannot connect to the proxy: {error.verdict.seen}"
         # A proxy that is down proves nothing about the page.

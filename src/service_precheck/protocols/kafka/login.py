@@ -12,7 +12,7 @@ from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import printable
 from service_precheck.net import fields
 from service_precheck.net.addresses import host_port
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
 from service_precheck.targets import hosts
 from service_precheck.targets.security import connect, wants_tls
 from service_precheck.targets.target import Target

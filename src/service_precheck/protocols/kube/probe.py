@@ -26,7 +26,7 @@ from service_precheck.kubernetes.discovery import forget, kind_of, missing_kind
 from service_precheck.kubernetes.kinds import Query, is_always_served
 from service_precheck.kubernetes.locate import locate
 from service_precheck.kubernetes.objects import part, text
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
 from service_precheck.system import clock
 from service_precheck.targets.target import Scheme, Target
 

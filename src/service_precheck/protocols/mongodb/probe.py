@@ -15,7 +15,7 @@ from __future__ import annotations
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.net.stream import Attempt
+from service_precheck.net.attempt import Attempt
 from service_precheck.system import clock
 from service_precheck.targets.security import NO_LOGIN, connect, try_tls_files
 from service_precheck.targets.target import NOBODY, Scheme, Target

@@ -9,10 +9,10 @@ from __future__ import annotations
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict
+from service_precheck.net.attempt import Attempt
 from service_precheck.net.dns import message
 from service_precheck.net.dns.config import Config
 from service_precheck.net.dns.plan import plan
-from service_precheck.net.stream import Attempt
 from service_precheck.targets.target import Target
 
 # A TXT record may set only these parameters.

@@ -27,7 +27,8 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import stream
-from service_precheck.net.stream import Attempt, Stream
+from service_precheck.net.attempt import Attempt
+from service_precheck.net.stream import Stream
 from service_precheck.system import clock
 from service_precheck.targets.security import BEHIND_PROXY, NO_LOGIN, connect, try_tls_files
 from service_precheck.targets.target import NOBODY, Scheme, Target

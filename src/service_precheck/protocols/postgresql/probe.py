@@ -24,7 +24,9 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import stream
-from service_precheck.net.stream import Attempt, Stream
+from service_precheck.net.attempt import Attempt
+from service_precheck.net.connect import connect_unix
+from service_precheck.net.stream import Stream
 from service_precheck.system import clock
 from service_precheck.targets.security import (
     BEHIND_PROXY,
@@ -97,7 +99,7 @@ def _try(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdict:
 
 def _connect(target: Target, spec: Spec, attempt: Attempt) -> Stream:
     if spec.socket:
-        return stream.connect_unix(spec.socket, attempt)
+        return connect_unix(spec.socket, attempt)
     return connect(target, attempt, tls=False)
 
 

@@ -18,7 +18,8 @@ from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.addresses import host_port
-from service_precheck.net.stream import Attempt, Stream
+from service_precheck.net.attempt import Attempt
+from service_precheck.net.stream import Stream
 from service_precheck.targets.security import TLS_OPTIONS_BESIDE_KEY, connect, try_tls_files
 from service_precheck.targets.target import NOBODY, Scheme, Target
 

@@ -19,8 +19,8 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net.attempt import Attempt
 from service_precheck.net.http1 import Response
-from service_precheck.net.stream import Attempt
 from service_precheck.targets.security import NO_LOGIN, TLS_OPTIONS, try_tls_files
 from service_precheck.targets.target import NOBODY, Scheme, Target
 

@@ -7,9 +7,10 @@ from typing import Self
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict
-from service_precheck.net import stream
 from service_precheck.net.addresses import family_of
-from service_precheck.net.stream import Attempt, Stream
+from service_precheck.net.attempt import Attempt
+from service_precheck.net.connect import connect_any
+from service_precheck.net.stream import Stream
 from service_precheck.system import clock
 from service_precheck.targets.security import start_tls, wants_tls
 from service_precheck.targets.target import Target
@@ -59,7 +60,7 @@ class Server:
 
     def connect(self, target: Target, attempt: Attempt) -> Stream:
         """Open a connection to the server, with TLS if the target requires it. Raises NotReady."""
-        connection = stream.connect_any(self.host, (self.address,), self.port, attempt)
+        connection = connect_any(self.host, (self.address,), self.port, attempt)
         if wants_tls(target):
             try:
                 start_tls(connection, target, self.host)

@@ -9,7 +9,8 @@ import psycopg
 import pytest
 
 from service_precheck.core.errors import NotReady
-from service_precheck.net.stream import Attempt, Shared, Stream
+from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.net.stream import Stream
 from service_precheck.protocols.postgresql import probe
 from service_precheck.system import clock
 from service_precheck.targets import grammar

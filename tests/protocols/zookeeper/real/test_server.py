@@ -14,8 +14,8 @@ from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 from kazoo.security import make_digest_acl
 
+from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
-from service_precheck.net.stream import Shared
 from tests.bed.asking import Ask, probe
 from tests.bed.facts import check_version
 from tests.bed.fixtures import Enter

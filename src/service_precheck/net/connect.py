@@ -1,0 +1,259 @@
+"""Open a `Stream` to a host or a Unix socket, or explain why that failed."""
+
+from __future__ import annotations
+
+import errno
+import os
+import sys
+from stat import S_IFMT, S_IFSOCK
+from typing import TYPE_CHECKING
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import SHORTAGES, NotReady, blocked
+from service_precheck.core.verdict import Verdict
+from service_precheck.system import clock, polling
+
+from . import sockets
+from .addresses import is_address
+from .attempt import Attempt
+from .stream import PROXY_HINT, Stream, mask_host
+
+if TYPE_CHECKING:
+    pass
+
+
+# Try the next address if the previous one has not answered for this long (RFC 8305 section 5).
+NEXT_ADDRESS_SECONDS = 0.25
+# A port that is still closed usually refuses a connection within this many seconds.
+REFUSAL_SECONDS = 0.05
+
+
+def connect(host: str, port: int, attempt: Attempt, *, listed: bool = False) -> Stream:
+    """Connect to a host through the first of its addresses that accepts.
+
+    IPv6 and IPv4 addresses take turns. The next one starts after 250 ms, or as soon as the previous one has
+    failed (RFC 8305, "happy eyeballs"). `listed` is as in `Attempt.addresses`. Raises NotReady with one of the
+    causes of a look-up, or with `refused`, `mesh`, `unreachable`, `connect-timeout` or `local`.
+
+    If the port has refused the last connection, this first tries the addresses of the last look-up. If they all refuse
+    again, no new look-up is needed.
+    """
+    refused, key = attempt.shared.refused, (host, port)
+    connection = None
+    try:
+        if attempt.reuses_addresses and key in refused:
+            recent = attempt.resolver.recent(host)
+            connection = _connect_again(host, recent, port, attempt) if recent else None
+        if connection is None:
+            addresses = attempt.addresses(host, listed=listed)
+            connection = connect_any(host, addresses, port, attempt)
+    except NotReady as error:
+        if error.verdict.cause == Cause.REFUSED and not (listed or is_address(host)):
+            refused.add(key)
+        else:
+            refused.discard(key)
+        if listed:
+            raise mask_host(error, host) from None
+        raise
+    refused.discard(key)
+    return connection
+
+
+def _connect_again(
+    host: str, recent: tuple[str, ...], port: int, attempt: Attempt
+) -> Stream | None:
+    """Connect to one of the `recent` addresses of a host. Raises NotReady if they all refuse.
+
+    The name may have other addresses by now, and these may belong to another server. So before anybody uses the
+    connection, this looks up the name. It returns None if the name no longer has this address, or if the addresses
+    do not answer at once.
+    """
+    # Leave enough time for the look-up.
+    trial = attempt.share(2)
+    trial.deadline = min(trial.deadline, trial.started + REFUSAL_SECONDS)
+    try:
+        connection = connect_any(host, recent, port, trial)
+    except NotReady as error:
+        if error.verdict.cause == Cause.REFUSED and not error.verdict.inconclusive:
+            raise
+        return None
+    connection.attempt, connection.deadline = attempt, attempt.deadline
+    try:
+        current = [attempt.describe(host, one, port) for one in attempt.addresses(host)]
+    except BaseException:
+        connection.close()
+        raise
+    if connection.peer in current:
+        return connection
+    connection.close()
+    return None
+
+
+def connect_any(host: str, addresses: tuple[str, ...], port: int, attempt: Attempt) -> Stream:
+    """Connect to the first of these addresses that accepts, as `connect` does after its look-up."""
+    local = attempt.shared.local
+    # Only connections to other machines can be intercepted.
+    remote = [address for address in addresses if address not in local]
+    accepted, refused = sockets.local_replies() if remote else (b"", b"")
+    failures: list[tuple[str, str]] = []
+    silent: list[str] = []
+    connection = _first(host, addresses, port, attempt, failures, silent)
+    if connection is not None:
+        sock, peer = connection
+        attempt.accepted.append(peer)
+        return Stream(sock, peer, attempt, accepted)
+    failure = _not_connected(silent, failures, attempt)
+    if remote and failure.verdict.cause == Cause.REFUSED and refused != sockets.local_replies()[1]:
+        # IPv6 and IPv4 addresses take turns, so this usually covers both.
+        local.update(filter(sockets.is_local, remote[:2]))
+        remote = [address for address in remote[:2] if address not in local]
+        if remote:
+            from . import mesh
+
+            failure = mesh.explain(failure, remote, port)
+    verdict = failure.verdict
+    if 0 < [cause for cause, _ in failures].count("refused") < len(addresses):
+        # A refusal by one address proves nothing about the others.
+        verdict = verdict.replace(inconclusive=True)
+    raise NotReady(verdict)
+
+
+def _first(
+    host: str,
+    addresses: tuple[str, ...],
+    port: int,
+    attempt: Attempt,
+    failures: list[tuple[str, str]],
+    silent: list[str],
+) -> tuple[sockets.Socket, str] | None:
+    """Return the first connection that one of the addresses accepts, with the name of the peer.
+
+    Add the cause of each failure to `failures`, and the peers that do not answer before the deadline to `silent`.
+    """
+    pending: dict[sockets.Socket, str] = {}
+    untried = list(addresses)
+    next_start = clock.monotonic()
+    try:
+        while (now := clock.monotonic()) < attempt.deadline:
+            if untried and (now >= next_start or not pending):
+                address = untried.pop(0)
+                peer = attempt.describe(host, address, port)
+                next_start = now + NEXT_ADDRESS_SECONDS
+                try:
+                    pending[sockets.start_connecting(address, port)] = peer
+                except OSError as error:
+                    failures.append(_failure(peer, error.errno or 0))
+                    next_start = now
+                    continue
+            if not pending:
+                break
+            until = min(attempt.deadline, next_start) if untried else attempt.deadline
+            events = polling.wait((), pending, until)
+            for sock in [sock for sock in pending if sock.fileno() in events]:
+                peer = pending.pop(sock)
+                code = _outcome(sock)
+                if code == 0:
+                    return sock, peer
+                sock.close()
+                failures.append(_failure(peer, code))
+                next_start = now
+        silent += pending.values()
+        return None
+    finally:
+        for sock in pending:
+            sock.close()
+
+
+def _outcome(sock: sockets.Socket) -> int:
+    """Return the errno of a finished connection attempt, or 0 if it succeeded.
+
+    The kernel may give a socket the very port that it connects to. If nothing listens there, the socket
+    then connects to itself (RFC 9293 section 3.5), which counts as refused.
+    """
+    code = sockets.connect_error(sock)
+    if code:
+        return code
+    try:
+        return errno.ECONNREFUSED if sock.getsockname() == sock.getpeername() else 0
+    except OSError:
+        # The peer accepted the connection and reset it at once. The first read will report this.
+        return 0
+
+
+def connect_unix(path: str, attempt: Attempt) -> Stream:
+    """Connect to a Unix socket.
+
+    Raises NotReady: `missing-object`, `refused`, `overloaded`, `protocol` or `local`.
+    """
+    if path.startswith("@") and sys.platform == "darwin":
+        hint = "use the path of a socket file"
+        raise blocked(Cause.LOCAL, f"macOS has no abstract sockets such as {path}", hint)
+    try:
+        sock = sockets.start_connecting_unix(path)
+    except OSError as error:
+        shortage = error.errno in SHORTAGES
+        raise NotReady(Verdict(*_unix_failure(path, error), shortage=shortage)) from error
+    return Stream(sock, path, attempt)
+
+
+def _unix_failure(path: str, error: OSError) -> tuple[str, str, str]:
+    code = error.errno or 0
+    if code in (errno.ENOENT, errno.ENOTDIR):
+        return Cause.MISSING_OBJECT, f"{path} does not exist", ""
+    if code in (errno.EACCES, errno.EPERM):
+        hint = "give this user write permission on the socket and access to its folders"
+        return "local", f"this user is not allowed to connect to {path}", hint
+    if code == errno.ECONNREFUSED and _is_other_file(path):
+        # Linux returns the same error for any other file as for a socket without a server.
+        code = errno.ENOTSOCK
+    if code == errno.ECONNREFUSED:
+        return "refused", f"nothing listens on {path}", ""
+    if code == errno.EAGAIN:
+        return "overloaded", f"the connection queue of {path} is full", ""
+    if code in (errno.ENOTSOCK, errno.EPROTOTYPE):
+        hint = f"to wait only until it exists, write file://{path}"
+        return "protocol", f"{path} is not a stream socket", hint
+    return "local", f"cannot connect to {path}: {os.strerror(code) if code else error}", ""
+
+
+def _is_other_file(path: str) -> bool:
+    """Return True if the path exists, but is not a socket. An abstract socket has no file."""
+    try:
+        return not path.startswith("@") and S_IFMT(os.stat(path).st_mode) != S_IFSOCK
+    except OSError:
+        return False
+
+
+def _failure(peer: str, code: int) -> tuple[str, str]:
+    cause, phrase = sockets.explain_errno(code)
+    if code in (errno.ECONNRESET, errno.EPIPE):
+        # The server accepted the connection, and reset it before we looked. (If it had refused the
+        # connection, the error would be ECONNREFUSED.) The error is EPIPE if the server first closed the
+        # connection properly.
+        phrase = "accepted the connection, then reset it"
+    return cause, f"{peer} {phrase}"
+
+
+def _not_connected(
+    silent: list[str], failures: list[tuple[str, str]], attempt: Attempt
+) -> NotReady:
+    messages = [text for _, text in failures]
+    causes = [cause for cause, _ in failures]
+    if silent:
+        messages.append(f"{', '.join(silent)} did not answer within {attempt.limit()}")
+        causes.append(Cause.CONNECT_TIMEOUT)
+    if not causes:
+        return blocked(
+            Cause.CONNECT_TIMEOUT, f"the time limit of {attempt.limit()} left no time to connect"
+        )
+    # If several addresses failed, report the one that came closest to a connection.
+    rank = (
+        Cause.CLOSED_EARLY,
+        Cause.REFUSED,
+        Cause.CONNECT_TIMEOUT,
+        Cause.UNREACHABLE,
+        Cause.LOCAL,
+    )
+    cause = min(causes, key=rank.index)
+    hint = PROXY_HINT if cause == Cause.CLOSED_EARLY else ""
+    return NotReady(Verdict(cause, "; ".join(messages), hint, shortage=cause == Cause.LOCAL))
