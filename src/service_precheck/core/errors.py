@@ -15,6 +15,7 @@ import shlex
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from difflib import SequenceMatcher, get_close_matches
+from enum import Enum, auto
 from typing import Literal
 
 from .causes import Cause
@@ -34,13 +35,23 @@ class Masked(str):
     __slots__ = ()
 
 
+class MistakeKind(Enum):
+    """The kinds of mistake that some callers handle in their own way."""
+
+    OTHER = auto()
+    PATH_WITHOUT_SCHEME = auto()
+    UNCLOSED_GROUP = auto()
+    UNKNOWN_OPTION = auto()
+
+
 @dataclass(frozen=True)
 class Mistake:
     """One mistake of the operator.
 
     `wrong` states what is wrong, `given` is the text in question with its secrets masked, and
     `place` says where it is ("argument 2", "targets.txt:7"). `right` says what to write instead.
-    `is_unset` is True if a target needs an environment variable that is not set.
+    `is_unset` is True if a target needs an environment variable that is not set. `position` is the
+    number of the character at which the mistake starts, from 1, if it is known.
 
     Without `right`, `wrong` may also contain the advice, after a semicolon.
     """
@@ -50,6 +61,8 @@ class Mistake:
     right: str = ""
     place: str = ""
     is_unset: bool = field(default=False, kw_only=True)
+    position: int | None = field(default=None, kw_only=True)
+    kind: MistakeKind = field(default=MistakeKind.OTHER, kw_only=True)
 
     def __post_init__(self) -> None:
         if not self.right:
@@ -63,7 +76,9 @@ class Mistake:
 
     def __str__(self) -> str:
         given = self.given if len(self.given) <= 200 else f"{self.given[:200]}..."
-        where = ": ".join(part for part in (self.place, given and repr(given)) if part)
+        character = f"character {self.position}" if self.position else ""
+        place = ", ".join(part for part in (self.place, character) if part)
+        where = ": ".join(part for part in (place, given and repr(given)) if part)
         text = f"{self.wrong} ({where})" if where else self.wrong
         text = f"{text}; {self.right}" if self.right else text
         return escaped(text, len(text))

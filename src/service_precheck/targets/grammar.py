@@ -156,11 +156,6 @@ def _shown(text: str) -> str:
 
 def _explained(given: str, text: str, findings: Findings) -> Iterator[Mistake]:
     """Return the mistakes in a text, without the secrets in it. `given` still contains the names of variables."""
-    if " " in given or "=" in given or given.startswith(('["', "#")):
-        from .command_mistakes import explain_command
-
-        if foreign := explain_command(given.strip()):
-            return iter((foreign,))
     from .masking import without_secrets
 
     def again(text: str) -> list[Finding]:

@@ -206,16 +206,10 @@ def _mask_input(text: str, harmless: Collection[str]) -> Masked:
     if option := _WITH_VALUE.match(text):
         return Masked(f"{option[0]}***")
     before = _BEFORE_PROGRAM.match(text)
-    if before and (program := _PROGRAM.match(text, before.end())) and not _is_object(text):
+    if before and (program := _PROGRAM.match(text, before.end())):
         start = mask(text[: program.end()], harmless)
         return start if start.endswith("***") else Masked(f"{start} ***")
     return mask(text, harmless)
-
-
-def _is_object(text: str) -> bool:
-    """Return True if a text names an object in Kubernetes, as `pod/web -n shop` does."""
-    scheme = schemes.load("kube")
-    return bool(scheme and scheme.translate and scheme.translate(text.partition("#")[0]))
 
 
 def _may_be_secret(name: str) -> bool:

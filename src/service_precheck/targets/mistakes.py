@@ -154,8 +154,6 @@ class Explainer:
         # In `opensearch/_cat`, opensearch is a host.
         is_alias = name in schemes.ALIASES and (":" in word or path.startswith("/"))
         is_scheme = is_alias or name in schemes.BUILT_IN
-        if not is_scheme and self._for_kubectl():
-            return
         if " " in front and name != "exec":
             self._several_words()
             return
@@ -226,8 +224,6 @@ class Explainer:
             suggest(self._text, wrong, service, authority, self._findings)
         elif known == "s3" and not port:
             self._bucket(wrong, rest, server=plain == "minio")
-        elif plain not in RENAMED and (right := _object(f"{name}/{rest}")) and "." not in right:
-            self._add(wrong, suggestion(right))
         elif known:
             self._assume(known)
             after = caveat(NOT_IMPLIED.get(plain, ""))
@@ -276,14 +272,6 @@ class Explainer:
             corrected = f"not({self._text.removeprefix(mark).strip()})"
             self._add(wrong, "write not(TARGET)", corrected)
         return bool(mark)
-
-    def _for_kubectl(self) -> bool:
-        """Explain `deploy/web` and whole command lines of kubectl. Return True if the target looks like that."""
-        front, mark, options = self._text.partition("#")
-        corrected = _object(front)
-        if corrected:
-            self._add("this is written for kubectl", suggestion(f"{corrected}{mark}{options}"))
-        return bool(corrected)
 
     def _several_words(self) -> None:
         """Explain several targets in one text, such as `db cache` or `["db", "cache"]`."""
@@ -511,7 +499,7 @@ class Explainer:
         host = where.partition(":")[0]
         word, parenthesis, inside = where.partition("(")
         port = ":PORT" if self._scheme.port is None and self._scheme.form != "name" else ""
-        if self._has_more() or (" " in where and self._for_kubectl()):
+        if self._has_more():
             return True
         # In `redis://:a/b@host`, the text after the colon is the start of a password.
         if prefix and where.startswith(":") and not where[1:].isdecimal() and self._cut_login():
@@ -699,14 +687,6 @@ def _is_service(name: str, port: str) -> bool:
     if scheme is None or scheme.name in _WITH_PAGES:
         return False
     return scheme.form in ("url", "hosts") and port == str(scheme.port)
-
-
-def _object(text: str) -> str:
-    """Return the target for a text that names an object in Kubernetes, such as `job/migrate`, or ""."""
-    scheme = schemes.load("kube")
-    assert scheme is not None
-    assert scheme.translate is not None
-    return scheme.translate(text)
 
 
 def _absolute(path: str) -> str:
