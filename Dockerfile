@@ -6,11 +6,13 @@
 
 # The builder does not run the files it collects, so it needs no emulator for another architecture.
 FROM --platform=$BUILDPLATFORM debian:12 AS build
-RUN apt-get update && apt-get install --yes --no-install-recommends python3
+RUN apt-get update && apt-get install --yes --no-install-recommends python3-venv
 WORKDIR /project
+COPY requirements requirements
+RUN python3 -m venv /venv && /venv/bin/pip install --require-hashes -r requirements/build.txt
 COPY . .
 ARG TARGETARCH
-RUN python3 -m image.build --root /image --architecture "$TARGETARCH"
+RUN /venv/bin/python -m image.root /image --architecture "$TARGETARCH"
 
 # A test compares these settings with those of `make image`.
 FROM scratch

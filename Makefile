@@ -29,9 +29,11 @@ PYTEST = $(BIN)/python -m pytest
 LOCAL_TESTS = -n $(WORKERS) --ignore=tests/image --ignore=tests/cluster --ignore-glob='*/real'
 # The tests of the code that uses libraries.
 LIBRARY_TESTS = $(LOCAL_TESTS) -m 'not system' tests/cli
-# uv can write one lock file for all supported versions of Python. Only `make lock` needs it, so it
-# is not in the lock file itself.
+# uv can write one lock file for all supported versions of Python. It has its own environment, so
+# that `make lock` works even if the lock files are broken.
 UV := uv==0.13.9
+LOCK = .venv-lock/bin/uv pip compile --quiet --python-version 3.11 --generate-hashes --system-certs \
+	--no-emit-index-url --no-emit-find-links --custom-compile-command "make lock" $(ARGS)
 
 .PHONY: help
 help: ## list these targets
@@ -127,24 +129,20 @@ bench-cluster: .venv/dev.stamp servers cluster-servers image ## compare them on 
 image: dist/image.stamp ## build the container image in dist/image (needs Debian 12)
 
 .PHONY: image-test
-image-test: dist/image.stamp dist/package.stamp pyz ## test the container image (needs root and runc)
+image-test: dist/image.stamp dist/package.stamp ## test the container image (needs root and runc)
 	@$(BIN)/python -m tools.servers image
 	$(PYTEST) tests/image $(ARGS)
 
 .PHONY: package
 package: dist/package.stamp ## build the Python package in dist: a wheel and a source archive
 
-.PHONY: pyz
-pyz: .venv/dev.stamp ## build dist/kubectl-precheck.pyz: one file that runs with any Python 3.11 or later
-	$(BIN)/python -m image.pyz
-
 .PHONY: release-dry-run
-release-dry-run: image package pyz ## rehearse a release: everything except signing and uploading
+release-dry-run: image package ## rehearse a release: everything except signing and uploading
 	@$(BIN)/python -m tools.servers image
 	$(BIN)/python -m image.release dry-run
 
 .PHONY: release-check
-release-check: image package pyz ## check that the change log, the tag and the built files have the same version
+release-check: image package ## check that the change log, the tag and the built files have the same version
 	$(BIN)/python -m image.release check
 
 # This builds nothing: it pushes the files that an earlier job built and tested.
@@ -157,12 +155,12 @@ lock: PYTHON ?= $(call find-python,ensurepip)
 lock: python ## pin the packages in requirements (ARGS=--upgrade for newer versions)
 	test -x .venv-lock/bin/uv || { "$(PYTHON)" -m venv .venv-lock && \
 		.venv-lock/bin/python -m pip install --quiet $(UV); }
-	for name in dev fuzz airflow; do \
-		.venv-lock/bin/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes \
-			--system-certs --no-emit-index-url --no-emit-find-links --custom-compile-command "make lock" \
-			$(ARGS) --output-file requirements/$$name.txt requirements/$$name.in \
-			$$(test $$name != dev || echo pyproject.toml) || exit; \
+	$(LOCK) --universal --output-file requirements/dev.txt requirements/dev.in pyproject.toml
+	for name in airflow build fuzz; do \
+		$(LOCK) --universal --output-file requirements/$$name.txt requirements/$$name.in || exit; \
 	done
+	$(LOCK) --python-platform linux --constraints requirements/dev.txt \
+		--output-file requirements/image.txt pyproject.toml
 
 .PHONY: clean
 clean: ## remove all files that the other targets created here
@@ -216,7 +214,7 @@ python:
 	$(BIN)/python -m pip install --quiet --no-deps --require-hashes -r requirements/fuzz.txt
 	@touch $@
 
-dist/image.stamp: $(shell find src image -type f -not -name '*.pyc' 2>/dev/null) pyproject.toml | .venv/dev.stamp
+dist/image.stamp: $(shell find src image -type f -not -name '*.pyc' 2>/dev/null) pyproject.toml LICENSE requirements/image.txt | .venv/dev.stamp
 	$(BIN)/python -m image.build
 	@touch $@
 

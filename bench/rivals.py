@@ -124,7 +124,7 @@ class Field:
     def _image(self) -> str:
         """The folder with the files of the image."""
         folder = str(Path(self._folder.name, "image"))
-        build = [sys.executable, "-m", "image.build", "--root", folder]
+        build = [sys.executable, "-m", "image.root", folder]
         subprocess.run(build, check=True, cwd=ROOT, capture_output=True, timeout=600)
         return folder
 

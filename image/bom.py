@@ -1,89 +1,106 @@
-"""Create the image's bill of materials: an SPDX 2.3 document that lists all packages in the image."""
+"""Write the bill of materials: an SPDX 2.3 document that lists all packages in the image."""
 
 from __future__ import annotations
 
 import hashlib
 import re
+from dataclasses import replace
+from datetime import datetime
+from email.utils import parseaddr
+from importlib.metadata import PackageMetadata
+from pathlib import Path
 from urllib.parse import quote
 
-from image.packages import SUITE, Package
+from spdx_tools.common.spdx_licensing import spdx_licensing
+from spdx_tools.spdx import model as spdx
+from spdx_tools.spdx.writer.json.json_writer import write_document_to_file
 
-Json = dict[str, object]
+from .packages import SUITE, Failed, Package
+from .wheels import Wheel
+
+DOCUMENT_ID = "SPDXRef-DOCUMENT"
+# The licences of packages whose metadata is ambiguous, according to their licence files.
+LICENCES = {"Jinja2": "BSD-3-Clause"}
 
 
-def document(
-    name: str, version: str, digest: str, when: str, packages: dict[str, list[Package]]
-) -> Json:
-    """Return the document for the image with this digest.
-
-    `packages` contains the Debian packages of each architecture.
-    """
-    image = _entry(f"{name}-image", version, "SPDXRef-image", digest.removeprefix("sha256:"))
-    image["primaryPackagePurpose"] = "CONTAINER"
-    image["externalRefs"] = _purl(f"pkg:oci/{name}@{quote(digest, safe='')}")
-    ours = _entry(name, version, "SPDXRef-package")
-    ours["licenseDeclared"] = "MIT"
-    ours["externalRefs"] = _purl(f"pkg:pypi/{name}@{version}")
-    entries = [image, ours]
-    for architecture, listed in packages.items():
-        for package in sorted(listed, key=lambda each: each.name):
-            entry = _entry(
-                package.name,
-                package.version,
-                f"SPDXRef-{architecture}-{re.sub(r'[^a-zA-Z0-9.-]', '-', package.name)}",
-                hashlib.sha256(package.deb.read_bytes()).hexdigest(),
-            )
-            entry["supplier"] = f"Organization: Debian ({package.fields['Maintainer']})"
-            entry["sourceInfo"] = (
-                f"From Debian {SUITE}, source package {package.source} {package.source_version}. The"
-                f" checksum is that of {package.deb.name}. The image contains only some of its files."
-            )
-            entry["externalRefs"] = _purl(
-                f"pkg:deb/debian/{quote(package.name)}@{quote(package.version, safe='')}"
-                f"?arch={package.fields['Architecture']}&distro=debian-12"
-            )
-            entries.append(entry)
-    describes = _relation("SPDXRef-DOCUMENT", "DESCRIBES", "SPDXRef-image")
-    contains = [
-        _relation("SPDXRef-image", "CONTAINS", str(entry["SPDXID"])) for entry in entries[1:]
+def write(
+    path: Path, project: Wheel, digest: str, created: datetime, contents: list[spdx.Package]
+) -> None:
+    """Validate and write the document for the image with this digest."""
+    name, version = project.distribution.name, project.distribution.version
+    sha256 = digest.removeprefix("sha256:")
+    url = f"pkg:oci/{name}@{quote(digest, safe='')}"
+    image = _entry("image", f"{name}-image", version, url, sha256)
+    image.primary_package_purpose = spdx.PackagePurpose.CONTAINER
+    # The checksum of our wheel depends on the times of its files, which the image does not keep.
+    ours = replace(wheel_entry(project, "all"), checksums=[])
+    entries = [ours, *sorted(contents, key=lambda entry: entry.spdx_id)]
+    relationships = [spdx.Relationship(DOCUMENT_ID, spdx.RelationshipType.DESCRIBES, image.spdx_id)]
+    relationships += [
+        spdx.Relationship(image.spdx_id, spdx.RelationshipType.CONTAINS, entry.spdx_id)
+        for entry in entries
     ]
-    return {
-        "spdxVersion": "SPDX-2.3",
-        "dataLicense": "CC0-1.0",
-        "SPDXID": "SPDXRef-DOCUMENT",
-        "name": f"{name}-image-{version}",
-        "documentNamespace": f"https://spdx.org/spdxdocs/{name}-image-{version}-{digest[7:]}",
-        "creationInfo": {"created": when, "creators": ["Tool: image.build"]},
-        "packages": entries,
-        "relationships": [describes, *contains],
-    }
+    creation = spdx.CreationInfo(
+        spdx_version="SPDX-2.3",
+        spdx_id=DOCUMENT_ID,
+        name=f"{name}-image-{version}",
+        document_namespace=f"https://spdx.org/spdxdocs/{name}-image-{version}-{sha256}",
+        creators=[spdx.Actor(spdx.ActorType.TOOL, "image.build")],
+        created=created,
+    )
+    document = spdx.Document(creation, packages=[image, *entries], relationships=relationships)
+    write_document_to_file(document, str(path))
 
 
-def _entry(name: str, version: str, identifier: str, sha256: str = "") -> Json:
-    entry: Json = {
-        "SPDXID": identifier,
-        "name": name,
-        "versionInfo": version,
-        "downloadLocation": "NOASSERTION",
-        "filesAnalyzed": False,
-        "licenseConcluded": "NOASSERTION",
-        "licenseDeclared": "NOASSERTION",
-        "copyrightText": "NOASSERTION",
-    }
-    if sha256:
-        entry["checksums"] = [{"algorithm": "SHA256", "checksumValue": sha256}]
+def debian_entry(package: Package, architecture: str) -> spdx.Package:
+    """Return the entry for a Debian package."""
+    url = (
+        f"pkg:deb/debian/{quote(package.name)}@{quote(package.version, safe='')}"
+        f"?arch={package.fields['Architecture']}&distro=debian-12"
+    )
+    sha256 = hashlib.sha256(package.deb.read_bytes()).hexdigest()
+    entry = _entry(f"{architecture}-{package.name}", package.name, package.version, url, sha256)
+    _, email = parseaddr(package.fields["Maintainer"])
+    entry.supplier = spdx.Actor(spdx.ActorType.ORGANIZATION, "Debian", email)
+    entry.file_name = package.deb.name
+    entry.source_info = (
+        f"From Debian {SUITE}, source package {package.source} {package.source_version}."
+        " The image contains only some of its files."
+    )
     return entry
 
 
-def _purl(locator: str) -> list[Json]:
-    return [
-        {
-            "referenceCategory": "PACKAGE-MANAGER",
-            "referenceType": "purl",
-            "referenceLocator": locator,
-        }
-    ]
+def wheel_entry(wheel: Wheel, architecture: str) -> spdx.Package:
+    """Return the entry for a Python package."""
+    metadata = wheel.distribution.metadata
+    name, version = metadata["Name"].lower().replace("_", "-"), metadata["Version"]
+    sha256 = hashlib.sha256(wheel.data).hexdigest()
+    url = f"pkg:pypi/{name}@{version}"
+    entry = _entry(f"python-{architecture}-{name}", name, version, url, sha256)
+    entry.file_name = wheel.filename
+    entry.license_declared = spdx_licensing.parse(_licence(metadata))
+    return entry
 
 
-def _relation(subject: str, kind: str, target: str) -> Json:
-    return {"spdxElementId": subject, "relationshipType": kind, "relatedSpdxElement": target}
+def _licence(metadata: PackageMetadata) -> str:
+    """Return the licence of a Python package as an SPDX expression."""
+    if "License-Expression" in metadata:
+        return metadata["License-Expression"]
+    if "License :: OSI Approved :: MIT License" in metadata.get_all("Classifier", ()):
+        return "MIT"
+    if metadata["Name"] not in LICENCES:
+        raise Failed(f"the licence of {metadata['Name']} is unknown; add it to {__name__}.LICENCES")
+    return LICENCES[metadata["Name"]]
+
+
+def _entry(identifier: str, name: str, version: str, url: str, sha256: str) -> spdx.Package:
+    category = spdx.ExternalPackageRefCategory.PACKAGE_MANAGER
+    return spdx.Package(
+        spdx_id=f"SPDXRef-{re.sub(r'[^a-zA-Z0-9.-]', '-', identifier)}",
+        name=name,
+        version=version,
+        download_location=spdx.SpdxNoAssertion(),
+        files_analyzed=False,
+        checksums=[spdx.Checksum(spdx.ChecksumAlgorithm.SHA256, sha256)],
+        external_references=[spdx.ExternalPackageRef(category, "purl", url)],
+    )

@@ -7,14 +7,16 @@ architectures. So a tool that reads only the first entry still finds all of them
 
 from __future__ import annotations
 
-import gzip
 import hashlib
 import io
 import json
 import tarfile
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from datetime import datetime
 from pathlib import Path
 
-from image.root import Layer
+from .packages import Package
 
 INDEX = "application/vnd.oci.image.index.v1+json"
 MANIFEST = "application/vnd.oci.image.manifest.v1+json"
@@ -24,29 +26,44 @@ USER = "65532:65532"
 Json = dict[str, object]
 
 
-class Layout:
-    """Writes a layout to a folder."""
+@dataclass(frozen=True)
+class File:
+    """A file, or a symbolic link if `link` is set. `package` is its Debian package, if any."""
 
-    def __init__(self, folder: Path, epoch: int, when: str) -> None:
+    data: bytes = field(default=b"", repr=False)
+    package: Package | None = None
+    executable: bool = False
+    link: str = ""
+
+
+# Files by their paths, which have no leading slash.
+Layer = dict[str, File]
+
+
+class Layout:
+    """Writes a layout to a folder. `compress` converts data to gzip format."""
+
+    def __init__(self, folder: Path, created: datetime, compress: Callable[[bytes], bytes]) -> None:
         self.folder = folder
         self._blobs = folder / "blobs/sha256"
         self._blobs.mkdir(parents=True)
-        self._epoch = epoch
-        self._when = when
+        self._compress = compress
+        self._epoch = int(created.timestamp())
+        self._created = f"{created:%Y-%m-%dT%H:%M:%SZ}"
 
-    def image(self, architecture: str, layers: list[tuple[str, Layer]], labels: Json) -> Json:
+    def image(self, architecture: str, layers: dict[str, Layer], labels: Json) -> Json:
         """Write the image for one architecture and return its descriptor.
 
-        Each layer comes with a comment for the image's history.
+        The key of each layer is a comment for the image's history.
         """
         blobs: list[Json] = []
         identities: list[str] = []
-        for _, layer in layers:
+        for layer in layers.values():
             tar = tar_of(layer, self._epoch)
             identities.append(_digest(tar))
-            blobs.append(self._put(LAYER, gzip.compress(tar, 9, mtime=0)))
+            blobs.append(self._put(LAYER, self._compress(tar)))
         config = {
-            "created": self._when,
+            "created": self._created,
             "architecture": architecture,
             "os": "linux",
             "config": {
@@ -58,8 +75,8 @@ class Layout:
             },
             "rootfs": {"type": "layers", "diff_ids": identities},
             "history": [
-                {"created": self._when, "created_by": "image.build", "comment": comment}
-                for comment, _ in layers
+                {"created": self._created, "created_by": "image.build", "comment": comment}
+                for comment in layers
             ],
         }
         manifest = {

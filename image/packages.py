@@ -17,9 +17,12 @@ from collections.abc import Iterator
 from pathlib import Path
 
 SUITE = "bookworm"
+# Debian's name for each architecture, and the kernel's.
+MACHINES = {"amd64": "x86_64", "arm64": "aarch64"}
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "service-precheck")
 ETC_APT = Path("/etc/apt")
 # The machine's apt settings with these prefixes are not necessary to reach the archive.
-_NOT_OURS = ("Acquire::IndexTargets", "Acquire::Changelogs", "Acquire::Languages")
+_IGNORED_SETTINGS = ("Acquire::IndexTargets", "Acquire::Changelogs", "Acquire::Languages")
 
 
 class Failed(Exception):
@@ -64,8 +67,9 @@ class Package:
 class Archive:
     """Debian's archive for one architecture."""
 
-    def __init__(self, architecture: str, cache: Path, *, update: bool = True) -> None:
+    def __init__(self, architecture: str, cache: Path = CACHE, *, update: bool = True) -> None:
         self.architecture = architecture
+        self.triplet = f"{MACHINES[architecture]}-linux-gnu"
         self._debs = cache / "debs"
         self._unpacked = cache / "unpacked" / architecture
         self._packages: dict[str, Package | None] = {}
@@ -73,7 +77,7 @@ class Archive:
         for folder in ("lists/partial", "archives/partial", "sources"):
             (self._state / folder).mkdir(parents=True, exist_ok=True)
         self._debs.mkdir(parents=True, exist_ok=True)
-        with self._alone():
+        with self._locked():
             self._configure()
         if update:
             self._apt("apt-get", "--quiet", "update", "--error-on=any")
@@ -147,7 +151,7 @@ class Archive:
         config.write_text("\n".join(lines) + "\n")
 
     @contextlib.contextmanager
-    def _alone(self) -> Iterator[None]:
+    def _locked(self) -> Iterator[None]:
         """Wait until no other build uses the package lists, and keep them until the end of the block."""
         with (self._state / "lock").open("w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
@@ -155,7 +159,7 @@ class Archive:
 
     def _apt(self, *command: str, check: bool = True) -> str:
         environment = os.environ | {"APT_CONFIG": str(self._state / "apt.conf"), "LC_ALL": "C"}
-        with self._alone():
+        with self._locked():
             done = subprocess.run(
                 command,
                 cwd=self._debs,
@@ -172,7 +176,11 @@ class Archive:
 def settings() -> list[str]:
     """Return the machine's apt settings that are necessary to reach the archive."""
     lines = _output("apt-config", "dump").splitlines()
-    return [x for x in lines if x.startswith("Acquire::") and not x.startswith(_NOT_OURS)]
+    return [
+        line
+        for line in lines
+        if line.startswith("Acquire::") and not line.startswith(_IGNORED_SETTINGS)
+    ]
 
 
 def sources() -> dict[str, str]:

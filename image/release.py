@@ -1,12 +1,11 @@
-"""Release the files in `dist`, which `make image package pyz` builds.
+"""Release the files in `dist`, which `make image package` builds.
 
-    python -m image.release check     check that all versions agree, and write krew's files and dist/SHA256SUMS
+    python -m image.release check     check that all versions agree, and write dist/SHA256SUMS
     python -m image.release image     check, then push the image to $IMAGE_REPOSITORY and sign it
     python -m image.release dry-run   check, then push the image to a temporary local registry
 
 A dry run cannot sign or upload anything, because this needs the identity of the CI job. It prints the
-commands that a release would run. $RELEASE_TAG is the tag of the release, if there is one. $PROJECT_URL is
-the address of the repository, from whose release page krew downloads the plugin.
+commands that a release would run. $RELEASE_TAG is the tag of the release, if there is one.
 """
 
 from __future__ import annotations
@@ -29,14 +28,12 @@ import zipfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from image import krew, pyz
-from image.packages import Failed
+from .packages import Failed
 
 ROOT = Path(__file__).resolve().parent.parent
 DIST = Path(os.environ.get("PRECHECK_TEST_DIST", ROOT / "dist"))
 ARCHIVE = "service-precheck-image.tar"
 BILL = "image.spdx.json"
-NO_PROJECT = "https://git.example/service-precheck"
 REGISTRY = """
 version: 0.1
 storage:
@@ -64,30 +61,26 @@ def main() -> int:
 def check() -> None:
     """Check that all versions agree, then write and print the checksums. Raise Failed if they differ."""
     version = _version()
-    wrong = []
+    problems = []
     tag = os.environ.get("RELEASE_TAG", "")
     if tag and tag != f"v{version}":
-        wrong.append(f"the tag is {tag}, but pyproject.toml has version {version}")
+        problems.append(f"the tag is {tag}, but pyproject.toml has version {version}")
     entry = re.search(r"^## (\S+) \((.+)\)$", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)
     if entry is None or entry.group(1) != version:
-        wrong.append(f"the first version in CHANGELOG.md is not {version}")
+        problems.append(f"the first version in CHANGELOG.md is not {version}")
     elif tag and not re.fullmatch(r"\d{4}-\d\d-\d\d", entry.group(2)):
-        wrong.append(
+        problems.append(
             f"CHANGELOG.md has no date for {version}; replace ({entry.group(2)}) with a date like"
             f" (2026-01-31)"
         )
-    project = os.environ.get("PROJECT_URL", "")
-    if tag and not project:
-        wrong.append(f"PROJECT_URL is not set; use an address like {NO_PROJECT}")
     artefacts = _artefacts(version)
     missing = [path.name for path in artefacts if not path.exists()]
     if missing:
-        wrong.append(f"{DIST} does not contain {', '.join(missing)}; run `make image package pyz`")
+        problems.append(f"{DIST} does not contain {', '.join(missing)}; run `make image package`")
     else:
-        wrong += _labels(version) + _metadata(version) + _plugin(version)
-    if wrong:
-        raise Failed("; ".join(wrong))
-    artefacts += krew.write(DIST, version, project or NO_PROJECT)
+        problems += _labels(version) + _metadata(version)
+    if problems:
+        raise Failed("; ".join(problems))
     sums = [f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.name}" for path in artefacts]
     (DIST / "SHA256SUMS").write_text("\n".join(sums) + "\n")
     print(*sums, sep="\n")
@@ -118,9 +111,11 @@ def dry_run() -> None:
         if f"sha256:{hashlib.sha256(raw).hexdigest()}" != pushed:
             raise Failed(f"the registry returned another image than the pushed {pushed}")
         print(f"pushed {pushed}, and the registry returned the same image")
-    there = f"$IMAGE_REPOSITORY@{pushed}"
-    for command in _signing(there):
-        print("a release would run:", shlex.join(command).replace(shlex.quote(there), there))
+    reference = f"$IMAGE_REPOSITORY@{pushed}"
+    for command in _signing(reference):
+        print(
+            "a release would run:", shlex.join(command).replace(shlex.quote(reference), reference)
+        )
     print("a release would upload:", *(path.name for path in _artefacts(_version())[:2]))
 
 
@@ -131,7 +126,7 @@ def _version() -> str:
 
 def _artefacts(version: str) -> list[Path]:
     name = f"service_precheck-{version}"
-    files = (f"{name}-py3-none-any.whl", f"{name}.tar.gz", ARCHIVE, BILL, pyz.NAME)
+    files = (f"{name}-py3-none-any.whl", f"{name}.tar.gz", ARCHIVE, BILL)
     return [DIST / file for file in files]
 
 
@@ -142,10 +137,10 @@ def _labels(version: str) -> list[str]:
         index = json.loads(_read(archive, f"blobs/sha256/{digest.removeprefix('sha256:')}"))
     labelled = index["annotations"]["org.opencontainers.image.version"]
     bill = json.loads((DIST / BILL).read_text())["documentNamespace"]
-    wrong = [] if labelled == version else [f"the image has version {labelled}, not {version}"]
+    problems = [] if labelled == version else [f"the image has version {labelled}, not {version}"]
     if digest.removeprefix("sha256:") not in bill:
-        wrong.append(f"{BILL} describes another image than the one in {ARCHIVE}")
-    return wrong
+        problems.append(f"{BILL} describes another image than the one in {ARCHIVE}")
+    return problems
 
 
 def _metadata(version: str) -> list[str]:
@@ -156,15 +151,6 @@ def _metadata(version: str) -> list[str]:
         text = packed.read(name).decode()
     right = f"\nVersion: {version}\n" in text
     return [] if right else [f"the metadata in {wheel.name} does not have version {version}"]
-
-
-def _plugin(version: str) -> list[str]:
-    """Return an error if the single file does not run, or has another version."""
-    done = subprocess.run(
-        [sys.executable, "-IS", DIST / pyz.NAME, "--version"], capture_output=True
-    )
-    right = done.stdout.decode() == f"precheck {version}\n"
-    return [] if right else [f"{pyz.NAME} does not report version {version}"]
 
 
 def _read(archive: tarfile.TarFile, name: str) -> bytes:

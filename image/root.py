@@ -1,289 +1,197 @@
-"""Collect the files of the image, and their packages.
+"""Collect the files of the image.
 
-The image has two layers. The lower layer contains files from Debian, and the upper layer contains our own.
-So for a new release of service-precheck, a node usually downloads only the small upper layer. The image
-contains no source files, no shell, and no files that its user can write to.
+    python -m image.root DIR [--architecture arm64]    # write them to a folder, for the Dockerfile
+
+There are three layers: Debian's files, our dependencies, and our own wheel. So for a new release, a
+node usually downloads only the last one. Each module is a .pyc file in the place of its source.
+Python imports such files itself, and never has to compile or write anything.
 """
 
 from __future__ import annotations
 
-import ast
-import importlib.util
-import marshal
-import struct
+import argparse
+import fnmatch
+import io
 import subprocess
+import sys
 import tempfile
-from functools import cache
+from collections.abc import Iterable
+from dataclasses import replace
 from pathlib import Path
-from types import CodeType
 
-from image import closure, loader
-from image.packages import Archive, Failed, Package
+from elftools.elf.dynamic import DynamicSegment
+from elftools.elf.elffile import ELFFile
+from elftools.elf.segments import InterpSegment
 
-# Debian's name of each architecture, and the name of the architecture's library folder.
-TRIPLETS = {"amd64": "x86_64-linux-gnu", "arm64": "aarch64-linux-gnu"}
-LIBRARY = "usr/lib/python3.11"
-MODULES = "usr/lib/service-precheck/modules"
-# The demo is not in the image, because it writes files.
-INSTEAD = {
-    "service_precheck.cli.demo": Path(__file__).with_name("demo.py"),
-    "service_precheck.cli.demo_certificates": None,
-}
-# Only `wait_async` and a Python application's own checks need asyncio. Both commands in the image work without it.
-UNCALLED = {
-    ("service_precheck.library", "asyncio"),
-    ("service_precheck.monitor.checks", "asyncio"),
-}
+from . import wheels
+from .layout import File, Layer, tar_of
+from .packages import MACHINES, Archive, Failed, Package
+from .toolchain import STDLIB, STDLIB_PACKAGES, Toolchain, native_architecture
+
+PYTHON = "usr/bin/python3.11"
+SITE_PACKAGES = "usr/lib/python3/dist-packages"
 CERTIFICATES = "etc/ssl/certs"
-# libc loads this library only when a thread calls pthread_exit, so no ELF header mentions it. Without it,
-# Python can abort if a daemon thread wakes up during the exit.
-LOADED_LATER = {"libc.so.6": ["libgcc_s.so.1"]}
-DOCUMENTED = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
 
-# The longest part of the file that a gate reads at once. libc returns the memory of larger blocks to the kernel, and
-# getting it back takes longer.
-MOST_TOGETHER = 120_000
+# Patterns for the top-level modules of the standard library that are not in the image.
+OMITTED_MODULES = (
+    # tests and development tools
+    *("test", "unittest", "doctest", "pdb", "pydoc*", "venv", "_test*", "_xx*", "xx*"),
+    # interactive use, graphics and sound
+    *("curses", "_curses*", "readline", "turtle", "audioop", "ossaudiodev"),
+    # databases, mailboxes and XML
+    *("sqlite3", "_sqlite3", "dbm", "_dbm", "mailbox", "xml", "xmlrpc"),
+    # modules that need further shared libraries
+    *("bz2", "_bz2", "lzma", "_lzma", "ctypes", "_ctypes*", "crypt", "_crypt", "nis", "_uuid"),
+    # East Asian encodings
+    *("_codecs_*", "_multibytecodec"),
+    # Python versions of C modules
+    *("_pydecimal", "_pyio"),
+)
+# These packages contain the shared libraries that Python and the wheels need.
+LIBRARY_PACKAGES = ("libc6", "libgcc-s1", "libexpat1", "libssl3", "zlib1g")
+# libc loads this library when a thread calls pthread_exit, without naming it in an ELF header.
+UNWINDER = "libgcc_s.so.1"
 
-COMMANDS = {"service-precheck": "start", "precheck": "toolbox"}
-# Python compiles a script at each start. So the scripts are short, and load code that is already compiled.
+# -I ignores PYTHON* variables, which a gate may share with its application.
 SCRIPT = """\
-#!/usr/bin/python3 -IS
-import marshal
-
-file = open("/{path}", "rb", buffering=0)
-loader, *rest = marshal.loads(file.read({head}))
-exec(loader)
-run("{module}", file, *rest)
+#!/usr/bin/python3 -I
+import sys
+from {module} import {function}
+sys.exit({function}())
 """
 
 
-class File:
-    """A file, or a symbolic link if `link` is set."""
-
-    __slots__ = ("data", "executable", "link", "package")
-
-    def __init__(
-        self,
-        data: bytes = b"",
-        *,
-        package: Package | None = None,
-        executable: bool = False,
-        link: str = "",
-    ) -> None:
-        self.data = data
-        self.package = package
-        self.executable = executable
-        self.link = link
-
-
-Layer = dict[str, File]
+def main() -> None:
+    """Write the files of the image for one architecture to a folder."""
+    parser = argparse.ArgumentParser(description=main.__doc__)
+    parser.add_argument("folder", type=Path)
+    parser.add_argument("--architecture", choices=MACHINES, help="default: that of this machine")
+    options = parser.parse_args()
+    try:
+        native = Archive(native_architecture())
+        archive = Archive(options.architecture) if options.architecture else native
+        dependencies = wheels.download(archive.architecture)
+        layers = collect(archive, Toolchain(native), dependencies, wheels.build())
+    except Failed as error:
+        sys.exit(f"image: {error}")
+    options.folder.mkdir(parents=True, exist_ok=True)
+    for layer in layers.values():
+        subprocess.run(["tar", "-xp"], cwd=options.folder, input=tar_of(layer, epoch=0), check=True)
 
 
-def build(archive: Archive, source: Path, licence: Path, openssl: list[str]) -> tuple[Layer, Layer]:
-    """Return the lower layer and the upper layer. The paths of their files have no leading slash.
-
-    `source` is the folder of the package `service_precheck`. `openssl` is a command for this machine.
-    """
-    minimal = archive.need("python3.11-minimal")
-    base = archive.need("libpython3.11-minimal")
-    rest = archive.need("libpython3.11-stdlib")
-    library = closure.Library(
-        [package.folder / LIBRARY for package in (base, rest)],
-        [package.folder / LIBRARY / "lib-dynload" for package in (base, rest)],
-    )
-    modules = closure.modules(source, library, instead=INSTEAD, uncalled=UNCALLED)
-    for command, module in COMMANDS.items():
-        if f"{source.name}.{module}" not in modules:
-            raise Failed(f"{source} has no module {module}, which the command {command} needs")
-
-    debian: Layer = {
-        "lib": File(link="usr/lib"),
-        "usr/bin/python3": File(link="python3.11", package=minimal),
+def collect(
+    archive: Archive, toolchain: Toolchain, dependencies: list[wheels.Wheel], project: wheels.Wheel
+) -> dict[str, Layer]:
+    """Return the layers by their descriptions, lowest first."""
+    libraries = _unpack(dependencies)
+    debian = _python(archive)
+    _add_dynamic_linker(debian, archive)
+    _add_shared_libraries(debian, archive, [*debian.values(), *libraries.values()])
+    _add_certificates(debian, archive, toolchain)
+    _add_package_data(debian, archive)
+    return {
+        "files from Debian 12": _compile(debian, toolchain),
+        "requirements/image.txt": _compile(libraries, toolchain),
+        project.filename: _compile(_unpack([project]) | _scripts(project), toolchain),
     }
-    binaries = [(_put(debian, minimal, "usr/bin/python3.11"), minimal)]
-    for name, path in modules.items():
-        if _is_ours(name, source):
-            continue
-        package = next(p for p in (base, rest) if path.is_relative_to(p.folder))
-        target = str(path.relative_to(package.folder))
-        if path.suffix == ".so":
-            binaries.append((_put(debian, package, target), package))
-        else:
-            debian[f"{target}c"] = File(_compiled(path.read_bytes(), f"/{target}"), package=package)
-    _loader(debian, archive, binaries[0][0])
-    _shared_libraries(debian, archive, binaries)
-    _certificates(debian, archive, openssl)
-    _about(debian, archive)
-
-    return debian, _ours(source, modules, licence)
 
 
-def _ours(source: Path, modules: dict[str, Path], licence: Path) -> Layer:
-    for path in source.rglob("*"):
-        if path.parent.name == "__pycache__" or not path.is_file():
-            continue
-        if path.suffix != ".py" and path.name != "py.typed":
-            raise Failed(f"{path} is not a Python module; the image can contain only modules")
-    first, all_gates = (
-        closure.loaded_with(f"{source.name}.{module}", modules) for module in ("start", "cli")
-    )
-    together = tuple((name, modules[name]) for name in all_gates if name not in first)
-    parts = _together(together)
-    codes = b"".join(parts)
-    index: loader.Index = {}
-    for name, path in modules.items():
-        if _is_ours(name, source) and (name, path) not in together:
-            code = _alone(name, path)
-            index[name] = (len(codes), len(code), _is_package(path))
-            codes += code
-    names = {name: _is_package(path) for name, path in sorted(together)}
-    start = _bare_code(Path(loader.__file__), "loader.py")
-    head = marshal.dumps((start, index, names, [len(part) for part in parts]))
-    layer: Layer = {MODULES: File(head + codes)}
-    for command, module in COMMANDS.items():
-        script = SCRIPT.format(path=MODULES, head=len(head), module=f"{source.name}.{module}")
-        layer[f"usr/bin/{command}"] = File(script.encode(), executable=True)
-    layer["usr/share/doc/service-precheck/copyright"] = File(licence.read_bytes())
+def _python(archive: Archive) -> Layer:
+    """Return the interpreter and its standard library."""
+    interpreter = archive.need("python3.11-minimal")
+    layer = {
+        "lib": File(link="usr/lib"),
+        "usr/bin/python3": File(link="python3.11", package=interpreter),
+        PYTHON: _read(interpreter, PYTHON),
+    }
+    for package in map(archive.need, STDLIB_PACKAGES):
+        folder = package.folder / STDLIB
+        for path in sorted([*folder.rglob("*.py"), *folder.rglob("*.so")]):
+            relative = path.relative_to(folder)
+            top_level = relative.name if path.suffix == ".so" else relative.parts[0]
+            module = top_level.partition(".")[0]
+            omitted = any(fnmatch.fnmatch(module, pattern) for pattern in OMITTED_MODULES)
+            if not omitted and not path.is_symlink():
+                layer[f"{STDLIB}/{relative}"] = File(path.read_bytes(), package=package)
     return layer
 
 
-def _is_ours(name: str, source: Path) -> bool:
-    return name.partition(".")[0] == source.name
+def _unpack(packages: Iterable[wheels.Wheel]) -> Layer:
+    """Return the files of these wheels, in the folder where Python looks for them."""
+    return {
+        f"{SITE_PACKAGES}/{path}": File(data)
+        for wheel in packages
+        for path, data in wheel.files().items()
+    }
 
 
-def _is_package(path: Path) -> bool:
-    return path.name == "__init__.py"
+def _scripts(wheel: wheels.Wheel) -> Layer:
+    """Return the commands that a wheel declares."""
+    layer = {}
+    for entry_point in wheel.distribution.entry_points.select(group="console_scripts"):
+        script = SCRIPT.format(module=entry_point.module, function=entry_point.attr)
+        layer[f"usr/bin/{entry_point.name}"] = File(script.encode(), executable=True)
+    return layer
 
 
-class Bare(ast.NodeTransformer):
-    """Removes docstrings and annotations, which are a tenth of the code. So the gate starts faster."""
-
-    def generic_visit(self, node: ast.AST) -> ast.AST:
-        """Remove the docstring and the annotations."""
-        if isinstance(node, DOCUMENTED) and ast.get_docstring(node, clean=False) is not None:
-            node.body[0] = ast.copy_location(ast.Pass(), node.body[0])
-        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
-            node.returns = None
-        elif isinstance(node, ast.arg):
-            node.annotation = None
-        return super().generic_visit(node)
-
-    def visit_ClassDef(self, node: ast.ClassDef) -> ast.AST:
-        """Keep the annotations of a named tuple or a dataclass, because they define its fields."""
-        marks = (ast.unparse(one).partition("(")[0] for one in (*node.bases, *node.decorator_list))
-        if {"NamedTuple", "dataclass"}.isdisjoint(marks):
-            return self.generic_visit(node)
-        fields = [each for each in node.body if isinstance(each, ast.AnnAssign)]
-        rest = [each for each in node.body if not isinstance(each, ast.AnnAssign)]
-        node.body = rest or [ast.copy_location(ast.Pass(), node)]
-        self.generic_visit(node)
-        node.body += fields
-        return node
-
-    def visit_AnnAssign(self, node: ast.AnnAssign) -> ast.AST:
-        """Remove the annotation, but keep the assignment if there is one."""
-        if node.value is None:
-            return ast.copy_location(ast.Pass(), node)
-        return ast.copy_location(ast.Assign([node.target], node.value), node)
-
-    def visit_ImportFrom(self, node: ast.ImportFrom) -> ast.AST:
-        """Remove `from __future__ import ...`, which reads a file. We pass a compiler flag instead."""
-        return ast.copy_location(ast.Pass(), node) if node.module == "__future__" else node
+def _compile(layer: Layer, toolchain: Toolchain) -> Layer:
+    """Return the layer with bytecode instead of each Python source."""
+    sources = {path: file.data for path, file in layer.items() if path.endswith(".py")}
+    compiled = {path: file for path, file in layer.items() if path not in sources}
+    for path, bytecode in toolchain.compile(sources).items():
+        compiled[f"{path}c"] = replace(layer[path], data=bytecode)
+    return compiled
 
 
-def _bare_code(path: Path, shown: str) -> CodeType:
-    tree = ast.fix_missing_locations(Bare().visit(ast.parse(path.read_bytes())))
-    flags = annotations.compiler_flag
-    code: CodeType = compile(tree, shown, "exec", flags, dont_inherit=True, optimize=0)
-    return code
-
-
-def _module_code(name: str, path: Path) -> CodeType:
-    # Tracebacks show this path.
-    return _bare_code(path, f"{name.replace('.', '/')}{'/__init__' * _is_package(path)}.py")
-
-
-# `marshal` writes an object differently if other objects refer to it. So we compile each source only once.
-# All architectures then get the same byte code, whether we build one of them or both.
-@cache
-def _alone(name: str, path: Path) -> bytes:
-    return marshal.dumps(_module_code(name, path))
-
-
-@cache
-def _together(files: tuple[tuple[str, Path], ...]) -> list[bytes]:
-    """Return the code of these modules in parts that are short enough for MOST_TOGETHER."""
-    parts: list[dict[str, CodeType]] = [{}]
-    size = 0
-    for name, path in files:
-        code = _module_code(name, path)
-        size += len(marshal.dumps(code))
-        if size > MOST_TOGETHER:
-            parts.append({})
-            size = len(marshal.dumps(code))
-        parts[-1][name] = code
-    return [marshal.dumps(part) for part in parts]
-
-
-@cache
-def _compiled(source: bytes, shown: str) -> bytes:
-    """Return the .pyc file of a module. Python never compares it with a source file (PEP 552)."""
-    header = importlib.util.MAGIC_NUMBER + struct.pack("<I", 1)
-    code = compile(source, shown, "exec", dont_inherit=True, optimize=0)
-    return header + importlib.util.source_hash(source) + marshal.dumps(code)
-
-
-def _put(layer: Layer, package: Package, path: str) -> Path:
-    """Add a file from a package to the layer. Return the unpacked file."""
-    found = package.find(path)
-    if found is None:
+def _read(package: Package, path: str) -> File:
+    """Return a file of a package. Follow symbolic links."""
+    unpacked = package.find(path)
+    if unpacked is None:
         raise Failed(f"{package.deb.name} does not contain {path}")
-    executable = bool(found.stat().st_mode & 0o100)
-    layer[path] = File(found.read_bytes(), package=package, executable=executable)
-    return found
+    executable = bool(unpacked.stat().st_mode & 0o100)
+    return File(unpacked.read_bytes(), package=package, executable=executable)
 
 
-def _loader(layer: Layer, archive: Archive, python: Path) -> None:
-    """Add the dynamic loader, and a link at the path where programs expect it."""
+def _add_dynamic_linker(layer: Layer, archive: Archive) -> None:
+    """Add the dynamic linker, and a link at the path where Python expects it."""
     libc = archive.need("libc6")
-    path = closure.Binary(python).interpreter().lstrip("/")
-    link = libc.find(path)
-    if link is None:
-        raise Failed(f"{libc.deb.name} does not contain {path}")
-    real = f"usr/lib/{TRIPLETS[archive.architecture]}/{link.readlink().name}"
-    _put(layer, libc, real)
-    folder, _, name = path.partition("/")
-    if folder != "lib":
-        layer[folder] = File(link=f"usr/{folder}")
-    layer[f"usr/{folder}/{name}"] = File(link=f"/{real}", package=libc)
+    (segment,) = ELFFile(io.BytesIO(layer[PYTHON].data)).iter_segments("PT_INTERP")
+    assert isinstance(segment, InterpSegment)
+    _, folder, name = Path(segment.get_interp_name()).parts
+    target = f"usr/lib/{archive.triplet}/{name}"
+    layer[target] = _read(libc, target)
+    layer[folder] = File(link=f"usr/{folder}")
+    layer[f"usr/{folder}/{name}"] = File(link=f"/{target}", package=libc)
 
 
-def _shared_libraries(layer: Layer, archive: Archive, binaries: list[tuple[Path, Package]]) -> None:
-    """Add all shared libraries that the binaries need. They come from the dependencies of their packages."""
-    folder = f"usr/lib/{TRIPLETS[archive.architecture]}"
-    todo = list(binaries)
-    while todo:
-        binary, owner = todo.pop()
-        needed = closure.Binary(binary).needed()
-        for name in [*needed, *(late for n in needed for late in LOADED_LATER.get(n, []))]:
-            if f"{folder}/{name}" in layer or name.startswith("ld-linux"):
-                continue
-            provider = _provider(archive, owner, f"{folder}/{name}")
-            todo.append((_put(layer, provider, f"{folder}/{name}"), provider))
+def _add_shared_libraries(layer: Layer, archive: Archive, files: Iterable[File]) -> None:
+    """Add the shared libraries that these files need, directly or indirectly."""
+    packages = [archive.need(name) for name in LIBRARY_PACKAGES]
+    pending = [UNWINDER, *(name for file in files for name in _needed_libraries(file))]
+    while pending:
+        path = f"usr/lib/{archive.triplet}/{pending.pop()}"
+        if path in layer:
+            continue
+        provider = next((package for package in packages if package.find(path)), None)
+        if provider is None:
+            raise Failed(f"the image needs {path}; add its package to LIBRARY_PACKAGES")
+        layer[path] = _read(provider, path)
+        pending += _needed_libraries(layer[path])
 
 
-def _provider(archive: Archive, owner: Package, path: str) -> Package:
-    seen = [owner.name]
-    for name in seen:
-        package = archive.get(name)
-        if package and package.find(path):
-            return package
-        if package and len(seen) < 100:
-            seen += [depended for depended in package.depends() if depended not in seen]
-    raise Failed(f"no dependency of {owner.name} contains {path}")
+def _needed_libraries(file: File) -> list[str]:
+    """Return the names of the shared libraries in a file's ELF headers, if it has any."""
+    if not file.data.startswith(b"\x7fELF"):
+        return []
+    return [
+        tag.needed
+        for segment in ELFFile(io.BytesIO(file.data)).iter_segments()
+        if isinstance(segment, DynamicSegment)
+        for tag in segment.iter_tags("DT_NEEDED")
+    ]
 
 
-def _certificates(layer: Layer, archive: Archive, openssl: list[str]) -> None:
+def _add_certificates(layer: Layer, archive: Archive, toolchain: Toolchain) -> None:
     """Add Debian's public root certificates.
 
     The name of each file is the hash that OpenSSL looks up. So OpenSSL reads only the certificate that it
@@ -294,7 +202,7 @@ def _certificates(layer: Layer, archive: Archive, openssl: list[str]) -> None:
         folder = Path(scratch)
         for root in sorted((package.folder / "usr/share/ca-certificates").rglob("*.crt")):
             (folder / root.name).write_bytes(root.read_bytes())
-        subprocess.run([*openssl, "rehash", folder], check=True)
+        toolchain.rehash(folder)
         for link in sorted(folder.iterdir()):
             if link.is_symlink():
                 layer[f"{CERTIFICATES}/{link.name}"] = File(link.read_bytes(), package=package)
@@ -302,10 +210,10 @@ def _certificates(layer: Layer, archive: Archive, openssl: list[str]) -> None:
     layer["usr/lib/ssl/certs"] = File(link=f"/{CERTIFICATES}")
 
 
-def _about(layer: Layer, archive: Archive) -> None:
+def _add_package_data(layer: Layer, archive: Archive) -> None:
     """Add the licences, and the package data that security scanners read."""
     release = archive.need("base-files")
-    _put(layer, release, "usr/lib/os-release")
+    layer["usr/lib/os-release"] = _read(release, "usr/lib/os-release")
     layer["etc/os-release"] = File(link="../usr/lib/os-release", package=release)
     for package in {file.package for file in layer.values() if file.package}:
         layer[f"var/lib/dpkg/status.d/{package.name}"] = File(
@@ -323,3 +231,7 @@ def _copyright(archive: Archive, package: Package) -> Path:
         if candidate and path and path.exists() and candidate.source == package.source:
             return path
     raise Failed(f"{package.deb.name} has no copyright file")
+
+
+if __name__ == "__main__":
+    main()

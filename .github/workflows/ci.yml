@@ -1,5 +1,5 @@
 # Runs `.ci/run`, which includes every test, `make test` on each supported Python version, `make macos-test` on macOS,
-# and the file from `make pyz` on Windows.
+# and the kubectl plugin on Windows.
 name: ci
 
 on:
@@ -76,20 +76,8 @@ jobs:
       # Try the commands as they are installed.
       - run: .venv/bin/service-precheck localhost -- .venv/bin/precheck demo --duration 4s
 
-  pyz:
-    runs-on: ubuntu-latest
-    timeout-minutes: 15
-    steps:
-      - uses: actions/checkout@v4
-      - run: make pyz
-      - uses: actions/upload-artifact@v4
-        with:
-          name: pyz
-          path: dist/kubectl-precheck.pyz
-
-  # The tests need Linux or macOS, so this job runs the single file as a user does.
+  # The tests need Linux or macOS, so this job installs and runs the plugin as a user does.
   windows:
-    needs: pyz
     runs-on: windows-latest
     timeout-minutes: 15
     strategy:
@@ -104,11 +92,9 @@ jobs:
       - uses: actions/setup-python@v5
         with:
           python-version: ${{ matrix.python }}
-      - uses: actions/download-artifact@v4
-        with:
-          name: pyz
-      - run: python kubectl-precheck.pyz lint examples/kubernetes
+      - run: pipx install --python "$pythonLocation/python.exe" .
+      - run: kubectl precheck lint examples/kubernetes
       # The runner has kubectl, but no cluster.
-      - run: (python kubectl-precheck.pyz why 2>&1 || true) | grep 'kubectl failed'
-      - run: (python kubectl-precheck.pyz lint - < tests/stack/stacks/33-two-wait-for-each-other/manifests.yaml || true) | grep 'wait for each other'
-      - run: (python kubectl-precheck.pyz localhost 2>&1 || true) | grep 'does not run on Windows'
+      - run: (kubectl precheck why 2>&1 || true) | grep 'kubectl failed'
+      - run: (kubectl precheck lint - < tests/stack/stacks/33-two-wait-for-each-other/manifests.yaml || true) | grep 'wait for each other'
+      - run: (kubectl precheck localhost 2>&1 || true) | grep 'does not run on Windows'

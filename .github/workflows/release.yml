@@ -19,7 +19,6 @@ permissions:
 
 env:
   RELEASE_TAG: ${{ github.ref_name }}
-  PROJECT_URL: ${{ github.server_url }}/${{ github.repository }}
 
 jobs:
   build:
@@ -48,8 +47,6 @@ jobs:
             dist/*.tar.gz
             dist/*.tar
             dist/*.json
-            dist/*.pyz
-            dist/precheck.yaml
             dist/SHA256SUMS
 
   image:

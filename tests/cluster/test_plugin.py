@@ -8,7 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from image import pyz
 from tests.bed.process import run
 from tools.cluster import BIN, ROOT
 
@@ -17,12 +16,10 @@ CYCLE = ROOT / "tests/stack/stacks/33-two-wait-for-each-other"
 
 
 @pytest.mark.skipif(not KUBECTL.exists(), reason="needs `python -m tools.servers cluster`")
-@pytest.mark.parametrize("way", ["pip", "one file"])
-def test_kubectl_runs_the_plugin(way: str, tmp_path: Path) -> None:
+def test_kubectl_runs_the_plugin(tmp_path: Path) -> None:
     """kubectl passes the arguments to the plugin, and returns its exit status."""
     installed = Path(sys.executable).with_name("kubectl-precheck")
-    (tmp_path / "kubectl-precheck").symlink_to(installed if way == "pip" else pyz.build(tmp_path))
-    (tmp_path / "python3").symlink_to(sys.executable)
+    (tmp_path / "kubectl-precheck").symlink_to(installed)
     env = {"PATH": f"{tmp_path}:{os.defpath}"}
     done = run("precheck", "lint", str(CYCLE), command=[str(KUBECTL)], env=env)
     assert (done.status, done.stderr) == (1, "")

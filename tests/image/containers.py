@@ -4,7 +4,7 @@
 starts a container with the limits and files of a pod. Its process is PID 1 and runs as the image's user,
 unless you choose another user. `root` is a folder with the unpacked image:
 
-    with Container(image, root, tmp_path, "--version", memory=16 << 20) as container:
+    with Container(image, root, tmp_path, "--version", memory=LIMIT_BYTES) as container:
         assert container.wait().status == 0
 
 `Container` has the methods of the test bed's `Gate`. Only `signal` works differently: it uses runc.
@@ -32,14 +32,9 @@ if TYPE_CHECKING:
     from tests.bed.world import World
 
 Json = dict[str, Any]
-# With this code, the image's Python can import the package. `index` and `names` contain the names of its modules.
-IMPORTABLE = """
-exec(open("/usr/bin/service-precheck").read().rpartition("run(")[0])
-index, names, parts = rest
-sys.meta_path.insert(0, Modules(file, index))
-import service_precheck
-run_together(file, names, parts)
-"""
+# The memory limits that the documentation recommends: for names and ports, and for everything else.
+SMALL_LIMIT_BYTES = 32 << 20
+LIMIT_BYTES = 48 << 20
 _numbers = itertools.count()
 
 
@@ -151,7 +146,7 @@ class Container(Gate):
                         "destination": target,
                         "type": "bind",
                         "source": str(source),
-                        "options": ["bind", "rw" if target.startswith("/dev/") else "ro"],
+                        "options": ["bind", "rw" if target.startswith(("/dev/", "/tmp")) else "ro"],
                     }
                     for target, source in (files or {}).items()
                 ),

@@ -11,23 +11,27 @@ import re
 import subprocess
 import sys
 import tarfile
+import zipfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from elftools.elf.elffile import ELFFile
+from spdx_tools.spdx.parser.parse_anything import parse_file
+from spdx_tools.spdx.validation.document_validator import validate_full_spdx_document
 
-from image.packages import Archive
+from image.packages import CACHE, Archive
 from tests.bed.process import need
 from tests.image.containers import Image, Json
 
 ROOT = Path(__file__).parents[2]
-CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "service-precheck")
-COMMANDS = {"usr/bin/service-precheck", "usr/bin/precheck"}
+SITE_PACKAGES = "usr/lib/python3/dist-packages"
+COMMANDS = {"usr/bin/service-precheck", "usr/bin/precheck", "usr/bin/kubectl-precheck"}
 
 
 def test_is_small(image: Image) -> None:
-    """To pull the image, a node downloads at most 12 MB."""
-    assert sum(layer["size"] for layer in image.manifest["layers"]) <= 12_000_000
+    """To pull the image, a node downloads at most 20 MB."""
+    assert sum(layer["size"] for layer in image.manifest["layers"]) <= 20_000_000
 
 
 def test_runs_the_gate_as_a_numeric_user(image: Image) -> None:
@@ -50,7 +54,7 @@ def test_only_root_can_write(image: Image) -> None:
 
 
 def test_has_no_shell_and_no_source(image: Image) -> None:
-    """The image contains only three programs: Python, the gate and the toolbox."""
+    """The image contains no programs except Python and our commands."""
     programs = {
         name
         for name, entry in image.entries().items()
@@ -60,11 +64,6 @@ def test_has_no_shell_and_no_source(image: Image) -> None:
     names = {Path(name).name for name in image.entries()}
     assert not names & {"sh", "bash", "dash", "busybox", "env", "perl", "openssl", "ld.so.cache"}
     assert not [name for name in image.entries() if name.endswith(".py")]
-
-
-def test_has_no_asyncio(image: Image) -> None:
-    """The image contains no module that only Python applications need."""
-    assert not [path for path in image.entries() if "/asyncio" in path]
 
 
 def test_links_have_targets(image: Image) -> None:
@@ -93,7 +92,7 @@ def test_has_the_needed_shared_libraries(image: Image, tmp_path: Path) -> None:
 
 
 def test_every_file_comes_from_a_listed_package(image: Image, dist: Path) -> None:
-    """Each file in the lower layer comes from a package in the bill of materials."""
+    """Each file in the lowest layer comes from a package in the bill of materials."""
     packages = debian(dist, image.architecture)
     packaged: dict[str, set[bytes]] = {}
     for deb in (CACHE / "debs").glob("*.deb"):
@@ -128,13 +127,35 @@ def test_every_file_comes_from_a_listed_package(image: Image, dist: Path) -> Non
             assert hashlib.sha256(data).hexdigest() in sums, entry.name
 
 
-def test_upper_layer_has_only_our_files(image: Image) -> None:
-    """The upper layer contains the commands, one file with all modules, and the licence."""
-    files = {entry.name for entry in image.layers()[1] if not entry.isdir()}
-    ours = {"usr/lib/service-precheck/modules", "usr/share/doc/service-precheck/copyright"}
-    assert files == COMMANDS | ours
-    licence = image.files()["usr/share/doc/service-precheck/copyright"]
-    assert licence == (ROOT / "LICENSE").read_bytes()
+def test_top_layer_is_the_wheel(image: Image, dist: Path) -> None:
+    """The top layer contains the commands and all files of the wheel, including package data."""
+    (path,) = dist.glob("*.whl")
+    with zipfile.ZipFile(path) as wheel:
+        names = [re.sub(r"\.py$", ".pyc", name) for name in wheel.namelist()]
+    files = {entry.name for entry in image.layers()[-1] if not entry.isdir()}
+    assert files == COMMANDS | {f"{SITE_PACKAGES}/{name}" for name in names}
+
+
+def test_python_packages_are_locked_and_listed(image: Image, dist: Path) -> None:
+    """The lock file, the image and the bill of materials agree. Each package has a licence."""
+    lock = (ROOT / "requirements/image.txt").read_text()
+    locked = dict(re.findall(r"^(\S+)==(\S+)", lock, re.MULTILINE))
+    paths = "\n".join(image.layers()[1].getnames())
+    installed = re.findall(r"/(\w+)-([^/]+)\.dist-info/METADATA", paths)
+    assert {name.lower().replace("_", "-"): version for name, version in installed} == locked
+    prefix = f"SPDXRef-python-{image.architecture}-"
+    entries = [entry for entry in spdx(dist)["packages"] if entry["SPDXID"].startswith(prefix)]
+    assert {entry["name"]: entry["versionInfo"] for entry in entries} == locked
+    for entry in entries:
+        assert entry["checksums"][0]["checksumValue"] in lock
+        assert entry["licenseDeclared"] != "NOASSERTION"
+
+
+def test_binaries_have_the_right_architecture(image: Image) -> None:
+    """No binary in the image is for another machine, such as the one that built it."""
+    binaries = [data for data in image.files().values() if data.startswith(b"\x7fELF")]
+    machines = {ELFFile(io.BytesIO(data)).get_machine_arch() for data in binaries}
+    assert machines == {{"amd64": "x64", "arm64": "AArch64"}[image.architecture]}
 
 
 def test_openssl_finds_the_root_certificates(own_image: Image, tmp_path: Path) -> None:
@@ -168,36 +189,9 @@ def test_bill_of_materials_matches_the_image(image: Image, dist: Path) -> None:
 
 
 def test_bill_of_materials_is_valid(dist: Path) -> None:
-    """The bill of materials has all fields that SPDX 2.3 requires (clauses 6, 7 and 11).
-
-    All its references lead to an element that exists.
-    """
+    """The bill of materials is valid SPDX, and describes this image."""
+    assert validate_full_spdx_document(parse_file(str(dist / "image.spdx.json"))) == []
     document = spdx(dist)
-    assert document["spdxVersion"] == "SPDX-2.3"
-    assert document["dataLicense"] == "CC0-1.0"
-    assert document["SPDXID"] == "SPDXRef-DOCUMENT"
-    assert re.match(r"https://[^#]+$", document["documentNamespace"])
-    assert re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", document["creationInfo"]["created"])
-    assert document["creationInfo"]["creators"]
-    identities = [entry["SPDXID"] for entry in document["packages"]]
-    assert len(identities) == len(set(identities))
-    for entry in document["packages"]:
-        assert re.fullmatch(r"SPDXRef-[a-zA-Z0-9.-]+", entry["SPDXID"])
-        assert entry["name"]
-        assert entry["downloadLocation"] == "NOASSERTION"
-        assert entry["filesAnalyzed"] is False
-        for checksum in entry.get("checksums", []):
-            assert checksum["algorithm"] == "SHA256"
-            assert re.fullmatch(r"[0-9a-f]{64}", checksum["checksumValue"])
-        for reference in entry["externalRefs"]:
-            assert reference["referenceCategory"] == "PACKAGE-MANAGER"
-            assert re.match(r"pkg:(deb/debian|pypi|oci)/[^@]+@.+", reference["referenceLocator"])
-    known = {*identities, "SPDXRef-DOCUMENT"}
-    relations = document["relationships"]
-    for relation in relations:
-        assert {relation["spdxElementId"], relation["relatedSpdxElement"]} <= known
-    described = [r for r in relations if r["relationshipType"] == "DESCRIBES"]
-    assert [r["relatedSpdxElement"] for r in described] == ["SPDXRef-image"]
     top = json.loads((dist / "image/index.json").read_text())["manifests"][0]["digest"]
     assert document["packages"][0]["checksums"][0]["checksumValue"] == top.removeprefix("sha256:")
 

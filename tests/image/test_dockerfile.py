@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from image import packages
+from image import packages, wheels
 from tests.bed.process import need, need_root
 from tests.image.containers import Container, Image
 from tools.servers import cache
@@ -60,6 +60,16 @@ def debian() -> Path:
     return made
 
 
+def pip_mounts(folder: Path, architecture: str) -> list[str]:
+    """Return buildah's options that give pip its wheels, whatever index this machine uses."""
+    download = [sys.executable, "-m", "pip", "download", f"--dest={folder}"]
+    run(*download, "--requirement=requirements/build.txt")
+    for wheel in wheels.download(architecture, offline=True):
+        (folder / wheel.filename).write_bytes(wheel.data)
+    (folder / "pip.conf").write_text("[global]\nno-index = true\nfind-links = /wheels\n")
+    return [f"--volume={folder}:/wheels:ro", f"--volume={folder}/pip.conf:/etc/pip.conf:ro"]
+
+
 @pytest.fixture(scope="module")
 def built(own_image: Image, tmp_path_factory: pytest.TempPathFactory) -> Image:
     """Return the image that the Dockerfile builds."""
@@ -71,6 +81,7 @@ def built(own_image: Image, tmp_path_factory: pytest.TempPathFactory) -> Image:
         buildah = [need("buildah", "buildah"), *storage]
         run(need("podman", "podman"), *storage, "import", debian(), BASE)
         options = ["--isolation", "chroot", "--pull-never", "--manifest", "service-precheck"]
+        options += pip_mounts(folder / "wheels", own_image.architecture)
         run(*buildah, "build", *options, ROOT)
         run(*buildah, "manifest", "push", "--all", "service-precheck", f"oci:{folder / 'image'}")
         run(*buildah, "rmi", "--all", "--force")

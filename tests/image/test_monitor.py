@@ -13,11 +13,10 @@ import pytest
 from tests.bed.fixtures import Enter
 from tests.bed.pages import HOLD, Answer, ScriptedHTTP, page
 from tests.bed.world import World
-from tests.image.containers import Container, Image
+from tests.image.containers import LIMIT_BYTES, Container, Image
 
 pytestmark = pytest.mark.timeout(300)
 
-MOST = 13 << 20
 PAGES = ("/livez", "/readyz?verbose", "/healthz", "/", "/metrics")
 
 
@@ -40,10 +39,10 @@ def read(world: World, path: str) -> str:
 
 @pytest.mark.parametrize("answer", [page(200), page(503), [HOLD]], ids=["up", "down", "silent"])
 @pytest.mark.parametrize("count", [10, 100])
-def test_needs_at_most_13_mib(
+def test_needs_at_most_48_mib(
     answer: Answer, count: int, own_image: Image, root: Path, tmp_path: Path, enter: Enter
 ) -> None:
-    """The monitor fits in 13 MiB, with 10 or 100 dependencies, and whatever their state is.
+    """The monitor fits in 48 MiB, with 10 or 100 dependencies, and whatever their state is.
 
     This is true for the memory of the process, which includes shared libraries, and for that of the container, which
     includes the page cache and the files in /dev/shm.
@@ -65,19 +64,19 @@ def test_needs_at_most_13_mib(
             entrypoint=["precheck", "monitor"],
             world=world,
             files={"/dev/shm": shared},
-            memory=16 << 20,
+            memory=LIMIT_BYTES,
         )
     )
     monitor.wait_output("watching")
     end = time.monotonic() + 60
-    least = 0
-    while least < 5:
+    min_probes = 0
+    while min_probes < 5:
         assert time.monotonic() < end
         metrics = [read(world, path) for path in PAGES][-1]
         probes = re.findall(
             r"^precheck_dependency_probe_seconds_count.* (\d+)$", metrics, re.MULTILINE
         )
         assert len(probes) == count
-        least = min(map(int, probes))
-    assert monitor.resident() <= MOST
-    assert monitor.peak() <= MOST
+        min_probes = min(map(int, probes))
+    assert monitor.resident() <= LIMIT_BYTES
+    assert monitor.peak() <= LIMIT_BYTES

@@ -51,21 +51,6 @@ def test_dry_run_does_everything_except_signing_and_uploading(artefacts: Path) -
     assert f"would upload: service_precheck-{VERSION}-py3-none-any.whl" in done.stdout
     sums = subprocess.run(["sha256sum", "--check", "SHA256SUMS"], cwd=artefacts)
     assert sums.returncode == 0
-    listed = (artefacts / "SHA256SUMS").read_text().split()
-    assert {"kubectl-precheck.pyz", "kubectl-precheck.tar.gz", "precheck.yaml"} <= set(listed)
-
-
-def test_krew_downloads_from_the_release_page(artefacts: Path) -> None:
-    """The manifest for krew contains the project's address. A real release fails without it."""
-    assert (
-        release("check", artefacts, RELEASE_TAG="", PROJECT_URL="https://a.example/b").returncode
-        == 0
-    )
-    uri = f"https://a.example/b/releases/download/v{VERSION}/kubectl-precheck.tar.gz"
-    assert f"uri: {uri}\n" in (artefacts / "precheck.yaml").read_text()
-    done = release("check", artefacts, RELEASE_TAG=f"v{VERSION}", PROJECT_URL="")
-    assert done.returncode == 1
-    assert "PROJECT_URL is not set" in done.stderr
 
 
 def test_refuses_a_tag_with_another_version(artefacts: Path) -> None:
@@ -87,15 +72,6 @@ def test_refuses_files_of_another_build(artefacts: Path, tmp_path: Path) -> None
     done = release("check", tmp_path)
     assert done.returncode == 1
     assert "does not contain image.spdx.json" in done.stderr
-
-
-def test_refuses_a_plugin_that_does_not_run(artefacts: Path, tmp_path: Path) -> None:
-    """The release starts the single file, and compares its version."""
-    shutil.copytree(artefacts, tmp_path, dirs_exist_ok=True, ignore=lambda *_: ["image"])
-    (tmp_path / "kubectl-precheck.pyz").write_text("")
-    done = release("check", tmp_path)
-    assert done.returncode == 1
-    assert f"kubectl-precheck.pyz does not report version {VERSION}" in done.stderr
 
 
 def test_refuses_to_push_without_a_repository(artefacts: Path) -> None:

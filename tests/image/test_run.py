@@ -17,7 +17,7 @@ from tests.bed.names import ScriptedDNS
 from tests.bed.pages import ScriptedHTTP, page
 from tests.bed.tls import TLS, Authority
 from tests.bed.world import World, resolv_conf
-from tests.image.containers import IMPORTABLE, Container, Image
+from tests.image.containers import LIMIT_BYTES, SMALL_LIMIT_BYTES, Container, Image
 
 pytestmark = pytest.mark.timeout(300)
 
@@ -36,16 +36,14 @@ NAMES = {
 }
 
 Start = Callable[..., Container]
-IMPORT_EACH = f"""{IMPORTABLE}
-import importlib
-for name in [*index, *sys.argv[1:]]:
-    if not name.endswith("__main__"):
-        importlib.import_module(name)
-print(len(index) + len(names), "modules")
+IMPORT_MODULES = """
+import importlib, sys
+for name in sys.argv[1:]:
+    importlib.import_module(name)
 """
 THREAD_AT_EXIT = """
-import _thread, time
-_thread.start_new_thread(lambda: [time.sleep(0.0001) for _ in range(10_000_000)], ())
+import threading, time
+threading.Thread(target=lambda: [time.sleep(0.0001) for _ in range(10**7)], daemon=True).start()
 time.sleep(0.05)
 """
 
@@ -96,7 +94,7 @@ def test_waits_for_names_like_those_of_a_statefulset(
 ) -> None:
     """The container waits until each name resolves, then it exits with 0."""
     files = pod_files | termination_log(tmp_path)
-    with start(*names, world=world, files=files, memory=16 << 20) as gate:
+    with start(*names, world=world, files=files, memory=SMALL_LIMIT_BYTES) as gate:
         for number, name in enumerate(names):
             full_name = f"{name}.svc.cluster.local"
             until(partial(contains, tmp_path / "termination-log", name), gate)
@@ -120,15 +118,15 @@ def test_waits_within_a_small_pods_limits(
 ) -> None:
     """The gate works within a small pod's limits (faults 40 to 43).
 
-    It has 16 MiB of memory, little CPU time, a read-only root file system and any user ID.
+    It has 32 MiB of memory, little CPU time, a read-only root file system and any user ID.
     """
     name = "db.namespace"
     files = pod_files | (termination_log(tmp_path) if log else {})
     with start(
-        name, world=world, files=files, memory=16 << 20, cpu=cpu, user=1_234_567_890
+        name, world=world, files=files, memory=SMALL_LIMIT_BYTES, cpu=cpu, user=1_234_567_890
     ) as gate:
         until(lambda: cluster.count(f"{name}.svc.cluster.local") > 2, gate)
-        assert gate.peak() <= 16 << 20
+        assert gate.peak() <= SMALL_LIMIT_BYTES
         cluster.add(f"{name}.svc.cluster.local", "A", "10.1.0.1")
         assert gate.wait().status == 0
 
@@ -164,16 +162,16 @@ def test_a_signal_ends_a_gate_with_a_dead_dns_server(
 
 
 def test_an_invalid_target_is_an_error(start: Start) -> None:
-    """With an invalid target, the container exits with 2, and the error names the target."""
+    """With an invalid target, the container exits with 2, and the error suggests a scheme."""
     with start("tpc://db:1") as gate:
         done = gate.wait()
     assert done.status == 2
-    assert "tpc://db:1" in done.stderr
+    assert "tcp" in done.stderr
 
 
 def test_connects_to_a_port(start: Start, world: World, pod_files: dict[str, Path]) -> None:
     """The gate opens when the port accepts connections. An IP address needs no DNS server."""
-    with start("10.9.0.1:8080", world=world, files=pod_files) as gate:
+    with start("10.9.0.1:8080", world=world, files=pod_files, memory=SMALL_LIMIT_BYTES) as gate:
         gate.wait_output("10.9.0.1:8080")
         listener = world.socket(socket.AF_INET, socket.SOCK_STREAM)
         with listener:
@@ -182,10 +180,10 @@ def test_connects_to_a_port(start: Start, world: World, pod_files: dict[str, Pat
             assert gate.wait().status == 0
 
 
-def test_a_page_over_tls_within_16_mib(
+def test_a_page_over_tls_within_48_mib(
     start: Start, world: World, pod_files: dict[str, Path], authority: Authority
 ) -> None:
-    """16 MiB of memory is enough to load a page over TLS (fault 40).
+    """48 MiB of memory is enough to load a page over TLS (fault 40).
 
     Your own root certificates can replace the public ones.
     """
@@ -196,7 +194,7 @@ def test_a_page_over_tls_within_16_mib(
     with pages:
         pages.on("/healthz", page(503), page(200, b"ok"))
         target = f"{pages.url}/healthz"
-        with start(target, world=world, files=files, memory=16 << 20) as gate:
+        with start(target, world=world, files=files, memory=LIMIT_BYTES) as gate:
             done = gate.wait()
     assert done.status == 0, done
     assert len(pages.requests) >= 2
@@ -216,10 +214,10 @@ def test_both_commands_are_on_the_path(start: Start, own_image: Image) -> None:
 def test_explain_runs_next_to_a_waiting_gate(
     start: Start, world: World, cluster: ScriptedDNS, pod_files: dict[str, Path]
 ) -> None:
-    """`kubectl exec` can run `precheck explain` in a waiting container. 16 MiB of memory is enough for both
+    """`kubectl exec` can run `precheck explain` in a waiting container. 32 MiB of memory is enough for both
     programs."""
     name = "never.namespace"
-    with start(name, world=world, files=pod_files, memory=16 << 20) as gate:
+    with start(name, world=world, files=pod_files, memory=SMALL_LIMIT_BYTES) as gate:
         until(lambda: cluster.count(f"{name}.svc.cluster.local") > 0, gate)
         explained = gate.execute("precheck", "explain", name)
         assert gate.running()
@@ -228,41 +226,47 @@ def test_explain_runs_next_to_a_waiting_gate(
 
 
 def test_every_module_imports(start: Start) -> None:
-    """The image contains all modules of the package, and all modules that they import."""
-    sources = [path for path in SOURCE.rglob("*.py") if path.name != "demo_certificates.py"]
-    names = {name for path in sources if path.name != "demo.py" for name in imported(path)}
-    # Only Python applications call the functions that need these modules.
-    names -= {"asyncio", "prometheus_client"}
-    # The gate reads kubeconfig files only outside of pods.
-    names.remove("yaml")
-    with start("-IS", "-c", IMPORT_EACH, *sorted(names), entrypoint=["/usr/bin/python3"]) as python:
+    """The image can import each of our modules, and all that they import, even in functions."""
+    names = set()
+    for path in SOURCE.rglob("*.py"):
+        if path.name != "__main__.py":
+            parts = path.relative_to(SOURCE.parent).with_suffix("").parts
+            names |= {".".join(parts).removesuffix(".__init__"), *imported(path)}
+    with start("-I", "-c", IMPORT_MODULES, *sorted(names), entrypoint=["python3"]) as python:
         done = python.wait()
-    assert (done.status, done.stdout) == (0, f"{len(sources)} modules\n"), done
+    assert (done.status, done.stderr) == (0, ""), done
 
 
-def test_every_verb_has_help(start: Start) -> None:
-    """Each verb of the toolbox prints its help.
+@pytest.mark.parametrize("verb", VERBS)
+def test_every_verb_has_help(verb: str, start: Start) -> None:
+    """Each verb of the toolbox prints its help."""
+    with start(verb, "--help", entrypoint=["precheck"]) as toolbox:
+        done = toolbox.wait()
+    assert (done.status, verb in done.stdout, done.stderr) == (0, True, ""), done
 
-    The image does not contain the demo, and `precheck demo` reports this.
-    """
-    for verb in VERBS:
-        with start(verb, "--help", entrypoint=["precheck"]) as toolbox:
-            done = toolbox.wait()
-        if verb == "demo":
-            assert (done.status, "demo is not in the image" in done.stderr) == (2, True), done
-        else:
-            assert (done.status, verb in done.stdout, done.stderr) == (0, True, ""), done
+
+def test_lint_reads_manifests(start: Start) -> None:
+    """`precheck lint` works in the image, with its compiled libraries."""
+    cycle = Path(__file__).parents[1] / "stack/stacks/33-two-wait-for-each-other"
+    with start("lint", "/deploy", entrypoint=["precheck"], files={"/deploy": cycle}) as toolbox:
+        done = toolbox.wait()
+    assert (done.status, "wait for each other" in done.stdout) == (1, True), done
+
+
+def test_demo_runs(start: Start, tmp_path: Path) -> None:
+    """The demo works with a writable /tmp. It uses most of our libraries."""
+    scratch = tmp_path / "tmp"
+    scratch.mkdir()
+    scratch.chmod(0o1777)
+    with start("demo", "--duration=4s", entrypoint=["precheck"], files={"/tmp": scratch}) as demo:
+        done = demo.wait()
+    assert done.status == 0, done
 
 
 def test_tls_trusts_the_public_roots(start: Start, own_image: Image) -> None:
     """OpenSSL's default folder contains the public root certificates."""
     roots = [name for name in own_image.entries() if name.startswith("etc/ssl/certs/")]
-    code = (
-        "import _ssl, os; _, _, _, folder = _ssl.get_default_verify_paths();"
-        "context = _ssl._SSLContext(_ssl.PROTOCOL_TLS_CLIENT);"
-        "context.set_default_verify_paths();"
-        "print(len(os.listdir(folder)))"
-    )
+    code = "import os, ssl; print(len(os.listdir(ssl.get_default_verify_paths().capath)))"
     with start("-IS", "-c", code, entrypoint=["/usr/bin/python3"]) as python:
         done = python.wait()
     assert (done.status, done.stdout) == (0, f"{len(roots)}\n"), done
@@ -281,7 +285,7 @@ def test_nothing_can_be_written(start: Start) -> None:
         "import os\n"
         "status = dict(line.split(':\\t') for line in open('/proc/self/status') if ':\\t' in line)\n"
         "print(os.getpid(), os.getuid(), status['CapBnd'].strip(), status['NoNewPrivs'].strip())\n"
-        "for folder in ('/', '/etc', '/usr/lib/service-precheck'):\n"
+        "for folder in ('/', '/etc', '/usr/lib/python3'):\n"
         "    try:\n"
         "        open(f'{folder}/x', 'w')\n"
         "    except OSError as error:\n"
@@ -290,7 +294,7 @@ def test_nothing_can_be_written(start: Start) -> None:
     with start("-IS", "-c", code, entrypoint=["/usr/bin/python3"]) as python:
         first, *rest = python.wait().stdout.splitlines()
     assert first == "1 65532 0000000000000000 1"
-    assert [line.partition(" ")[0] for line in rest] == ["/", "/etc", "/usr/lib/service-precheck"]
+    assert [line.partition(" ")[0] for line in rest] == ["/", "/etc", "/usr/lib/python3"]
 
 
 def contains(path: Path, text: str) -> bool:

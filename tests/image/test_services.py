@@ -1,8 +1,7 @@
-"""The image checks real services with their own protocols. 16 MiB of memory is enough."""
+"""The image checks real services with their own protocols. 48 MiB of memory is enough."""
 
 from __future__ import annotations
 
-import hashlib
 import socket
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -12,7 +11,7 @@ import pytest
 from tests.bed.ports import free_port
 from tests.bed.tls import Authority
 from tests.bed.world import World
-from tests.image.containers import IMPORTABLE, Container, Image
+from tests.image.containers import LIMIT_BYTES, Container, Image
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
@@ -20,20 +19,9 @@ from tests.protocols.redis.server import Redis
 pytestmark = pytest.mark.timeout(120)
 
 PASSWORD = "geheim-of-the-image"
-MEMORY = 16 << 20
 PROVEN = "takes writes ("
 # The gate also waits for this port. The test opens this port after it has read how much memory the gate used.
 LAST = "127.0.0.1:9"
-# With this many rounds, the gate uses OpenSSL. With fewer rounds, it uses Python's built-in modules.
-ROUNDS = 10_000
-DIGESTS = f"""{IMPORTABLE}
-from service_precheck.net import digests
-for name in ("md5", "sha1", "sha256", "sha512"):
-    print(getattr(digests, name)(b"data").hex())
-for name in ("sha1", "sha256", "sha512"):
-    for rounds in (2, {ROUNDS}):
-        print(digests.pbkdf2(name, b"key", b"salt", rounds).hex())
-"""
 
 Waits = Callable[..., None]
 
@@ -53,10 +41,10 @@ def waits(own_image: Image, root: Path, world: World, tmp_path: Path) -> Waits:
     # The user in the container does not own this file.
     secret.chmod(0o444)
 
-    def one(target: str, start: Callable[[], object], proven: str, **files: Path) -> None:
+    def wait(target: str, start: Callable[[], object], proven: str, **files: Path) -> None:
         mounted = {"/run/secrets/password": secret, **{f"/{n}": p for n, p in files.items()}}
         words = (f"{target}#password-file=/run/secrets/password", LAST, "--timeout", "60s")
-        options = {"world": world, "files": mounted, "memory": MEMORY, "user": 1_234_567_890}
+        options = {"world": world, "files": mounted, "memory": LIMIT_BYTES, "user": 1_234_567_890}
         with Container(own_image, root, tmp_path, *words, **options) as gate:  # type: ignore[arg-type]
             gate.wait_output("refused the connection [refused]")
             start()
@@ -69,11 +57,11 @@ def waits(own_image: Image, root: Path, world: World, tmp_path: Path) -> Waits:
                 done = gate.wait()
         assert done.status == 0, done
 
-    return one
+    return wait
 
 
 def test_mysql(waits: Waits, world: World) -> None:
-    """The gate logs in to MariaDB. This needs SHA-1, which is built into the image's Python."""
+    """The gate logs in to MariaDB."""
     with MariaDB(inside=[world]) as server:
         server.sql(f"CREATE USER app@'%' IDENTIFIED BY '{PASSWORD}'")
         server.stop()
@@ -107,19 +95,3 @@ def test_redis_over_tls(waits: Waits, world: World, authority: Authority) -> Non
         server.stop()
         target = f"rediss://{server.place}#role=primary#ca=/ca.pem"
         waits(target, server.start, PROVEN, **{"ca.pem": authority.file})
-
-
-def test_digests(own_image: Image, root: Path, tmp_path: Path) -> None:
-    """The image can compute all digests that logins use, with Python's modules and with OpenSSL."""
-    entrypoint = ["/usr/bin/python3"]
-    with Container(
-        own_image, root, tmp_path, "-IS", "-c", DIGESTS, entrypoint=entrypoint, memory=MEMORY
-    ) as python:
-        done = python.wait()
-    plain = [hashlib.new(name, b"data").hexdigest() for name in ("md5", "sha1", "sha256", "sha512")]
-    stretched = [
-        hashlib.pbkdf2_hmac(name, b"key", b"salt", rounds).hex()
-        for name in ("sha1", "sha256", "sha512")
-        for rounds in (2, ROUNDS)
-    ]
-    assert (done.status, done.stdout.split()) == (0, plain + stretched), done

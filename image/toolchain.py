@@ -1,0 +1,87 @@
+"""Run Debian's Python and OpenSSL from their unpacked packages.
+
+Bytecode depends on the version of Python, and compressed data on that of zlib. With the versions
+that are in the image, the same packages give the same digest on every machine.
+"""
+
+from __future__ import annotations
+
+import platform
+import subprocess
+import tempfile
+from pathlib import Path
+
+from .packages import MACHINES, Archive, Failed
+
+STDLIB = "usr/lib/python3.11"
+STDLIB_PACKAGES = ("libpython3.11-minimal", "libpython3.11-stdlib")
+COMPRESS = """
+import gzip, sys
+sys.stdout.buffer.write(gzip.compress(sys.stdin.buffer.read(), mtime=0))
+"""
+
+
+def native_architecture() -> str:
+    """Return Debian's name for this machine's architecture."""
+    for architecture, machine in MACHINES.items():
+        if machine == platform.machine():
+            return architecture
+    raise Failed(f"cannot build on {platform.machine()}; use `docker build .`")
+
+
+class Toolchain:
+    """The programs in `archive`, which must have this machine's architecture."""
+
+    def __init__(self, archive: Archive) -> None:
+        self._archive = archive
+
+    def compile(self, sources: dict[str, bytes]) -> dict[str, bytes]:
+        """Return the .pyc file of each source. The keys are the sources' paths in the image."""
+        with tempfile.TemporaryDirectory() as folder:
+            for path, source in sources.items():
+                Path(folder, path).parent.mkdir(parents=True, exist_ok=True)
+                Path(folder, path).write_bytes(source)
+            options = ["-q", "-b", "-d", "/", "--invalidation-mode=unchecked-hash"]
+            # Tracebacks in the image show no source, so the bytecode needs no columns.
+            self._python("-X", "no_debug_ranges", "-m", "compileall", *options, folder)
+            return {path: Path(folder, f"{path}c").read_bytes() for path in sources}
+
+    def compress(self, data: bytes) -> bytes:
+        """Return the data in gzip format."""
+        return self._python("-c", COMPRESS, stdin=data)
+
+    def rehash(self, folder: Path) -> None:
+        """Create the links with which OpenSSL finds the certificates in a folder."""
+        self._run(self._archive.need("openssl").folder / "usr/bin/openssl", "rehash", folder)
+
+    def _python(self, *arguments: str, stdin: bytes = b"") -> bytes:
+        minimal, rest = (self._archive.need(name).folder for name in STDLIB_PACKAGES)
+        environment = {
+            "PYTHONHOME": str(minimal / "usr"),
+            "PYTHONPATH": f"{rest / STDLIB}:{rest / STDLIB / 'lib-dynload'}",
+            # Bytecode contains sets of strings. The order of their items depends on this seed.
+            "PYTHONHASHSEED": "0",
+        }
+        python = self._archive.need("python3.11-minimal").folder / "usr/bin/python3.11"
+        return self._run(python, "-BPS", *arguments, stdin=stdin, environment=environment)
+
+    def _run(
+        self, *command: str | Path, stdin: bytes = b"", environment: dict[str, str] | None = None
+    ) -> bytes:
+        archive = self._archive
+        libraries = [
+            str(archive.need(name).folder / folder / archive.triplet)
+            for name in ("libc6", "libexpat1", "libssl3", "zlib1g")
+            for folder in ("lib", "usr/lib")
+        ]
+        linker = next((archive.need("libc6").folder / "lib" / archive.triplet).glob("ld-linux-*"))
+        result = subprocess.run(
+            [linker, "--library-path", ":".join(libraries), *command],
+            input=stdin,
+            env=environment or {},
+            capture_output=True,
+        )
+        if result.returncode != 0:
+            output = (result.stdout + result.stderr).decode(errors="replace")
+            raise Failed(f"{command[0]}: {output.strip()}")
+        return result.stdout
