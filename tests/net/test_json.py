@@ -46,7 +46,7 @@ def test_any_bytes(raw: bytes) -> None:
         assert repr(json.parse(raw)) == repr(expected)
 
 
-@pytest.mark.parametrize("levels", [1, json.DEEPEST, json.DEEPEST + 1, 10_000])
+@pytest.mark.parametrize("levels", [1, json.MAX_DEPTH, json.MAX_DEPTH + 1, 10_000])
 @pytest.mark.parametrize(
     ("start", "end"),
     [("[", "]"), ('{"a":', "}"), (r'["]\"]",{"\\":', "}]")],
@@ -74,12 +74,12 @@ def test_deeply_nested_json(levels: int, start: str, end: str) -> None:
     deadline = time.monotonic() + 10
     while not found and time.monotonic() < deadline:
         time.sleep(0.001)
-    assert found == ["nested too deeply" if count * len(end) > json.DEEPEST else ""]
+    assert found == ["nested too deeply" if count * len(end) > json.MAX_DEPTH else ""]
 
 
 def test_brackets_in_strings_are_not_levels() -> None:
     """A long list of texts with brackets in them is not nested."""
-    value = ['["', "\\", '\\"{'] * json.DEEPEST
+    value = ['["', "\\", '\\"{'] * json.MAX_DEPTH
     assert json.parse(stdlib.dumps(value).encode()) == value
 
 

@@ -56,7 +56,7 @@ class _Document:
         Parse the other documents, too, to find errors in them.
         """
         values = [
-            self._value(next(self._events), json.DEEPEST)
+            self._value(next(self._events), json.MAX_DEPTH)
             for event in self._events
             if _kind(event) == "DocumentStartEvent"
         ]

@@ -1,40 +1,28 @@
-"""Parse JSON (RFC 8259).
+"""Parse JSON (RFC 8259) from outside, with limits that the standard library lacks.
 
-This uses the interpreter's own scanner, since importing `json` takes 10 ms, mostly for `re`.
+The caller limits the size of the text.
 """
 
-from __future__ import annotations
+import codecs
+import json
 
-import _codecs
-import _json
-from collections.abc import Callable
+# The most levels of lists and objects. The decoder calls itself for each level, and some versions
+# of CPython crash if that exhausts the small stack of a thread.
+MAX_DEPTH = 200
+# Enough digits for a number of 128 bits. A longer number becomes a float, which may be infinite,
+# because CPython refuses to convert integers of more than 4300 digits.
+MAX_INTEGER_DIGITS = 40
 
-# The most levels of lists and objects. The scanner calls itself for each level, and CPython 3.13 crashes if
-# that exhausts the stack of a thread, which happens after about 1500 levels.
-DEEPEST = 200
-_TO_ONE_KIND = bytes.maketrans(b"{}", b"[]")
+_BRACES_TO_BRACKETS = bytes.maketrans(b"{}", b"[]")
 _NOT_IN_OUTLINE = bytes(set(range(256)).difference(b'[]{}"'))
 _OPENING = ord("[")
-# Enough digits for a number of 128 bits. A longer number becomes a float, which may be infinite, because
-# CPython refuses to write integers of more than 4300 digits.
-_MOST_DIGITS = 40
 
 
-def _number(digits: str) -> int | float:
-    return int(digits) if len(digits) <= _MOST_DIGITS else float(digits)
+def _integer(digits: str) -> int | float:
+    return int(digits) if len(digits) <= MAX_INTEGER_DIGITS else float(digits)
 
 
-class _Rules:
-    """The settings that the scanner requires."""
-
-    strict = True
-    # This one is new in CPython 3.15.
-    array_hook = None
-    object_hook = None
-    object_pairs_hook = None
-    parse_float = float
-    parse_int: Callable[[str], int | float] = _number
-    parse_constant: Callable[[str], float] = float
+_DECODER = json.JSONDecoder(parse_int=_integer)
 
 
 def parse(raw: bytes) -> object:
@@ -42,7 +30,7 @@ def parse(raw: bytes) -> object:
 
     The texts in the value contain no surrogates, so you can encode them.
     """
-    raw = raw.removeprefix(b"\xef\xbb\xbf").strip(b" \t\r\n")
+    raw = raw.removeprefix(codecs.BOM_UTF8).strip(b" \t\r\n")
     value, length = first(raw)
     if length != len(raw):
         raise ValueError("more than one JSON value")
@@ -57,38 +45,39 @@ def first(raw: bytes | bytearray) -> tuple[object, int]:
     if _is_too_deep(raw):
         raise ValueError("nested too deeply")
     # The text may end in the middle of a character.
-    text, _ = _codecs.utf_8_decode(raw, "strict", False)
-    try:
-        value, end = _json.make_scanner(_Rules)(text, 0)  # type: ignore[arg-type]
-    # The scanner takes its exception from `json.decoder`. Up to CPython 3.12 it raises SystemError if that
-    # module is not loaded; later versions import it.
-    except (StopIteration, RecursionError, SystemError, ImportError) as error:
-        raise ValueError("not JSON") from error
+    text = codecs.getincrementaldecoder("utf-8")().decode(raw)
+    value, end = _DECODER.raw_decode(text)
     length = end if text.isascii() else len(text[:end].encode())
     surrogates = "\\ud" in text or "\\uD" in text
     return _without_surrogates(value) if surrogates else value, length
 
 
 def _is_too_deep(raw: bytes | bytearray) -> bool:
-    """Return True if a JSON text has more than DEEPEST levels of lists and objects."""
-    if raw.count(b"[") + raw.count(b"{") <= DEEPEST:
+    """Return True if a JSON text has more than MAX_DEPTH levels of lists and objects."""
+    if raw.count(b"[") + raw.count(b"{") <= MAX_DEPTH:
         return False
     # Keep only brackets and quotes, then drop the strings. Most strings contain no brackets.
-    outline = raw.replace(rb"\\", b"").replace(rb"\"", b"").translate(_TO_ONE_KIND, _NOT_IN_OUTLINE)
+    outline = (
+        raw.replace(rb"\\", b"")
+        .replace(rb"\"", b"")
+        .translate(_BRACES_TO_BRACKETS, _NOT_IN_OUTLINE)
+    )
     depth = 0
     for bracket in b"".join(outline.replace(b'""', b"").split(b'"')[::2]):
         depth += 1 if bracket == _OPENING else -1
-        if depth > DEEPEST:
+        if depth > MAX_DEPTH:
             return True
     return False
 
 
 def _without_surrogates(value: object) -> object:
-    """Return a JSON value with U+FFFD in place of each lone surrogate, which only an escape can create."""
+    """Return a JSON value with U+FFFD in place of each lone surrogate."""
     if isinstance(value, str):
         return value.encode("utf-16", "surrogatepass").decode("utf-16", "replace")
     if isinstance(value, list):
-        return [_without_surrogates(one) for one in value]
+        return [_without_surrogates(item) for item in value]
     if isinstance(value, dict):
-        return {_without_surrogates(name): _without_surrogates(one) for name, one in value.items()}
+        return {
+            _without_surrogates(name): _without_surrogates(item) for name, item in value.items()
+        }
     return value
