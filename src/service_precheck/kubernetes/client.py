@@ -129,7 +129,7 @@ class Client:
 
     def _body(self, head: Response, query: Query) -> Iterator[bytes]:
         assert self._stream is not None
-        pieces = http1.body(self._stream, head)
+        pieces = head.body()
         if not query.short_texts:
             return pieces
         from .long_texts import shortened
@@ -157,7 +157,7 @@ class Client:
 
     def _read_object(self, head: Response) -> Json:
         assert self._stream is not None
-        raw, is_whole = http1.read_body(self._stream, head, MOST)
+        raw, is_whole = head.read_body(MOST)
         if not is_whole:
             raise blocked(
                 Cause.PROTOCOL, f"{self._peer} sent a reply of more than {MOST >> 20} MiB"
@@ -207,8 +207,7 @@ class Client:
             if fault := http1.check_header("Authorization", self._token):
                 raise blocked(Cause.LOCAL, f"the token cannot be sent: {fault}")
             headers.append(("Authorization", f"Bearer {self._token}"))
-        self._stream.write(http1.request("GET", access.path + path, headers))
-        return http1.read_head(self._stream, "GET")
+        return http1.request(self._stream, "GET", access.path + path, headers)
 
     def _connect(self) -> Stream:
         access = self.access
@@ -229,7 +228,7 @@ class Client:
     def _refused(self, head: Response, path: str) -> NotReady:
         """Return the error for a response whose status is not 200."""
         assert self._stream is not None
-        raw = http1.read_start(self._stream, head, 65_536)
+        raw = head.read_start(65_536)
         try:
             body = json.parse(raw)
         except ValueError:
@@ -260,7 +259,7 @@ class Client:
             return blocked(cause, seen)
         retry_after = None if head is None else head.retry_after()
         if retry_after is None and (seconds := number(status, "details", "retryAfterSeconds")):
-            longest = http1.LONGEST_RETRY if code == 429 else http1.LONGEST_RETRY_OTHERS
+            longest = http1.max_retry_seconds(code)
             retry_after = min(float(seconds), longest)
         if retry_after is None and cause == Cause.OVERLOADED:
             retry_after = 1.0

@@ -1,76 +1,67 @@
-"""HTTP/1.1, the client's side: RFC 9112 for the framing, RFC 9110 for the meaning.
+"""The client's side of HTTP/1.1 (RFC 9110, RFC 9112). h11 reads and writes the messages.
 
-- The head of a response has at most 64 KiB, interim responses included. The body arrives in pieces, and
-  its reader decides when to stop. Nothing is ever decompressed.
-- The headers that decide where a body ends are parsed strictly, the others leniently.
-- Data that is not HTTP has the cause `protocol`; a response that ends too early has `closed-early`.
+The head of a response has at most 64 KiB, interim responses included. The body arrives in pieces,
+and its reader decides when to stop. Nothing is ever decompressed. Data that is not valid HTTP has
+the cause `protocol`. A response that ends too early has the cause `closed-early`.
 """
 
 from __future__ import annotations
 
-import time
+import re
+import string
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from email.utils import parsedate_to_datetime
+from http import HTTPStatus
+from urllib.parse import quote
+
+import h11
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
-from service_precheck.core.frozen import Frozen
 from service_precheck.core.secrets import printable
-from service_precheck.core.text import epoch, seconds
+from service_precheck.core.text import seconds
 
+from . import unexpected
 from .addresses import host_port, plain_host
 from .stream import Stream
 
 PORTS = {"http": 80, "https": 443}
-MOST_HEAD = 65_536
-# In MOST_HEAD, each header counts this many bytes more than it has, because thousands of tiny headers would take
-# up much memory. HTTP/2 counts them in the same way (RFC 9113 section 6.5.2).
-_HEADER_OVERHEAD = 32
-# The longest pause in seconds that a server can require with the header Retry-After. For a server that limits
-# the rate of requests (429), a shorter pause would only prolong the problem. Other errors may end at any time, and
-# a page behind them is often back long before the time in the header.
-LONGEST_RETRY, LONGEST_RETRY_OTHERS = 300.0, 3.0
-# The longest line before a chunk. It contains the chunk's length, and extensions that hardly any server uses.
-_MOST_CHUNK_LINE = 256
-# An error message shows at most this many characters of invalid data, and of the reason in a status line.
-_SHOWN, _LONGEST_REASON = 60, 200
+MAX_HEAD_BYTES = 65_536
+# A tiny header takes up a hundred times as much memory as it has bytes.
+MAX_HEADERS = 2000
+MAX_SHOWN_CHARACTERS = 200
 
-TOKEN = frozenset("!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz")
+# h11 takes quadratic time to reject a header with a long run of white space, and no deadline can
+# interrupt it. So it gets the data in small pieces, and we look for such runs between them.
+_READ_BYTES = 2048
+_LONG_WHITE_SPACE = re.compile(rb"(?<!\s)\s{512}")
 
-# The reasons in RFC 9110 section 15, for servers that do not send a reason themselves.
-_REASONS = {
-    301: "Moved Permanently",
-    302: "Found",
-    401: "Unauthorized",
-    403: "Forbidden",
-    404: "Not Found",
-    429: "Too Many Requests",
-    500: "Internal Server Error",
-    502: "Bad Gateway",
-    503: "Service Unavailable",
-    504: "Gateway Timeout",
-}
+_RESPONSE_START = b"HTTP/1."
+_HEADER_NAME = re.compile(r"[-!#$%&'*+.^_`|~0-9A-Za-z]+")
+_CONTROL_CHARACTER = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
+_REASONS = {status.value: status.phrase for status in HTTPStatus}
 
 
-class Location(Frozen):
-    """The URL that a request goes to, in its parts. `path` begins with `/` and includes the query."""
+@dataclass(frozen=True)
+class Location:
+    """The URL of a request, in its parts. `path` begins with `/` and includes the query."""
 
-    __slots__ = ("host", "path", "port", "scheme")
     scheme: str
     host: str
     port: int
-    path: str
-
-    def __init__(self, scheme: str, host: str, port: int, path: str) -> None:
-        self._set(scheme=scheme, host=host, port=port, path=path)
+    path: str = field(repr=False)
 
     @property
     def origin(self) -> tuple[str, str, int]:
-        """The scheme, host and port. Credentials are valid only for this origin (RFC 9110 section 4.3.1)."""
+        """The scheme, host and port, to which credentials belong (RFC 9110 section 4.3.1)."""
         return self.scheme, self.host.lower(), self.port
 
     @property
     def authority(self) -> str:
-        """The value of the Host header: the host, and the port unless it is the scheme's default."""
+        """The value of the Host header: the host, and the port unless it is the default."""
         bare = plain_host(self.host)
         host = f"[{bare}]" if ":" in bare else bare
         return host if PORTS.get(self.scheme) == self.port else f"{host}:{self.port}"
@@ -91,58 +82,68 @@ class Location(Frozen):
         return printable(f"{self.scheme}://{self.authority}{self.shown_path}")
 
 
-class Response(Frozen):
-    """The head of a response. `headers` are in the order received, with their names in lower case.
+class Response:
+    """The response to a request. Its body can be read once, while the stream is open.
 
-    `length` is the length of the body. It is None if the body is chunked, and -1 if the body lasts until the
-    connection ends. `reusable` is True if the connection can carry another request after the body.
+    `headers` are in the order received, decoded as Latin-1, with their names in lower case.
     """
 
-    __slots__ = ("headers", "length", "reason", "reusable", "status")
-    status: int
-    reason: str
-    headers: tuple[tuple[str, str], ...]
-    length: int | None
-    reusable: bool
+    def __init__(self, head: h11.Response | h11.InformationalResponse, exchange: _Exchange) -> None:
+        self._exchange = exchange
+        self.status = head.status_code
+        self.reason = head.reason.decode("latin-1").strip()
+        self.headers = [(name.decode(), value.decode("latin-1")) for name, value in head.headers]
 
-    def __init__(
-        self,
-        status: int,
-        reason: str,
-        headers: tuple[tuple[str, str], ...],
-        length: int | None,
-        *,
-        reusable: bool = False,
-    ) -> None:
-        self._set(status=status, reason=reason, headers=headers, length=length, reusable=reusable)
+    def __str__(self) -> str:
+        """The status and its reason, such as `404 Not Found`."""
+        reason = printable(self.reason, MAX_SHOWN_CHARACTERS) or _REASONS.get(self.status, "")
+        return f"{self.status} {reason}".rstrip()
 
     def header(self, name: str) -> str:
         """Return the first value of a header, or "" if there is none. `name` is in lower case."""
         return next((value for key, value in self.headers if key == name), "")
 
-    def __str__(self) -> str:
-        """The status and its reason, such as `404 Not Found`."""
-        reason = printable(self.reason, _LONGEST_REASON) or _REASONS.get(self.status, "")
-        return f"{self.status} {reason}".rstrip()
+    def body(self) -> Iterator[bytes]:
+        """Yield the body in pieces, as they arrive. Raises NotReady."""
+        while isinstance(event := self._exchange.next_event("the whole body"), h11.Data):
+            yield bytes(event.data)
+
+    def read_body(self, max_bytes: int) -> tuple[bytes, bool]:
+        """Return the body and True, or its start and False if it is too long. Raises NotReady."""
+        body = bytearray()
+        for piece in self.body():
+            body += piece
+            if len(body) > max_bytes:
+                return bytes(body), False
+        return bytes(body), True
+
+    def read_start(self, max_bytes: int) -> bytes:
+        """Return the start of the body, as far as it arrives without an error."""
+        start = bytearray()
+        with suppress(NotReady):
+            for piece in self.body():
+                start += piece
+                if len(start) > max_bytes:
+                    break
+        return bytes(start[:max_bytes])
+
+    @property
+    def reusable(self) -> bool:
+        """True if the whole body was read, and the stream can carry another request."""
+        return self._exchange.reusable
 
     def retry_after(self) -> float | None:
-        """Return how many seconds to wait before a retry (RFC 9110 section 10.2.3), or None if not given.
-
-        The result is at most LONGEST_RETRY for the status 429, and LONGEST_RETRY_OTHERS for all others.
-        """
+        """Return the seconds to wait before a retry (RFC 9110 section 10.2.3), or None."""
         text = self.header("retry-after")
-        longest = LONGEST_RETRY if self.status == 429 else LONGEST_RETRY_OTHERS
-        if text.isascii() and text.isdecimal():
-            return min(float(text[:9]), longest)
-        try:
-            # "Mon, 23 Nov 2026 04:15:00 GMT" is the only form that servers may still send.
-            _, day, month, year, clock, zone = text.split()
-            if zone != "GMT":
+        if text.isdecimal():
+            wait = float(text)
+        else:
+            try:
+                wait = (parsedate_to_datetime(text) - datetime.now(UTC)).total_seconds()
+            # A date without a known time zone raises TypeError.
+            except (ValueError, TypeError, OverflowError, IndexError):
                 return None
-            wait = epoch(year, month, day, clock) - time.time()
-            return min(max(0.0, wait), longest)
-        except ValueError:
-            return None
+        return min(max(0.0, wait), max_retry_seconds(self.status))
 
     def blocked(self, cause: Cause, seen: str, hint: str = "") -> NotReady:
         """Return the exception for this response, with the pause that the server requires.
@@ -151,200 +152,153 @@ class Response(Frozen):
         """
         wait = self.retry_after()
         if self.status == 429 and wait:
-            if wait < LONGEST_RETRY:
-                seen += f"; its Retry-After header requires a pause of {seconds(wait)}"
+            pause = seconds(wait)
+            if wait < max_retry_seconds(self.status):
+                seen += f"; its Retry-After header requires a pause of {pause}"
             else:
-                seen += (
-                    f"; the gate follows its Retry-After header up to the limit of {seconds(wait)}"
-                )
+                seen += f"; the gate follows its Retry-After header up to the limit of {pause}"
         return blocked(cause, seen, hint, wait)
 
 
-def request(method: str, target: str, headers: Iterable[tuple[str, str]]) -> bytes:
-    """Return the bytes of a request without a body. Validate the headers with `check_header` first."""
-    lines = [f"{method} {target} HTTP/1.1", *(f"{name}: {value}" for name, value in headers)]
-    if method in ("POST", "PUT", "PATCH"):
-        lines.append("Content-Length: 0")
-    return "\r\n".join((*lines, "", "")).encode()
+def request(
+    stream: Stream,
+    method: str,
+    target: str,
+    headers: Iterable[tuple[str, str]],
+    tls_hint: str = "use https://",
+) -> Response:
+    """Send a request without a body, and return the final response. Raises NotReady.
+
+    `tls_hint` is the advice to show if the server replies in TLS.
+    """
+    exchange = _Exchange(stream)
+    exchange.send(method, target, headers)
+    exchange.check_protocol(tls_hint)
+    return Response(exchange.read_head(), exchange)
 
 
 def check_header(name: str, value: str) -> str:
-    """Return what is wrong with a header, or "" if it can be sent. The text never contains the value."""
-    if not name or not TOKEN.issuperset(name):
+    """Return what is wrong with a header, without its value, or "" if it can be sent."""
+    if not _HEADER_NAME.fullmatch(name):
         return f"{name!r} is not a valid header name"
-    if any((c < " " and c != "\t") or c == "\x7f" for c in value):
+    if _CONTROL_CHARACTER.search(value):
         return f"the value of {name} contains a line break or another control character"
     return ""
 
 
-def read_head(stream: Stream, method: str) -> Response:
-    """Return the head of the final response to a request, without interim ones (1xx). Raises NotReady."""
-    left = MOST_HEAD
-    while True:
-        version, status, reason, left = _status_line(stream, left)
-        headers, left = _headers(stream, left)
-        if status >= 200 or status == 101:
-            length = _length(stream.peer, method, status, headers)
-            # RFC 9112 section 9.3
-            closes = any(key == "connection" and "close" in value.lower() for key, value in headers)
-            reusable = version != "1.0" and length != -1 and not closes
-            return Response(status, reason, headers, length, reusable=reusable)
-
-
-def cause_of(status: int, *, logged_in: bool) -> str:
-    """Return the cause for an HTTP error status, or "" if its meaning depends on the service."""
+def cause_of(status: int, *, logged_in: bool) -> Cause | None:
+    """Return the cause for an error status, or None if its meaning depends on the service."""
     if status == 401:
         return Cause.AUTH_REFUSED if logged_in else Cause.AUTH_REQUIRED
-    return {403: "forbidden", 429: "overloaded", 503: Cause.NOT_READY}.get(status, "")
+    return {403: Cause.FORBIDDEN, 429: Cause.OVERLOADED, 503: Cause.NOT_READY}.get(status)
 
 
-def read_body(stream: Stream, response: Response, most: int) -> tuple[bytes, bool]:
-    """Return the body and True. If it is longer than `most` bytes, return only its first part, and False."""
-    read = bytearray()
-    for piece in body(stream, response):
-        read += piece
-        if len(read) > most:
-            return bytes(read), False
-    return bytes(read), True
+def max_retry_seconds(status: int) -> float:
+    """Return the longest pause that a server can require with this status.
+
+    If a server limits the rate of requests (429), a short pause only prolongs the problem. Other
+    errors often end long before the time that the server gives.
+    """
+    return 300.0 if status == 429 else 3.0
 
 
-def read_start(stream: Stream, response: Response, most: int) -> bytes:
-    """Return the first `most` bytes of the body, or fewer if the body or the connection ends earlier."""
-    start = b""
-    try:
-        for piece in body(stream, response):
-            start += piece
-            if len(start) > most:
-                break
-    except NotReady:
-        pass
-    return start[:most]
+def first_line(page: bytes) -> str:
+    """Return the first line of a page for a message, or "" for HTML and binary data."""
+    text = page.decode("utf-8", "replace").strip()
+    if not text or text.startswith("<") or "\ufffd" in text:
+        return ""
+    return printable(text.splitlines()[0], MAX_SHOWN_CHARACTERS)
 
 
-def body(stream: Stream, response: Response) -> Iterator[bytes]:
-    """Yield the body in pieces, as they arrive. Raises NotReady if it ends too early."""
-    if response.length is None:
-        yield from _chunks(stream)
-    elif response.length < 0:
-        while piece := stream.read_some():
-            yield piece
-    else:
-        yield from _counted(stream, response.length, "the whole body")
+class _Exchange:
+    """Moves one request and its response between h11 and a stream. All methods raise NotReady.
 
+    h11's exceptions quote headers, which may contain secrets. So they are never chained.
+    """
 
-def _counted(stream: Stream, length: int, what: str) -> Iterator[bytes]:
-    while length:
-        piece = stream.read_some(min(length, 16_384))
-        if not piece:
-            raise blocked(
-                Cause.CLOSED_EARLY, f"{stream.peer} closed the connection before it sent {what}"
+    def __init__(self, stream: Stream) -> None:
+        self._stream = stream
+        self._h11 = h11.Connection(h11.CLIENT, max_incomplete_event_size=2 * MAX_HEAD_BYTES)
+        # The bytes that have arrived since the start of the response, or the last piece of its body.
+        self._head_bytes = 0
+
+    @property
+    def reusable(self) -> bool:
+        """True if the response has ended, nothing follows it, and the connection stays open."""
+        return self._h11.their_state is h11.DONE and self._h11.trailing_data == (b"", False)
+
+    def send(self, method: str, target: str, headers: Iterable[tuple[str, str]]) -> None:
+        """Send the request."""
+        if method in ("POST", "PUT", "PATCH"):
+            headers = (*headers, ("Content-Length", "0"))
+        try:
+            head = h11.Request(
+                method=method,
+                target=quote(target, safe=string.punctuation, errors="surrogateescape"),
+                headers=[
+                    (name, value.encode("utf-8", "surrogateescape").strip())
+                    for name, value in headers
+                ],
             )
-        length -= len(piece)
-        yield piece
+            data = self._h11.send(head) + self._h11.send(h11.EndOfMessage())
+        except (h11.LocalProtocolError, ValueError):
+            hint = "send only one Host header, and neither Content-Length nor Transfer-Encoding"
+            raise blocked(Cause.LOCAL, "the headers of the request are invalid", hint) from None
+        self._stream.write(data)
 
+    def check_protocol(self, tls_hint: str) -> None:
+        """Recognize another protocol by its first bytes. h11 would wait for an empty line."""
+        stream, start = self._stream, b""
+        while start != _RESPONSE_START:
+            more = stream.read_some(len(_RESPONSE_START) - len(start))
+            if not more:
+                seen = f"{stream.peer} closed the connection without a reply"
+                raise blocked(Cause.CLOSED_EARLY, seen)
+            start += more
+            if not _RESPONSE_START.startswith(start):
+                raise unexpected.explain(stream, start, "HTTP/1.1", tls_hint)
+        self._h11.receive_data(start)
 
-def _chunks(stream: Stream) -> Iterator[bytes]:
-    """Yield a chunked body (RFC 9112 section 7.1). Its extensions and trailers are dropped."""
-    while True:
-        line = stream.read_until(b"\n", _MOST_CHUNK_LINE, "a chunk's length")
-        digits = line.partition(b";")[0].strip()
-        if not digits or len(digits) > 15 or digits.strip(b"0123456789abcdefABCDEF"):
-            raise blocked(
-                Cause.PROTOCOL, f"{stream.peer} sent {_quoted(digits)} as a chunk's length"
-            )
-        length = int(digits, 16)
-        if not length:
-            _headers(stream, MOST_HEAD)
-            return
-        yield from _counted(stream, length, "the whole chunk")
-        if stream.read_until(b"\n", 2, "a chunk").strip():
-            raise blocked(
-                Cause.PROTOCOL, f"{stream.peer} sent a chunk that is longer than its length"
-            )
+    def read_head(self) -> h11.Response | h11.InformationalResponse:
+        """Skip interim responses (1xx), and return the head of the final one."""
+        while True:
+            head = self.next_event("the headers")
+            assert isinstance(head, h11.Response | h11.InformationalResponse)
+            if head.status_code >= 200 or head.status_code == 101:
+                self._head_bytes = 0
+                return head
 
+    def next_event(self, awaited: str) -> object:
+        """Return h11's next event. `awaited` names the missing data if the connection ends."""
+        try:
+            while (event := self._h11.next_event()) is h11.NEED_DATA:
+                self._receive()
+        # A Content-Length with thousands of digits raises ValueError.
+        except (h11.RemoteProtocolError, ValueError) as error:
+            _, is_closed = self._h11.trailing_data
+            if is_closed:
+                seen = f"{self._stream.peer} closed the connection before it sent {awaited}"
+                raise blocked(Cause.CLOSED_EARLY, seen) from None
+            reason = re.sub(r"bytearray\(b(.*)\)", r"\1", str(error), count=1)
+            raise self._invalid(
+                f"invalid HTTP: {printable(reason, MAX_SHOWN_CHARACTERS)}"
+            ) from None
+        if isinstance(event, h11.Data):
+            self._head_bytes = 0
+        return event
 
-def _status_line(stream: Stream, left: int) -> tuple[str, int, str, int]:
-    start = stream.read_some(5)
-    while 0 < len(start) < 5 and b"HTTP/".startswith(start):
-        more = stream.read_some(5 - len(start))
-        if not more:
-            break
-        start += more
-    if not start:
-        raise blocked(Cause.CLOSED_EARLY, f"{stream.peer} closed the connection without a reply")
-    if start != b"HTTP/":
-        raise _not_http(stream, start)
-    line = _line(stream, left, "the status line")
-    version, _, rest = line.partition(" ")
-    code, _, reason = rest.partition(" ")
-    if not version.startswith("1.") or len(code) != 3 or not (code.isascii() and code.isdecimal()):
-        raise _not_http(stream, start + line.encode("latin-1"))
-    if code < "100":
-        raise _not_http(stream, start + line.encode("latin-1"))
-    return version, int(code), reason.strip(), left - len(line) - 7
+    def _receive(self) -> None:
+        """Pass more data to h11, unless the headers or trailers so far exceed a limit."""
+        unparsed, _ = self._h11.trailing_data
+        if self._head_bytes >= MAX_HEAD_BYTES:
+            raise self._invalid(f"more than {MAX_HEAD_BYTES >> 10} KiB of headers")
+        if unparsed.count(b"\n") > MAX_HEADERS:
+            raise self._invalid(f"more than {MAX_HEADERS} headers")
+        if _LONG_WHITE_SPACE.search(unparsed[-2 * _READ_BYTES :]):
+            raise self._invalid("a header with too much white space")
+        data = self._stream.read_some(_READ_BYTES)
+        self._head_bytes += len(data)
+        self._h11.receive_data(data)
 
-
-def _not_http(stream: Stream, start: bytes) -> NotReady:
-    from . import unexpected
-
-    return unexpected.explain(stream, start, "HTTP/1.1", "use https://")
-
-
-def _quoted(raw: bytes) -> str:
-    return f"'{printable(raw.decode('utf-8', 'replace'), _SHOWN)}'"
-
-
-def _line(stream: Stream, left: int, what: str) -> str:
-    """Return the next line without its end, which may be a bare LF (RFC 9112 section 2.2)."""
-    if left <= 0:
-        raise blocked(
-            Cause.PROTOCOL, f"{stream.peer} sent more than {MOST_HEAD >> 10} KiB of headers"
-        )
-    try:
-        raw = stream.read_until(b"\n", left, what)
-    except NotReady as error:
-        if error.verdict.cause != Cause.PROTOCOL:
-            raise
-        size = f"{MOST_HEAD >> 10} KiB"
-        raise blocked(Cause.PROTOCOL, f"{stream.peer} sent more than {size} of headers") from error
-    return raw[:-1].removesuffix(b"\r").decode("latin-1")
-
-
-def _headers(stream: Stream, left: int) -> tuple[tuple[tuple[str, str], ...], int]:
-    """Return the headers up to the empty line, and how many more bytes the head may have."""
-    headers: list[tuple[str, str]] = []
-    while line := _line(stream, left, "the headers"):
-        left -= len(line) + _HEADER_OVERHEAD
-        if line[0] in " \t" and headers:
-            # This line continues the previous header (obsolete folding, RFC 9112 section 5.2).
-            name, value = headers[-1]
-            headers[-1] = name, " ".join((value, line.strip(" \t"))).strip()
-            continue
-        name, colon, value = line.partition(":")
-        if not colon or not name or not TOKEN.issuperset(name):
-            raise blocked(
-                Cause.PROTOCOL, f"{stream.peer} sent {_quoted(line.encode())} instead of a header"
-            )
-        headers.append((name.lower(), value.strip(" \t")))
-    return tuple(headers), left - 2
-
-
-def _length(
-    peer: str, method: str, status: int, headers: tuple[tuple[str, str], ...]
-) -> int | None:
-    """Return the length of the body (RFC 9112 section 6.3) as `Response.length` defines it."""
-    if method == "HEAD" or status in (101, 204, 304) or (method == "CONNECT" and status < 300):
-        return 0
-    codings = ",".join(value for name, value in headers if name == "transfer-encoding").lower()
-    if codings:
-        return None if codings.rpartition(",")[2].strip() == "chunked" else -1
-    fields = [value for name, value in headers if name == "content-length"]
-    if not fields:
-        return -1
-    lengths = ",".join(fields)
-    values = {value.strip() for value in lengths.split(",")}
-    value = values.pop()
-    if values or not (value.isascii() and value.isdecimal()) or len(value) > 18:
-        shown = _quoted(lengths.encode()) if lengths else "an empty value"
-        raise blocked(Cause.PROTOCOL, f"{peer} sent {shown} as its Content-Length")
-    return int(value)
+    def _invalid(self, what: str) -> NotReady:
+        return blocked(Cause.PROTOCOL, f"{self._stream.peer} sent {what}")

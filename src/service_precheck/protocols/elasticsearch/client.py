@@ -25,7 +25,7 @@ _MOST_COUNTED = 1 << 31
 # These characters need no percent-encoding in a path. They include `*`, which makes the name of an index a
 # pattern.
 _PLAIN = frozenset(b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~*")
-_ADD_TLS = "add #tls: Elasticsearch 8 and OpenSearch's Security plugin use TLS by default"
+_TLS_HINT = "add #tls: Elasticsearch 8 and OpenSearch's Security plugin use TLS by default"
 Json = dict[str, object]
 
 
@@ -99,14 +99,13 @@ class Client:
         with connect(target, self._attempt, alpn="http/1.1") as connection:
             self.peer = connection.peer
             try:
-                connection.write(http1.request(method, place.path.rstrip("/") + path, headers))
-                response = http1.read_head(connection, method)
-                return response, *http1.read_body(connection, response, most)
+                url = place.path.rstrip("/") + path
+                response = http1.request(connection, method, url, headers, _TLS_HINT)
+                return response, *response.read_body(most)
             except NotReady as error:
-                verdict = error.verdict
-                if tls or not (verdict.cause == Cause.CLOSED_EARLY or "TLS" in verdict.seen):
+                if tls or error.verdict.cause != Cause.CLOSED_EARLY:
                     raise
-                raise NotReady(verdict.replace(hint=_ADD_TLS)) from error
+                raise NotReady(error.verdict.replace(hint=_TLS_HINT)) from error
 
 
 def quoted(name: str) -> str:

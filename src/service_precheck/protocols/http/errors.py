@@ -58,7 +58,7 @@ def explain(
 def _start(stream: Stream, response: Response) -> bytes:
     """Return the beginning of the page, as far as it arrives within PATIENCE."""
     stream.deadline = min(stream.deadline, clock.monotonic() + PATIENCE)
-    return http1.read_start(stream, response, MOST)
+    return response.read_start(MOST)
 
 
 def _first_line(start: bytes) -> str:

@@ -9,16 +9,14 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
-from service_precheck.net import http1
 from service_precheck.net.http1 import Response
-from service_precheck.net.stream import Stream
 
 from .options import Spec
 
 MOST = 65_536
 
 
-def check(stream: Stream, response: Response, request: str, spec: Spec) -> str:
+def check(response: Response, request: str, spec: Spec) -> str:
     """Check that the page has the expected content, and return a description of it. Raises NotReady.
 
     If the target expects no values in JSON, stop reading as soon as all expected texts are found. A page
@@ -28,7 +26,7 @@ def check(stream: Stream, response: Response, request: str, spec: Spec) -> str:
     missing = {text: text.encode() for text in spec.contains}
     page = bytearray()
     complete = True
-    for piece in http1.body(stream, response):
+    for piece in response.body():
         before = len(page)
         page += piece
         for text, raw in tuple(missing.items()):

@@ -52,8 +52,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         with _connect(spec, attempt, location, trusted) as connection:
             if location.scheme == "https":
                 _start_tls(target, spec, connection, location, trusted)
-            connection.write(_request(spec, method, location, headers if trusted else []))
-            response = http1.read_head(connection, method)
+            response = _request(spec, connection, method, location, headers if trusted else [])
             redirect = _redirect(spec, response, location, request)
             if redirect is None:
                 logged_in = trusted and any(is_secret(name) for name, _ in headers)
@@ -98,8 +97,7 @@ def _start_tls(
     """Start TLS with the server, through a tunnel if there is a proxy. Raises NotReady."""
     if spec.proxy:
         headers = [("Host", location.tunnel), *_proxy_login(spec)]
-        connection.write(http1.request("CONNECT", location.tunnel, headers))
-        response = http1.read_head(connection, "CONNECT")
+        response = http1.request(connection, "CONNECT", location.tunnel, headers)
         if response.status == 407:
             raise _proxy_refusal(spec, response)
         tunnel = printable(location.tunnel)
@@ -134,7 +132,9 @@ def _tls_settings(target: Target, trusted: bool) -> Settings:
     )
 
 
-def _request(spec: Spec, method: str, location: Location, extra: list[tuple[str, str]]) -> bytes:
+def _request(
+    spec: Spec, connection: Stream, method: str, location: Location, extra: list[tuple[str, str]]
+) -> Response:
     headers = [
         ("Host", location.authority),
         ("User-Agent", "service-precheck"),
@@ -148,7 +148,7 @@ def _request(spec: Spec, method: str, location: Location, extra: list[tuple[str,
     if spec.proxy and location.scheme == "http":
         path = f"http://{location.authority}{location.path}"
         headers += _proxy_login(spec)
-    return http1.request(method, path, [*headers, *extra])
+    return http1.request(connection, method, path, [*headers, *extra])
 
 
 def _proxy_login(spec: Spec) -> list[tuple[str, str]]:
@@ -215,10 +215,10 @@ def _judge(
     if spec.contains or spec.json:
         from . import page
 
-        found = page.check(connection, response, request, spec)
+        found = page.check(response, request, spec)
         return ready(f"{request} returned {response.status}, {found}")
     connection.deadline = min(connection.deadline, clock.monotonic() + LINGER)
-    http1.read_start(connection, response, MOST_READ)
+    response.read_start(MOST_READ)
     return ready(f"{request} returned {response.status}")
 
 

@@ -19,6 +19,7 @@ from .login import Keys, sign
 
 # The most bytes that the client reads of a reply. A list of all buckets may be longer.
 MOST = 65_536
+_TLS_HINT = "if the server requires TLS, use s3s://"
 # The characters that need no percent-encoding in a path or a query. Signatures need exactly this set.
 _PLAIN = frozenset(b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~")
 
@@ -82,15 +83,12 @@ class Client:
         with connect(target, self._attempt, alpn="http/1.1") as connection:
             self.peer = connection.peer
             try:
-                connection.write(http1.request(method, place.path, headers))
-                response = http1.read_head(connection, method)
-                return response, http1.read_body(connection, response, MOST)[0]
+                response = http1.request(connection, method, place.path, headers, _TLS_HINT)
+                return response, response.read_body(MOST)[0]
             except NotReady as error:
-                verdict = error.verdict
-                if tls or not (verdict.cause == Cause.CLOSED_EARLY or "TLS" in verdict.seen):
+                if tls or error.verdict.cause != Cause.CLOSED_EARLY:
                     raise
-                hint = "if the server requires TLS, use s3s://"
-                raise NotReady(verdict.replace(hint=hint)) from error
+                raise NotReady(error.verdict.replace(hint=_TLS_HINT)) from error
 
 
 def is_s3(response: Response) -> bool:
