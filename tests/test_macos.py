@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import _socket
 import _ssl
 import base64
 import errno
@@ -171,7 +170,7 @@ def test_names_that_only_macos_knows(
             raise OSError("unknown")
         return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", ("127.0.0.1", 0))]
 
-    monkeypatch.setattr(_socket, "getaddrinfo", look_up)
+    monkeypatch.setattr(socket, "getaddrinfo", look_up)
     monkeypatch.setattr(sys, "platform", "darwin")
     shared = Shared(Resolver(Set(servers=(names.address,))))
     server = enter(Server(hang))

@@ -8,18 +8,20 @@ in the input raise `OperatorError` before the first probe.
 from __future__ import annotations
 
 import atexit
+import math
 import os
-import sys
 from collections.abc import Callable
-from types import FrameType
+from concurrent.futures import Future
+from contextlib import closing
 
 from service_precheck.core.errors import Masked, Mistake, OperatorError, PrecheckError
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.gate import Gate
-from service_precheck.engine.state import ExitStatus, Outcome, State
+from service_precheck.engine.reports import Progress
+from service_precheck.engine.state import ExitStatus, Outcome, Settings, State
 from service_precheck.engine.workers import Workers
 from service_precheck.report.words import reasons, sentence
-from service_precheck.system import clock, signals, threads
+from service_precheck.system import cleanup, threads
 from service_precheck.targets.grammar import Group, parse_all
 
 __all__ = [
@@ -38,7 +40,7 @@ __all__ = [
 ]
 
 # When the program exits, wait at most this many seconds for threads that are about to end.
-FAREWELL = 0.2
+EXIT_TIMEOUT_SECONDS = 0.2
 
 
 class DependencyError(PrecheckError):
@@ -89,11 +91,8 @@ def wait_for(
     keep_waiting: bool = False,
 ) -> Outcome:
     """Do what `wait` does. `root` contains the targets, already parsed."""
-    workers = Workers()
-    try:
+    with closing(Workers()) as workers:
         return _ready(_gate(root, workers, timeout, interval, keep_waiting).run())
-    finally:
-        workers.close()
 
 
 def check(*targets: str) -> Outcome:
@@ -111,11 +110,8 @@ def look(root: Group, on_defect: Callable[[BaseException], None] | None = None) 
 
     `on_defect` receives each unexpected exception of a probe.
     """
-    workers = Workers()
-    try:
+    with closing(Workers()) as workers:
         return _gate(root, workers, once=True, on_defect=on_defect).run()
-    finally:
-        workers.close()
 
 
 async def wait_async(
@@ -125,37 +121,24 @@ async def wait_async(
     keep_waiting: bool = False,
 ) -> Outcome:
     """Do what `wait` does without blocking the event loop. You can cancel it at any time."""
-    import asyncio
+    import asyncio  # noqa: PLC0415 it is large, and only this function needs it
 
     workers = Workers()
     gate = _gate(parsed(targets), workers, timeout, interval, keep_waiting)
-    loop = asyncio.get_running_loop()
-    ended: asyncio.Future[Outcome] = loop.create_future()
+    outcome: Future[Outcome] = Future()
 
-    def settle(outcome: Outcome | None, failure: BaseException | None) -> None:
-        if ended.done():
-            return
-        if failure is not None:
-            ended.set_exception(failure)
-        elif outcome is not None:
-            ended.set_result(outcome)
-
-    def in_thread() -> None:
-        outcome, failure = None, None
+    def run() -> None:
         try:
-            outcome = gate.run()
+            with closing(workers):
+                outcome.set_result(gate.run())
         except BaseException as error:
-            failure = error
-        workers.close()
-        try:
-            loop.call_soon_threadsafe(settle, outcome, failure)
-        except RuntimeError:
-            # The event loop is closed, so nothing waits for the outcome.
-            return
+            outcome.set_exception(error)
 
-    threads.spawn(in_thread, "gate")
+    # A wait can take hours, so it must not occupy a thread of the loop's executor.
+    outcome.set_running_or_notify_cancel()
+    threads.spawn(run, "gate")
     try:
-        return _ready(await ended)
+        return _ready(await asyncio.wrap_future(outcome))
     finally:
         gate.cancel()
 
@@ -181,9 +164,6 @@ def _gate(
     on_defect: Callable[[BaseException], None] | None = None,
 ) -> Gate:
     """Return a gate that prints nothing. Raises OperatorError for a wrong argument."""
-    # The monitor also loads this module, and most monitors need no gate.
-    from service_precheck.engine.gate import Gate, Settings
-
     given = {"timeout": timeout, "interval": interval}
     require_positive(**{name: value for name, value in given.items() if value is not None})
     settings = Settings(timeout, interval, keep_waiting, once=once)
@@ -221,66 +201,33 @@ def parsed(targets: tuple[object, ...]) -> Group:
         if not isinstance(target, str):
             # Do not show the value. It may be a URL with a password.
             is_list = type(target) in (list, tuple)
-            right = "to pass a list, write *targets" if is_list else "convert it to a str"
+            advice = "to pass a list, write *targets" if is_list else "convert it to a str"
             if hasattr(target, "render_as_string"):
                 # `str` would mask the password in a URL of SQLAlchemy.
-                right = "write url.render_as_string(hide_password=False)"
-            raise TypeError(f"a target must be a str, not {type(target).__name__}; {right}")
+                advice = "write url.render_as_string(hide_password=False)"
+            raise TypeError(f"a target must be a str, not {type(target).__name__}; {advice}")
         texts.append((target, f"target {place}"))
     return parse_all(texts, os.environ)
 
 
+@atexit.register
 def _end_threads() -> None:
     """Kill commands that still run, and wait a moment for the threads of a call that has just ended.
 
     A thread that used OpenSSL frees OpenSSL's memory when it ends. The process frees the same memory when it
     exits. If both happen at the same time, the process crashes ("double free").
     """
-    signals.kill_children()
-    until = clock.monotonic() + FAREWELL
-    while _threads_left() and clock.monotonic() < until:
-        clock.sleep(0.001)
-
-
-def _threads_left() -> bool:
-    if sys.platform == "darwin":
-        if any(map(_is_ours, sys._current_frames().values())):  # noqa: SLF001 documented, in spite of its name
-            return True
-        # A thread ends a moment after its last frame.
-        clock.sleep(0.001)
-        return False
-    for task in os.listdir("/proc/self/task"):
-        try:
-            with open(f"/proc/self/task/{task}/comm", "rb", 0) as comm:
-                if comm.read().startswith(threads.THREAD_PREFIX):
-                    return True
-        except OSError:
-            continue
-    return False
-
-
-def _is_ours(frame: FrameType) -> bool:
-    """Return True for a frame of a thread that `net.spawn` has started."""
-    while frame.f_back is not None:
-        frame = frame.f_back
-    return frame.f_code is threads.run_thread.__code__
-
-
-atexit.register(_end_threads)
-# Commands and temporary files belong to the process that created them. A fork of that process must not remove them.
-os.register_at_fork(after_in_child=signals.children.clear)
-os.register_at_fork(after_in_child=signals.supervisors.clear)
-os.register_at_fork(after_in_child=signals.files.clear)
+    cleanup.before_exit()
+    threads.join_all(EXIT_TIMEOUT_SECONDS)
 
 
 class _Silent:
     """A report that shows nothing."""
 
-    __slots__ = ()
-    wake = float("inf")
+    wake = math.inf
     verbose = False
 
-    def begin(self, gate: Gate) -> None: ...
+    def begin(self, gate: Progress) -> None: ...
 
     def changed(self, state: State) -> None: ...
 

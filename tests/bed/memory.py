@@ -160,9 +160,9 @@ class Network:
 
     def wait(
         self, reading: Iterable[MemorySocket], writing: Iterable[MemorySocket], deadline: float
-    ) -> dict[int, int]:
-        events = {sock.fileno(): 1 for sock in reading if sock.is_readable}
-        events |= {sock.fileno(): 4 for sock in writing}
+    ) -> set[int]:
+        events = {sock.fileno() for sock in reading if sock.is_readable}
+        events |= {sock.fileno() for sock in writing}
         if not events:
             self._now = max(self._now, deadline)
         return events

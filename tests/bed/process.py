@@ -413,10 +413,7 @@ class Gate:
 
 def own_threads() -> list[str]:
     """Return the names of the threads that the package has started in this process."""
-    names = []
-    for task in Path("/proc/self/task").iterdir():
-        with contextlib.suppress(OSError):
-            names.append((task / "comm").read_text().rstrip("\n"))
+    names = (thread.name for thread in threading.enumerate())
     return [name for name in names if name.startswith("precheck-")]
 
 

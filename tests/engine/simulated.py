@@ -25,7 +25,8 @@ import pytest
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.engine import gate, prober
-from service_precheck.engine.state import Outcome, State
+from service_precheck.engine.reports import Progress
+from service_precheck.engine.state import Outcome, Settings, State
 from service_precheck.engine.workers import News, Workers
 from service_precheck.system import clock
 from service_precheck.targets import schemes
@@ -61,7 +62,7 @@ class Record:
     attempts: list[Call] = field(default_factory=list)
     outcome: Outcome | None = None
 
-    def begin(self, one: gate.Gate) -> None:
+    def begin(self, gate: Progress) -> None:
         """Do nothing."""
 
     def changed(self, state: State) -> None:
@@ -124,7 +125,7 @@ class Simulation:
             proves="the script",
             not_proves="anything else",
             example="w://a",
-            gone=("missing-object", "refused"),
+            gone=(Cause.MISSING_OBJECT, Cause.REFUSED),
             floor=floor,
             watch=self._watch,
         )
@@ -156,8 +157,8 @@ class Simulation:
         """Set the verdicts that a host's watch reports, and the time of each report. An exception instead
         of a verdict ends the watch at that time."""
         self._changes[name] = changes
-        seen = [(at, one) for at, one in changes if isinstance(one, Verdict)]
-        self.script(name, lambda t: [one for at, one in seen if at <= t][-1])
+        seen = [(at, verdict) for at, verdict in changes if isinstance(verdict, Verdict)]
+        self.script(name, lambda t: [verdict for at, verdict in seen if at <= t][-1])
 
     def at(self, moment: float, event: Callable[[], object]) -> None:
         """Call `event` when `moment` seconds have passed since the gate began."""
@@ -181,7 +182,7 @@ class Simulation:
         """Run a gate with parsed targets until it ends."""
         self.gate = gate.Gate(
             root,
-            gate.Settings(**settings),  # type: ignore[arg-type]
+            Settings(**settings),  # type: ignore[arg-type]
             self.record,
             workers=cast("Workers", self),
             on_defect=self.defects.append,
@@ -208,7 +209,7 @@ class Simulation:
     # The gate uses the following methods instead of those of `Workers`.
 
     shortage = ""
-    busy_here = False
+    runs_inline = False
     closed = False
 
     def watch(self, token: object, work: Callable[[Callable[[object], None]], object]) -> bool:
@@ -231,12 +232,15 @@ class Simulation:
         report(end)
         return True
 
-    def submit(self, token: object, work: Callable[[], object], *, here: bool = False) -> None:
-        """Schedule the result of a job. It arrives after `takes` seconds, or at once if the main thread
-        does the job."""
-        takes = 0.0 if here else self.takes
+    def submit(self, token: object, work: Callable[[], object]) -> None:
+        """Schedule the result of a job. It arrives after `takes` seconds."""
         self._count += 1
-        heapq.heappush(self._running, (self.now + takes, self._count, token, work))
+        heapq.heappush(self._running, (self.now + self.takes, self._count, token, work))
+
+    def post(self, token: object, result: object) -> None:
+        """Schedule a result that arrives at once."""
+        self._count += 1
+        heapq.heappush(self._running, (self.now, self._count, token, lambda: result))
 
     def take(self, timeout: float) -> tuple[object, object] | None:
         """Advance the clock to the next event, and return the event's result."""

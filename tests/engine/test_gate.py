@@ -184,7 +184,7 @@ def test_not_keeps_probing_a_failed_member(sim: Simulation) -> None:
 
 def test_not_does_not_expect_its_member(sim: Simulation) -> None:
     """Under `not`, nobody waits for the object to appear, so the text has no "yet"."""
-    sim.script("a", lambda _: DOWN.replace(seen="there is no pod a yet"))
+    sim.script("a", lambda _: DOWN.replace(seen="there is no pod a yet", absence="there is no pod a"))
     assert sim.run("not(x://a)").states[0].verdict == ready("there is no pod a, so it is gone")
 
 
@@ -542,14 +542,14 @@ def test_interval_is_the_longest_delay(sim: Simulation) -> None:
         assert max(waits) == pytest.approx(longest)
 
 
-@pytest.mark.parametrize(("length", "most"), [(300.0, 520), (3600.0, 1300)])
-def test_number_of_probes_is_bounded(sim: Simulation, length: float, most: int) -> None:
+@pytest.mark.parametrize(("length", "max_probes"), [(300.0, 520), (3600.0, 1300)])
+def test_number_of_probes_is_bounded(sim: Simulation, length: float, max_probes: int) -> None:
     """The gate probes each dependency at most 520 times in five minutes, and 1,300 times in an hour."""
     for name in "abc":
         sim.returns(name, DOWN)
     sim.run("x://a", "x://b", "x://c", timeout=length)
     for name in "abc":
-        assert most * 0.5 < len(sim.probed[name]) <= most
+        assert max_probes * 0.5 < len(sim.probed[name]) <= max_probes
 
 
 def test_process_stopped_past_its_time_limit(sim: Simulation) -> None:
@@ -729,14 +729,18 @@ LEAF = st.sampled_from(NAMES).map(lambda name: f"x://{name}")
 
 def _group(members: st.SearchStrategy[str]) -> st.SearchStrategy[str]:
     # A group that counts its members must not contain `any(a, b)` and `any(b, a)`.
-    several = st.lists(members, min_size=1, max_size=4, unique_by=lambda one: "".join(sorted(one)))
+    several = st.lists(
+        members, min_size=1, max_size=4, unique_by=lambda text: "".join(sorted(text))
+    )
     return st.one_of(
         st.tuples(st.sampled_from(("all", "any", "quorum")), several).map(
             lambda pair: f"{pair[0]}({', '.join(pair[1])})"
         ),
-        members.filter(lambda one: not one.startswith("not(")).map(lambda one: f"not({one})"),
+        members.filter(lambda text: not text.startswith("not(")).map(lambda text: f"not({text})"),
         several.flatmap(
-            lambda one: st.integers(1, len(one)).map(lambda n: f"atleast({n}, {', '.join(one)})")
+            lambda texts: st.integers(1, len(texts)).map(
+                lambda n: f"atleast({n}, {', '.join(texts)})"
+            )
         ),
     )
 
@@ -783,8 +787,8 @@ def test_any_group_with_any_changes(text: str, changes: dict[str, list[float]]) 
 
         def possible(since: float, until: float) -> bool:
             # If a target appears twice, the gate probes it twice, at different times.
-            each = [values(name, max(0.0, since), until) for name in TARGET.findall(text)]
-            return any(truth(text, list(up)) for up in product(*each))
+            histories = [values(name, max(0.0, since), until) for name in TARGET.findall(text)]
+            return any(truth(text, list(up)) for up in product(*histories))
 
         last = max((m for ms in changes.values() for m in ms), default=0.0)
         outcome = sim.run(text, timeout=200.0)

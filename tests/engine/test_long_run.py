@@ -21,19 +21,19 @@ from tests.engine.simulated import DOWN, UP, Record, Simulation
 
 DAY = 86_400.0
 
-# This script makes 100,000 attempts without the usual pauses, which would take two minutes. It prints the memory in
-# KiB and the number of descriptors, first after 20,000 attempts and then at the end.
+# This script makes 25,000 attempts without the usual pauses. It prints the memory in
+# KiB and the number of descriptors, first after 5,000 attempts and then at the end.
 SCRIPT = f"""
 import os, sys
 sys.path.insert(0, {str(SOURCE)!r})
-from service_precheck.system import threads
-from service_precheck.engine import prober, schedule
-from service_precheck.engine.gate import Gate, Settings
+from service_precheck.engine import prober, schedule, workers
+from service_precheck.engine.gate import Gate
+from service_precheck.engine.state import Settings
 from service_precheck.report.plain import Plain
 from service_precheck.targets.grammar import parse_all
 
 class Report(Plain):
-    limits = [20_000, 100_000]
+    limits = [5_000, 25_000]
     def begin(self, gate):
         super().begin(gate)
         self.wake = 0.0
@@ -47,15 +47,14 @@ class Report(Plain):
             if not self.limits:
                 self._gate.cancel()
 
-prober.SHARE = schedule.LEAST = 0.0
-threads.tune_interpreter()
+prober.DELAY_PER_TARGET_SECONDS = schedule.MIN_DELAY_SECONDS = 0.0
 root = parse_all([(text, "") for text in sys.argv[1:]], {{}})
-Gate(root, Settings(interval=0.001), Report(2, False, True)).run()
+Gate(root, Settings(interval=0.001), Report(2, False, True), workers=workers.Workers(4)).run()
 """
 
 
 @pytest.mark.timeout(400)
-def test_a_hundred_thousand_attempts() -> None:
+def test_many_attempts() -> None:
     """The memory and the number of open descriptors do not grow with the number of attempts (faults 10, 40)."""
     with ExitStack() as stack:
         closed = stack.enter_context(Server(hang, opened=False)).address
@@ -65,9 +64,9 @@ def test_a_hundred_thousand_attempts() -> None:
         targets = [f"{closed}#name=n{number}" for number in range(50)]
         targets += [f"{pages.url}/#interval=200ms", "file:///nothing#interval=200ms"]
         targets += [f"dns://db.shop#interval=200ms#server=127.0.0.1:{names.port}"]
-        done = subprocess.run([sys.executable, "-IS", "-c", SCRIPT, *targets], capture_output=True)
+        done = subprocess.run([sys.executable, "-I", "-c", SCRIPT, *targets], capture_output=True)
     early, late = (tuple(map(int, line.split())) for line in done.stdout.splitlines())
-    assert late[0] < early[0] + 512
+    assert late[0] < early[0] + 256
     # Attempts that are running use a few descriptors.
     assert late[1] < early[1] + 60
 

@@ -8,7 +8,7 @@ import pytest
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
-from service_precheck.engine.gate import OPTIONAL_GRACE
+from service_precheck.engine.gate import OPTIONAL_GRACE_SECONDS
 from service_precheck.engine.state import ExitStatus, blocking, unready_optional
 from service_precheck.net.stream import SETTLE_SECONDS
 from service_precheck.report.words import sentence
@@ -43,14 +43,14 @@ def test_gate_opens_without_an_optional_target(sim: Simulation, optional: str) -
 def test_first_result_of_an_optional_target_is_reported(sim: Simulation) -> None:
     """All targets are up, but the first attempt on an optional one takes a little longer. The gate waits for it, to
     report that it is ready."""
-    sim.takes = OPTIONAL_GRACE / 2
+    sim.takes = OPTIONAL_GRACE_SECONDS / 2
     sim.returns("cache", UP)
     outcome = sim.run("x://cache#optional")
-    assert outcome.waited == pytest.approx(OPTIONAL_GRACE / 2)
+    assert outcome.waited == pytest.approx(OPTIONAL_GRACE_SECONDS / 2)
     assert outcome.states[0].ready
 
 
-@pytest.mark.parametrize(("comes", "opens"), [(0.0, OPTIONAL_GRACE), (10.0, 10.0)])
+@pytest.mark.parametrize(("comes", "opens"), [(0.0, OPTIONAL_GRACE_SECONDS), (10.0, 10.0)])
 def test_silent_optional_target_costs_almost_nothing(
     sim: Simulation, comes: float, opens: float
 ) -> None:

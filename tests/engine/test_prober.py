@@ -33,7 +33,7 @@ def verdicts(sim: Simulation, text: str, pause: float, until: float) -> list[tup
     found = []
     while sim.now < sim.begun + until:
         for due in prober.due(sim.now):
-            prober.start(due, FOREVER, here=False)
+            prober.start(due, FOREVER)
         news = prober.take(min(prober.next_due, sim.begun + until) - sim.now)
         if news is not None:
             tree.note(*news)

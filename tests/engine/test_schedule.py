@@ -11,7 +11,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.engine.schedule import SLOWEST, ceiling, next_wait, refused_wait
+from service_precheck.engine.schedule import MAX_DELAY_SECONDS, ceiling, next_wait, refused_wait
 
 FLOORS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.0]
 # Each function returns the jitter of an attempt, a number from 0 to 1.
@@ -65,15 +65,15 @@ def test_delays_are_bounded(floor: float, draw: str) -> None:
     """A delay is at most 2% of the time waited so far, and at most a second in the first five minutes.
     Only the minimum delay may exceed these limits. No delay is longer than 30 s."""
     moments = probes(7200, floor, WORST[draw])
-    least = max(floor, 0.025)
+    minimum = max(floor, 0.025)
     for place, (before, after) in enumerate(itertools.pairwise(moments)):
         pause = after - before
-        assert pause <= max(least * (2 if place == 0 else 1), 0.02 * before) + 1e-9
+        assert pause <= max(minimum * (2 if place == 0 else 1), 0.02 * before) + 1e-9
         if before < 300:
-            assert pause <= max(1.0, 2 * least) + 1e-9
+            assert pause <= max(1.0, 2 * minimum) + 1e-9
         else:
-            assert pause <= max(least, before / 300) + 1e-9
-        assert pause <= SLOWEST + 1e-9
+            assert pause <= max(minimum, before / 300) + 1e-9
+        assert pause <= MAX_DELAY_SECONDS + 1e-9
 
 
 @given(
@@ -89,10 +89,10 @@ def test_delay_is_between_the_shortest_and_the_longest(
     """Each delay is at least the minimum. It is at most the maximum, or twice the minimum if that is
     longer."""
     pause = next_wait(waited, attempts, floor, draw, interval)
-    least = max(floor, 0.025)
-    most = ceiling(waited) if interval is None else interval
-    assert pause >= least
-    assert pause <= max(2 * least, most)
+    minimum = max(floor, 0.025)
+    maximum = ceiling(waited) if interval is None else interval
+    assert pause >= minimum
+    assert pause <= max(2 * minimum, maximum)
 
 
 def test_longest_delay() -> None:

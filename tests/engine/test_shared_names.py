@@ -67,7 +67,10 @@ def test_targets_with_the_same_name_share_denials(
     alone = wait(monkeypatch, appears, seed, "x://db.")
     three = wait(monkeypatch, appears, seed, *(f"x://db.#name={n}" for n in range(3)))
     assert len(three.zone.queries) <= len(alone.zone.queries) + 6
-    delay = max(2 * schedule.LEAST, min(schedule.SHARE * appears, schedule.ceiling(appears)))
+    delay = max(
+        2 * schedule.MIN_DELAY_SECONDS,
+        min(schedule.DELAY_RATIO * appears, schedule.ceiling(appears)),
+    )
     assert max(alone.finds) <= appears + delay + ROUND_TRIP
     # At the end, each target sends a query of its own.
     assert max(three.finds) <= appears + delay + 3 * (SPACING + ROUND_TRIP)

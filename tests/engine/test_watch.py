@@ -11,7 +11,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.state import ExitStatus
-from service_precheck.engine.workers import MOST_WATCHES, News, Workers
+from service_precheck.engine.workers import MAX_WATCHES, News, Workers
 from service_precheck.system import threads
 from tests.engine.simulated import DOWN, UP, Simulation
 
@@ -122,11 +122,11 @@ def test_watch_that_ended_counts_no_more_successes(sim: Simulation) -> None:
     assert sim.gate is not None
     (leaf,) = sim.gate._tree.leaves
     successes, watching = leaf.successes, leaf.watching
-    sim.submit(leaf, lambda: AWAY.verdict, here=True)
+    sim.post(leaf, AWAY.verdict)
     ended = sim.gate._prober.take(1.0)
     assert ended is not None
     sim.gate._note(*ended)
-    sim.submit(leaf, lambda: News(None), here=True)
+    sim.post(leaf, News(None))
     assert sim.gate._prober.take(1.0) is None
     assert (leaf.watching, leaf.running, leaf.successes) == (False, False, 0)
     assert successes > 1
@@ -242,7 +242,7 @@ def test_number_of_watches_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
     workers = Workers()
     started: list[object] = []
     monkeypatch.setattr(threads, "spawn", lambda run, _: started.append(run))
-    assert all(workers.watch(n, lambda _: 0) for n in range(MOST_WATCHES))
+    assert all(workers.watch(n, lambda _: 0) for n in range(MAX_WATCHES))
     assert not workers.watch("one more", lambda _: 0)
     first = started[0]
     assert callable(first)

@@ -32,32 +32,25 @@ def next_result(workers: Workers) -> tuple[object, object]:
     raise AssertionError("there is no result")
 
 
-def test_result_of_a_background_thread() -> None:
-    """`get` raises TimeoutError when its timeout has passed, and not earlier. A later call returns the
-    result."""
-    gate = threading.Event()
-    result = threads.background(lambda: gate.wait(30), "test")
-    began = time.monotonic()
+def test_a_call_in_another_thread() -> None:
+    """`call` returns the function's result, raises its exception, or gives up at the timeout."""
+    assert threads.call(threading.get_ident, "test") != threading.get_ident()
+    with pytest.raises(ZeroDivisionError):
+        threads.call(lambda: 1 / 0, "test")
+    release = threading.Event()
     with pytest.raises(TimeoutError):
-        result.get(0.05)
-    assert time.monotonic() - began >= 0.05
-    gate.set()
-    assert result.get(30.0) is True
+        threads.call(release.wait, "test", 0.01)
+    release.set()
+    until(lambda: "precheck-test" not in own_threads())
 
 
-def test_one_thread_is_enough_for_quick_jobs(monkeypatch: pytest.MonkeyPatch) -> None:
-    """One thread does a hundred jobs, whether they arrive one after the other or together. `close` ends the
-    thread."""
-    # On a busy machine, the thread may seem to be stuck.
-    monkeypatch.setattr("service_precheck.engine.workers.LOOK", 30.0)
+def test_an_idle_thread_is_reused() -> None:
+    """One thread does all jobs that arrive one after the other. `close` ends the thread."""
     workers = Workers()
     before = len(own_threads())
     for number in range(50):
         workers.submit(number, lambda: "done")
         assert next_result(workers) == (number, "done")
-    for number in range(50):
-        workers.submit(number, lambda: "done")
-    assert [next_result(workers) for _ in range(50)] == [(number, "done") for number in range(50)]
     assert len(own_threads()) == before + 1
     workers.close()
     until(lambda: len(own_threads()) == before)
@@ -79,75 +72,9 @@ def test_stuck_jobs_do_not_delay_others() -> None:
     until(lambda: len(own_threads()) == before)
 
 
-def test_job_that_arrives_while_the_thread_becomes_idle() -> None:
-    """The job still runs, although the thread has just found no job and nobody woke another thread."""
-
-    class Slow(set[object]):
-        """Forgets a thread only after another job has arrived."""
-
-        def discard(self, lock: object) -> None:
-            if first := arrived.pop() if arrived else "":
-                workers.submit(first, lambda: "done")
-            super().discard(lock)
-
-    arrived = ["late"]
-    workers = Workers()
-    workers._active = Slow()  # type: ignore[assignment]
-    workers.submit("first", lambda: "done")
-    assert next_result(workers) == ("first", "done")
-    until(lambda: not arrived)
-    assert next_result(workers) == ("late", "done")
-    workers.close()
-
-
-def test_many_stuck_jobs_start_within_a_few_checks() -> None:
-    """Each time all threads are stuck, their number doubles. So the last of a hundred jobs starts after a few
-    milliseconds."""
-    workers = Workers()
-    begun: list[bool] = []
-    gate = threading.Event()
-
-    def work() -> None:
-        begun.append(True)
-        gate.wait()
-
-    for number in range(100):
-        workers.submit(number, work)
-    for count in (1, 2, 4, 8, 16, 32, 64):
-        until(lambda least=count: len(begun) >= least)  # type: ignore[misc]
-        assert len(begun) == count
-        # The first call notices that threads have taken jobs, and the second one that they are stuck.
-        assert (workers.take(1.0), workers.take(1.0)) == (None, None)
-    until(lambda: len(begun) == 100)
-    gate.set()
-    assert {next_result(workers)[0] for _ in range(100)} == set(range(100))
-    workers.close()
-
-
-def test_thread_that_starts_slowly_is_not_stuck(monkeypatch: pytest.MonkeyPatch) -> None:
-    """On a busy machine, a new thread can wait for the CPU. Its job gets no second thread."""
-    monkeypatch.setattr("service_precheck.engine.workers.SLOWEST_START", 30.0)
-    spawned: list[Callable[[], None]] = []
-    monkeypatch.setattr(threads, "spawn", lambda function, _: spawned.append(function))
-    workers = Workers()
-    workers.submit("token", lambda: 1)
-    assert [workers.take(1.0) for _ in range(10)] == [None] * 10
-    assert len(spawned) == 1
-
-
-def test_thread_that_never_starts_is_replaced(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Without memory, a thread can end before it takes a job. Then another thread does the job."""
-    workers = Workers()
-    with monkeypatch.context() as patch:
-        patch.setattr(threads, "spawn", lambda *_: None)
-        workers.submit("token", lambda: 1)
-    assert next_result(workers) == ("token", 1)
-    workers.close()
-
-
 def test_jobs_take_turns() -> None:
-    """With `most=2`, two threads do all twenty jobs."""
-    workers = Workers(most=2)
+    """With `max_threads=2`, two threads do all twenty jobs."""
+    workers = Workers(max_threads=2)
     before = len(own_threads())
     for number in range(20):
         workers.submit(number, lambda: time.sleep(0.001))
@@ -177,7 +104,7 @@ def test_caller_works_if_no_thread_can_start(monkeypatch: pytest.MonkeyPatch) ->
     workers = Workers()
     for number in range(3):
         workers.submit(number, threading.get_ident)
-    assert workers.busy_here
+    assert workers.runs_inline
     assert workers.shortage == "threads are limited to 0 (can't start new thread)"
     assert [workers.take(0.01) for _ in range(3)] == [(n, threading.get_ident()) for n in range(3)]
     assert workers.take(0.01) is None

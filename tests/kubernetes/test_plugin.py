@@ -16,7 +16,7 @@ import pytest
 
 from service_precheck import library
 from service_precheck.kubernetes import plugin
-from service_precheck.system import signals
+from service_precheck.system import cleanup
 from tests.bed.asking import Ask
 from tests.bed.process import TOOLBOX, Gate
 from tests.bed.sockets import Server, say
@@ -258,7 +258,7 @@ def test_plugin_ends_with_a_library_call(tmp_path: Path) -> None:
     assert len(program.pids()) == 2
     wait_until(lambda: has_ended(program.pids()[1]))
     # The process ends a moment before our thread reads its exit status.
-    wait_until(lambda: not signals.children)
+    wait_until(lambda: not cleanup.registry.commands)
 
 
 def test_plugin_runs_once_more_after_a_refusal(api: ApiServer, tmp_path: Path, ask: Ask) -> None:

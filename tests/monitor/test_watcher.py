@@ -477,7 +477,7 @@ def test_attempt_that_never_ends(monkeypatch: pytest.MonkeyPatch) -> None:
     )
     load = schemes.load
     monkeypatch.setattr(schemes, "load", lambda name: scheme if name == "x" else load(name))
-    monkeypatch.setattr(prober, "LATE", 0.1)
+    monkeypatch.setattr(prober, "LATE_SECONDS", 0.1)
     with Server(hang) as server, Running("x://a", server.address) as running:
         running.wait_for(DOWN, UP)
         count = len(server.connections)
@@ -509,7 +509,7 @@ def test_file_system_that_hangs(monkeypatch: pytest.MonkeyPatch, text: str, cond
     )
     load = schemes.load
     monkeypatch.setattr(schemes, "load", lambda each: scheme if each == name else load(each))
-    monkeypatch.setattr(prober, "LATE", 0.1)
+    monkeypatch.setattr(prober, "LATE_SECONDS", 0.1)
     with Running(text) as running:
         running.wait_for(UP)
         responds.clear()
@@ -533,7 +533,7 @@ def test_no_threads(monkeypatch: pytest.MonkeyPatch) -> None:
     with Server(hang) as server, Running(server.address, "127.0.0.1:1") as running:
         running.wait_for(UP, DOWN)
         server.wait_connections(5)
-        assert running.watcher._workers.busy_here
+        assert running.watcher._workers.runs_inline
         assert refusals
         allowed.set()
         until(lambda: running.watcher._workers._started > 0)

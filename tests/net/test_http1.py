@@ -3,6 +3,7 @@ redirects lead."""
 
 from __future__ import annotations
 
+import socket
 import time
 import urllib.parse
 from collections.abc import Sequence
@@ -14,7 +15,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from service_precheck.core.errors import NotReady
-from service_precheck.net import http1, location, sockets
+from service_precheck.net import http1, location
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.http1 import Location, Response
 from service_precheck.net.stream import Stream
@@ -38,7 +39,7 @@ class Scripted(Stream):
     __slots__ = ("_pieces",)
 
     def __init__(self, pieces: Sequence[bytes]) -> None:
-        sock = sockets.Socket()
+        sock = socket.socket()
         super().__init__(sock, "peer", Attempt(clock.monotonic() + 60, Shared()))
         sock.close()
         self._pieces = [piece for piece in pieces if piece]

@@ -16,6 +16,7 @@ import pytest
 from service_precheck.core.verdict import Verdict
 from service_precheck.net import sockets
 from service_precheck.net.attempt import Shared
+from service_precheck.net.mesh import TcpCounters, tcp_counters
 from tests.bed.asking import probe
 from tests.bed.mesh import EXCLUDED, PORT6, SERVER, SERVER6, SILENT, Mesh
 from tests.bed.ports import free_port
@@ -174,13 +175,13 @@ def test_other_connections_do_not_look_like_a_proxy(plain: Mesh) -> None:
 def test_no_search_for_a_proxy_in_front_of_this_machine(monkeypatch: pytest.MonkeyPatch) -> None:
     """A proxy intercepts only connections to other machines. After the first refused connection to an address
     of this machine, attempts no longer read the kernel's counters."""
-    read, reads = sockets.local_replies, []
+    read, reads = tcp_counters, []
 
-    def count() -> tuple[bytes, bytes]:
+    def count() -> TcpCounters:
         reads.append(True)
         return read()
 
-    monkeypatch.setattr(sockets, "local_replies", count)
+    monkeypatch.setattr("service_precheck.net.mesh.tcp_counters", count)
     shared = Shared()
     for _ in range(3):
         assert probe(f"127.0.0.1:{free_port()}", shared).cause == "refused"

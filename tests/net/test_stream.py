@@ -335,7 +335,7 @@ def test_a_connection_at_the_deadline(enter: Enter, monkeypatch: pytest.MonkeyPa
     """
     server, limits, start = enter(Server(hang)), attempt(), sockets.start_connecting
 
-    def start_slowly(address: str, port: int) -> sockets.Socket:
+    def start_slowly(address: str, port: int) -> socket.socket:
         sock = start(address, port)
         server.wait_connections(1)
         limits.deadline = clock.monotonic()
@@ -403,8 +403,8 @@ def test_a_socket_that_connects_to_itself_is_refused(monkeypatch: pytest.MonkeyP
     port = holder.getsockname()[1]
     holder.close()
 
-    def from_that_port(address: str, number: int) -> sockets.Socket:
-        client = sockets.Socket(socket.AF_INET, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
+    def from_that_port(address: str, number: int) -> socket.socket:
+        client = socket.socket(socket.AF_INET, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
         client.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         client.bind((address, number))
         client.connect_ex((address, number))

@@ -88,9 +88,9 @@ def test_other_properties_are_unchanged(file: str) -> None:
 
 def test_the_gate_closes_its_descriptors() -> None:
     """The command inherits no socket, file or pipe of the gate."""
-    with Server(hang) as one, Server(hang, opened=False) as other:
+    with Server(hang) as server, Server(hang, opened=False) as other:
         targets = [
-            f"any(127.0.0.1:{one.port}, http://127.0.0.1:{one.port}/, 127.0.0.1:{other.port})",
+            f"any(127.0.0.1:{server.port}, http://127.0.0.1:{server.port}/, 127.0.0.1:{other.port})",
             "any(localhost, exec:///bin/sleep#arg=9)",
         ]
         done = run("-q", *targets, "--", "ls", "/proc/self/fd")

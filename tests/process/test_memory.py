@@ -47,7 +47,9 @@ def mesh_pod(name: str) -> Object:
             "name": name,
             "uid": f"8d5c0b1e-0000-4000-8000-{name:>012}",
             "annotations": {"sidecar.istio.io/status": json.dumps({"volumes": ["x" * 30] * 12})},
-            "managedFields": [{"manager": one, "fieldsV1": fields} for one in ("kubelet", "api")],
+            "managedFields": [
+                {"manager": manager, "fieldsV1": fields} for manager in ("kubelet", "api")
+            ],
         },
         "spec": {"containers": [container, container], "initContainers": [container]},
         "status": READY_OBJECTS["pod"]["status"],

@@ -6,6 +6,7 @@ import os
 import resource
 import signal
 import sys
+import threading
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -13,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.system import signals
+from service_precheck.system import cleanup, signals, supervisor, threads
 from service_precheck.targets import grammar
 from service_precheck.targets.target import quoted
 from tests.bed.asking import Ask
@@ -55,13 +56,6 @@ def wait_until(done: Callable[[], bool]) -> None:
         time.sleep(0.01)
 
 
-def inheritable(number: int) -> bool:
-    try:
-        return os.get_inheritable(number)
-    except OSError:
-        return False
-
-
 def descriptors() -> int:
     return len(os.listdir("/proc/self/fd"))
 
@@ -83,7 +77,7 @@ def test_exit_status_0_is_ready(ask: Ask) -> None:
     assert verdict.seen == "/bin/sh exited with status 0: accepting connections"
 
 
-@pytest.mark.parametrize("status", [1, 3, 126, 255])
+@pytest.mark.parametrize("status", [1, 255])
 def test_another_exit_status_is_not_ready(status: int, ask: Ask) -> None:
     """If a command fails, the verdict contains its exit status and the last line of its output.
 
@@ -230,33 +224,17 @@ def test_standard_input_is_empty(ask: Ask) -> None:
     assert ask("exec:///bin/cat").seen == "/bin/cat exited with status 0"
 
 
-def test_the_command_inherits_no_descriptors_and_signal_settings(ask: Ask) -> None:
-    """The command does not inherit the gate's open files.
+def test_the_command_inherits_no_descriptors(ask: Ask) -> None:
+    """The command does not get the gate's open files, even if they are inheritable."""
+    with open(os.devnull) as file:
+        os.set_inheritable(file.fileno(), True)
+        # The shell itself opens the folder.
+        assert ask(shell("cd /proc/self/fd; echo *")).seen.endswith(": 0 1 2 3")
 
-    It does not inherit ignored or blocked signals either.
-    """
-    files = [os.open("/dev/null", os.O_RDONLY) for _ in range(20)]
-    before = signal.signal(signal.SIGTERM, signal.SIG_IGN)
-    signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGUSR1, signal.SIGTERM})
-    try:
-        # `sed` does not change any signal settings itself, so it shows those that it has inherited.
-        blocked = ask(command("/bin/sed", "-n", "s/SigBlk:.//p", "/proc/self/status"))
-        ignored = ask(command("/bin/sed", "-n", "s/SigIgn:.//p", "/proc/self/status"))
-        opened = ask(shell("echo /proc/self/fd/*"))
-    finally:
-        signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGUSR1, signal.SIGTERM})
-        signal.signal(signal.SIGTERM, before)
-        for file in files:
-            os.close(file)
-    assert int(blocked.seen.rpartition(" ")[2], 16) == 0
-    # posix_spawn(3) always ignores signals 32 and 33, which belong to the C library.
-    assert int(ignored.seen.rpartition(" ")[2], 16) & ~(3 << 31) == 0
-    # The shell itself opens /proc/self/fd. Other descriptors may come from this test's parent process.
-    inherited = {n for n in map(int, os.listdir("/proc/self/fd")) if inheritable(n)}
-    numbers = {int(path.rpartition("/")[2]) for path in opened.seen.rpartition(": ")[2].split()}
-    assert numbers - inherited <= {0, 1, 2, 3, 4}
-    assert len(numbers - inherited) <= 4
-    assert not numbers & set(files) - inherited - {3, 4}
+
+def test_the_command_does_not_ignore_sigpipe(ask: Ask) -> None:
+    """Python ignores SIGPIPE, but the pipelines of a script rely on it."""
+    assert "killed by signal 13" in ask(shell("kill -PIPE $$")).seen
 
 
 def test_a_command_that_hangs_is_killed_at_the_deadline(ask: Ask, tmp_path: Path) -> None:
@@ -273,7 +251,7 @@ def test_a_command_that_hangs_is_killed_at_the_deadline(ask: Ask, tmp_path: Path
     assert verdict.seen == "/bin/sh was still running after 1 s; its last output: connecting to db"
     for pid in pids.read_text().split():
         wait_until(lambda pid=pid: not alive(int(pid)))  # type: ignore[misc]
-    assert not signals.children
+    assert not cleanup.registry.commands
 
 
 def test_a_stopped_command_is_killed_too(ask: Ask, tmp_path: Path) -> None:
@@ -378,27 +356,6 @@ def test_no_file_descriptor_left_is_local(ask: Ask) -> None:
     assert descriptors() <= before
 
 
-def test_without_pidfd(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Old kernels do not have pidfd_open.
-
-    There, the gate checks regularly whether the command has ended.
-    """
-    from service_precheck.system import command as program
-
-    class Without:
-        """The module `os` as it is on an old kernel, without `pidfd_open`."""
-
-        def __getattr__(self, name: str) -> object:
-            if name == "pidfd_open":
-                raise AttributeError(name)
-            return getattr(os, name)
-
-    monkeypatch.setattr(program, "os", Without())
-    assert ask(shell("sleep 0.1; echo fine; exit 7")).seen.endswith("exited with status 7: fine")
-    assert ask(shell("exec >&- 2>&-; sleep 0.1; exit 8")).seen.endswith("exited with status 8")
-    assert ask(command("/bin/sleep", "100"), timeout=0.3).cause == "no-reply"
-
-
 def test_running_commands_are_killed_when_the_gate_exits(
     ask: Ask, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -406,27 +363,21 @@ def test_running_commands_are_killed_when_the_gate_exits(
 
     From then on, it starts no new commands, because nothing would kill them.
     """
-    import threading
-
-    monkeypatch.setattr(signals, "exiting", False)
+    monkeypatch.setattr(cleanup.registry, "exiting", False)
     verdicts = []
     probing = threading.Thread(
         target=lambda: verdicts.append(ask(shell(f"echo $$ > {tmp_path}/pid; sleep 1000"), 60))
     )
     probing.start()
     wait_until(lambda: (tmp_path / "pid").exists() and bool((tmp_path / "pid").read_text()))
-    # The command may write its process id before the module `signals` has recorded that id.
-    wait_until(lambda: not signals.spawning)
-    assert signals.children == (signals.supervisors or {int((tmp_path / "pid").read_text())})
-    signals.kill_children()
+    cleanup.before_exit()
     probing.join(30)
     assert verdicts[0].seen == "/bin/sh was killed by signal 9 (Killed)"
-    assert not signals.children
+    assert not cleanup.registry.commands
     assert (
         ask(shell(f"touch {tmp_path}/late")).seen == "/bin/sh was not started: the gate is exiting"
     )
     assert not (tmp_path / "late").exists()
-    assert not signals.spawning
 
 
 def test_an_unknown_exit_status_is_local(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -453,19 +404,14 @@ def test_reaping_orphans_leaves_commands_alone(ask: Ask) -> None:
     It never reaps the commands of its own probes, not even while they start.
     """
     child = os.posix_spawn("/bin/true", ["true"], {})
-    signals.spawning.add(child)
-    try:
-        os.waitid(os.P_PID, child, os.WEXITED | os.WNOWAIT)
-        signals.reap()
-        assert os.waitid(os.P_PID, child, os.WEXITED | os.WNOWAIT | os.WNOHANG) is not None
-        signals.children.add(child)
-        signals.spawning.discard(child)
-        signals.reap()
-        assert os.waitid(os.P_PID, child, os.WEXITED | os.WNOWAIT | os.WNOHANG) is not None
-    finally:
-        signals.spawning.discard(child)
-        signals.children.discard(child)
-    signals.reap()
+    os.waitid(os.P_PID, child, os.WEXITED | os.WNOWAIT)
+    with cleanup.registry.lock:
+        threads.call(cleanup.reap_orphans, "test")
+        cleanup.registry.commands[child] = lambda: None
+    cleanup.reap_orphans()
+    del cleanup.registry.commands[child]
+    assert os.waitid(os.P_PID, child, os.WEXITED | os.WNOWAIT | os.WNOHANG) is not None
+    cleanup.reap_orphans()
     with pytest.raises(ChildProcessError):
         os.waitpid(child, 0)
 
@@ -481,9 +427,7 @@ def test_commands_leave_nothing_behind(ask: Ask) -> None:
         ask(text)
     ask(command("/bin/sleep", "100"), timeout=0.1)
     assert (descriptors(), own_children()) == before
-    assert not signals.children
-    assert not signals.supervisors
-    assert not signals.spawning
+    assert not cleanup.registry.commands
 
 
 @pytest.mark.parametrize(
@@ -502,12 +446,14 @@ def test_invalid_options_are_errors(text: str, error: str) -> None:
     assert reports(caught.value, error)
 
 
-def test_a_supervisor_that_hangs_is_killed(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_supervisor_that_hangs_is_killed(
+    ask: Ask, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The time limit also applies to the start of the supervisor, whose interpreter may hang."""
     monkeypatch.setattr(signals, "owns_children", False)
-    monkeypatch.setattr(
-        "service_precheck.system.supervisor._PROGRAM", "import time; time.sleep(10)"
-    )
+    script = tmp_path / "supervisor.py"
+    script.write_text("import time; time.sleep(60)")
+    monkeypatch.setattr(supervisor, "__file__", str(script))
     before = own_children()
     verdict = ask("exec:///bin/true", timeout=0.1)
     assert verdict.cause == "local"

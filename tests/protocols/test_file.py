@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.protocols.file import MOST, MOST_JSON
+from service_precheck.protocols.file import MAX_JSON_BYTES, MAX_SEARCH_BYTES
 from service_precheck.targets import grammar
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
@@ -100,16 +100,16 @@ def test_contains_needs_each_text_in_the_first_mebibyte(tmp_path: Path, ask: Ask
     The gate reads the file in pieces. It also finds a text that begins in one piece and ends in the next.
     """
     file = tmp_path / "file"
-    file.write_bytes(b"x" * 65_530 + "schlüssel".encode() + b"x" * MOST + b"late")
+    file.write_bytes(b"x" * 65_530 + "schlüssel".encode() + b"x" * MAX_SEARCH_BYTES + b"late")
     assert ask(f"file://{file}#contains=schlüssel#contains=x").seen == (
         f"{file} exists, contains 'schlüssel', contains 'x'"
     )
     verdict = ask(f"file://{file}#contains=x#contains=late")
     assert verdict.cause == "unexpected-body"
     assert verdict.seen == f"the first 1 MiB of {file} does not contain 'late'"
-    file.write_bytes(b"x" * (MOST - 4) + b"edge")
+    file.write_bytes(b"x" * (MAX_SEARCH_BYTES - 4) + b"edge")
     assert ask(f"file://{file}#contains=edge").ready
-    file.write_bytes(b"x" * (MOST - 3) + b"edge")
+    file.write_bytes(b"x" * (MAX_SEARCH_BYTES - 3) + b"edge")
     assert ask(f"file://{file}#contains=edge").cause == "unexpected-body"
 
 
@@ -170,9 +170,9 @@ def test_json_in_a_half_written_file_proves_nothing(tmp_path: Path, ask: Ask) ->
 def test_json_reads_only_short_regular_files(tmp_path: Path, ask: Ask) -> None:
     """`json` reads neither a pipe nor more than 64 KiB, even if the start of the file is valid."""
     file = tmp_path / "state.json"
-    file.write_bytes(b'{"a": 1}'.ljust(MOST_JSON))
+    file.write_bytes(b'{"a": 1}'.ljust(MAX_JSON_BYTES))
     assert ask(f"file://{file}#json=a").ready
-    for size in (MOST_JSON + 1, 1 << 36):
+    for size in (MAX_JSON_BYTES + 1, 1 << 36):
         os.truncate(file, size)
         verdict = ask(f"file://{file}#json=a")
         assert (verdict.seen, verdict.inconclusive) == (f"{file} is longer than 64 KiB", True)
@@ -254,7 +254,7 @@ def test_invalid_options_are_errors(text: str, error: str) -> None:
 
 def test_a_text_after_the_limit_is_not_gone(tmp_path: Path, ask: Ask) -> None:
     """If the probe has not read all of a file or a page, it does not know that a text is missing."""
-    content = b"x" * MOST + b"running"
+    content = b"x" * MAX_SEARCH_BYTES + b"running"
     (tmp_path / "long").write_bytes(content)
     head = f"HTTP/1.1 200 OK\r\nContent-Length: {len(content)}\r\n\r\n".encode()
     with Server(say(head + content)) as server:

@@ -268,8 +268,8 @@ def test_binary_requests_and_replies(ask: Ask) -> None:
     """`send` and `expect` can contain any byte."""
     with Server(echo) as server:
         assert ask(f"{server.address}#send=a\\x80\\0\\x5c\\n#expect=\\x80\\0\\\\\\n").ready
-        wrong = ask(f"{server.address}#send=a\\x80#expect=a\\x81", timeout=0.3)
-        assert wrong.cause == "unexpected-body"
+        mismatch = ask(f"{server.address}#send=a\\x80#expect=a\\x81", timeout=0.3)
+        assert mismatch.cause == "unexpected-body"
     for text in ("a:1#expect=\\x8", "a:1#expect=\\xgg", "a:1#expect=\\q", "a:1#expect=a\\"):
         with pytest.raises(OperatorError, match="is not a valid escape"):
             grammar.parse(text)

@@ -5,8 +5,7 @@ from __future__ import annotations
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
-from service_precheck.engine.gate import Settings
-from service_precheck.engine.state import State
+from service_precheck.engine.state import Settings, State
 
 
 def leaf(

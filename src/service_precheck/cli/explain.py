@@ -15,8 +15,8 @@ from service_precheck.core.text import seconds
 from service_precheck.engine import schedule
 from service_precheck.net.addresses import is_address
 from service_precheck.net.dns.config import DNS_PORT, Config, Files
-from service_precheck.net.dns.plan import EACH, FOURTH, SWEEP, Candidate, plan
-from service_precheck.net.dns.resolver import SWEEP_EVERY
+from service_precheck.net.dns.plan import Candidate, Frequency, plan
+from service_precheck.net.dns.resolver import SWEEP_INTERVAL_SECONDS
 from service_precheck.targets.grammar import GROUP_OPTIONS, Group, Node, leaves
 from service_precheck.targets.target import Option, Target, masked_query
 from service_precheck.targets.values import PATH, write_duration
@@ -33,9 +33,9 @@ PURPOSE = "Shows what each TARGET means and when it is probed, without sending a
 # Show the delay between two attempts after these waiting times, in seconds.
 MOMENTS = (10.0, 60.0, 600.0, 3600.0)
 WHEN = {
-    EACH: "in every lookup",
-    FOURTH: "in every fourth lookup",
-    SWEEP: f"in the first lookup, then every {seconds(SWEEP_EVERY)}",
+    Frequency.EACH: "in every lookup",
+    Frequency.FOURTH: "in every fourth lookup",
+    Frequency.SWEEP: f"in the first lookup, then every {seconds(SWEEP_INTERVAL_SECONDS)}",
 }
 LABEL = 16
 

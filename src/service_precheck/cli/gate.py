@@ -12,10 +12,9 @@ from collections.abc import Mapping
 from service_precheck.core.errors import Masked, Mistake, OperatorError, closest
 from service_precheck.core.frozen import Frozen
 from service_precheck.core.text import escaped
-from service_precheck.engine.gate import Gate, Settings
-from service_precheck.engine.state import ExitStatus
+from service_precheck.engine.gate import Gate
+from service_precheck.engine.state import ExitStatus, Settings
 from service_precheck.report import formats, output
-from service_precheck.system import signals, threads
 from service_precheck.targets import schemes
 from service_precheck.targets.grammar import TARGETS_VARIABLE, Group, lines, parse_all
 from service_precheck.targets.target import Option, Target
@@ -116,7 +115,6 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
         output.write(output.STDERR, f"service-precheck: {error}\n")
         return ExitStatus.TIMED_OUT
     options = command.options
-    threads.tune_interpreter()
     timeout, interval = options["timeout"], options["interval"]
     log = options["termination-log"]
     assert timeout is None or isinstance(timeout, float)
@@ -125,7 +123,6 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
         str(options["output"]), options["verbose"] is True, options["quiet"] is True, str(log)
     )
     settings = Settings(timeout, interval, options["keep-waiting"] is True)
-    signals.open_pipe()
     outcome = Gate(
         command.root,
         settings,

@@ -6,7 +6,7 @@ import errno
 import os
 
 from service_precheck.report import output
-from service_precheck.system import signals
+from service_precheck.system import cleanup, signals
 from service_precheck.system.environment import child_environment
 
 NOT_FOUND, NOT_EXECUTABLE = 127, 126
@@ -16,7 +16,7 @@ DEFAULT_PATH = "/bin:/usr/bin"
 
 def become(command: tuple[str, ...]) -> int:
     """Replace this process with `command`. If `command` cannot run, return 126, or 127 if it does not exist."""
-    signals.end_children()
+    cleanup.before_exec()
     signals.restore_handlers()
     environment = child_environment()
     program = command[0]

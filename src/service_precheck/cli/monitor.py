@@ -16,7 +16,7 @@ from service_precheck.monitor.health import DOWN, Dependency
 from service_precheck.monitor.runner import Runner, Site
 from service_precheck.net.addresses import host_port, is_address
 from service_precheck.report import output
-from service_precheck.system import signals, threads
+from service_precheck.system import cleanup, signals
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import DURATION, PORT, Kind, Wrong
 
@@ -71,7 +71,6 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     assert isinstance(every, float)
     began = time.time()
     output.find_closed_descriptors()
-    threads.tune_interpreter()
     runner = Runner(command.root, every, _log_change)
     try:
         board = runner.serve(Site(port, host, app=""))
@@ -120,5 +119,5 @@ def _alarm() -> int:
     _signal.set_wakeup_fd(writing, warn_on_full_buffer=False)
     if os.getpid() == 1:
         # Process 1 must reap the processes that the commands of `exec` targets leave behind.
-        _signal.signal(_signal.SIGCHLD, lambda *_: signals.reap())
+        _signal.signal(_signal.SIGCHLD, lambda *_: cleanup.reap_orphans())
     return reading

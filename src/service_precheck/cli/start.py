@@ -2,14 +2,9 @@
 
 from __future__ import annotations
 
-import gc
-
-from service_precheck.system import signals
+from service_precheck.system import cleanup, signals
 
 signals.install_handlers()
-# The objects that the start creates stay alive. If the garbage collector searched them, the start would take 5%
-# longer.
-gc.disable()
 
 
 def main() -> None:
@@ -31,6 +26,6 @@ def main() -> None:
 
         write_traceback(error, in_attempt=False)
     finally:
-        signals.kill_children()
+        cleanup.before_exit()
         # A normal exit could wait for ever, because threads may be stuck in system calls.
         os._exit(status)

@@ -23,6 +23,7 @@ class Verdict:
     age: how many seconds earlier another target's probe learned this; 0 if this probe did.
     shortage: True if the probe could not run for lack of descriptors, memory or processes.
     urgent: True if the user may have to change the target. The log then shows the hint at once.
+    absence: replaces `seen` if the verdict makes `not(...)` ready, where "yet" would be wrong.
     """
 
     cause: Cause | None
@@ -34,6 +35,7 @@ class Verdict:
     age: float = 0.0
     shortage: bool = False
     urgent: bool = False
+    absence: str = dataclasses.field(default="", kw_only=True, repr=False, compare=False)
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "seen", escaped(self.seen))

@@ -11,59 +11,35 @@ import os
 from collections.abc import Callable, Iterator
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.frozen import Frozen
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Shared
-from service_precheck.system import clock, signals
+from service_precheck.system import cleanup, clock, signals
 from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Target
 
 from .prober import FOREVER, Prober
 from .reports import Report
-from .state import ExitStatus, Outcome, State
+from .state import ExitStatus, Outcome, Settings, State
 from .tree import Leaf, Node, Tree
 from .workers import Workers
 
 # If the loop wakes up this many seconds late, the process was suspended. Each target then gets one more
 # attempt before its deadline counts.
-SUSPENDED = 1.0
+SUSPENDED_SECONDS = 1.0
 # If the first attempt on a target is about to end at a deadline, wait up to this many seconds longer.
-GRACE = 0.1
+GRACE_SECONDS = 0.1
 # The gate gives this many seconds to the first attempts on optional targets. A healthy port that sends nothing needs
-# `stream.SETTLE`, besides the time to connect.
-OPTIONAL_GRACE = 0.2
+# `stream.SETTLE_SECONDS`, besides the time to connect.
+OPTIONAL_GRACE_SECONDS = 0.2
 # If a long pause would reach a deadline, make a last attempt this many seconds before the deadline. No pause becomes
 # shorter than this.
-LAST_ATTEMPT = 1.0
+LAST_ATTEMPT_SECONDS = 1.0
 # The loop never sleeps for longer than this many seconds, even if nothing happens.
-LONGEST_SLEEP = 60.0
-LONG_PAUSES = (
+MAX_SLEEP_SECONDS = 60.0
+REFUSED_LOGIN_NOTE = (
     "the pauses between refused logins grow to 30 s; "
     "if the user is created later and the server does not lock accounts, add #interval=1s"
 )
-
-
-class Settings(Frozen):
-    """How to wait. Durations are in seconds.
-
-    `timeout` is None for no time limit, and `interval` is None for the delays of the schedule. With `once`,
-    the gate probes each target only once.
-    """
-
-    __slots__ = ("interval", "keep_waiting", "once", "timeout")
-    timeout: float | None
-    interval: float | None
-    keep_waiting: bool
-    once: bool
-
-    def __init__(
-        self,
-        timeout: float | None = None,
-        interval: float | None = None,
-        keep_waiting: bool = False,
-        once: bool = False,
-    ) -> None:
-        self._set(timeout=timeout, interval=interval, keep_waiting=keep_waiting, once=once)
 
 
 class Gate:
@@ -73,11 +49,6 @@ class Gate:
     defect. The verdict on the target describes the defect, and the gate keeps waiting. If the first attempt
     on a target fails, `advise` may return a note about the target.
     """
-
-    __slots__ = (
-        *("_cancelled", "_deadlines", "_judged", "_patience", "_prober", "_report", "_tree"),
-        *("_advise", "begun", "settings"),
-    )
 
     def __init__(
         self,
@@ -110,7 +81,7 @@ class Gate:
         self._cancelled = False
         # Until this time, the gate stays closed while an optional target has no verdict, so that it can report one.
         has_optional = any(node.optional for node in self._tree.members)
-        self._patience = self.begun + (OPTIONAL_GRACE if has_optional else 0.0)
+        self._optional_deadline = self.begun + (OPTIONAL_GRACE_SECONDS if has_optional else 0.0)
         # The number of failures when the gate last checked whether it can still open.
         self._judged = 0
 
@@ -136,7 +107,7 @@ class Gate:
         self._report.begin(self)
         # Reap children only in the gate's own process. A program that uses the library has other children,
         # which it must reap itself.
-        reaping = os.getpid() == 1 and signals.handlers_installed()
+        reaping = os.getpid() == 1 and signals.owns_children
         for leaf in self._tree.leaves:
             for note in leaf.target.notes:
                 self._report.noted(leaf.target.name, note)
@@ -144,13 +115,15 @@ class Gate:
         sleeping_until = FOREVER
         while True:
             now = clock.monotonic()
-            if now - sleeping_until > SUSPENDED and self._deadlines.postpone(sleeping_until, now):
+            if now - sleeping_until > SUSPENDED_SECONDS and self._deadlines.postpone(
+                sleeping_until, now
+            ):
                 self._retry_all(now)
             status = self._judge(now)
             if status is not None:
                 break
             for leaf in self._prober.due(now):
-                self._consider(leaf, now)
+                self._consider(leaf)
             if self._prober.shortage and self._tree.unchecked:
                 self._explain_shortage()
             if self._report.wake <= now:
@@ -159,12 +132,12 @@ class Gate:
             news = self._prober.take(sleeping_until - clock.monotonic())
             if news is not None:
                 self._note(*news)
-            if self._prober.busy:
+            if self._prober.runs_inline:
                 # Without threads, `take` makes the attempts itself and returns late. This does not mean that
                 # the process was suspended.
                 sleeping_until = FOREVER
             if reaping:
-                signals.reap()
+                cleanup.reap_orphans()
         outcome = Outcome(status, self.waited(), self.states())
         self._prober.close()
         self._report.end(outcome)
@@ -173,45 +146,36 @@ class Gate:
     def _next_event(self, now: float) -> float:
         """Return the time at which the loop must run again, even if no verdict arrives."""
         times = (
-            now + LONGEST_SLEEP,
+            now + MAX_SLEEP_SECONDS,
             self._report.wake,
             self._prober.next_due,
             self._deadlines.next,
-            self._patience if self._patience > now else FOREVER,
+            self._optional_deadline if self._optional_deadline > now else FOREVER,
         )
-        # If a deadline has passed, the loop is only waiting for a first verdict, for at most GRACE seconds.
-        return min(at if at > now else at + GRACE for at in times)
+        # If a deadline has passed, the loop is only waiting for a first verdict, for at most GRACE_SECONDS seconds.
+        return min(at if at > now else at + GRACE_SECONDS for at in times)
 
     def _retry_all(self, now: float) -> None:
         for leaf in self._tree.leaves:
             if not leaf.settled and not leaf.running:
                 self._prober.plan(leaf, now)
 
-    def _consider(self, leaf: Leaf, now: float) -> None:
+    def _consider(self, leaf: Leaf) -> None:
         """Start an attempt on a leaf that is due, unless the leaf has to wait or needs no more attempts."""
         if leaf.expired or (leaf.settled and leaf not in self._prober.confirming):
             return
-        # If there is only one target, the main thread makes the attempts, because it has nothing else to do.
-        # Another thread would use more CPU time. But the main thread must be able to handle signals at any
-        # time, so it never opens a file or computes a login.
-        here = (
-            len(self._tree.leaves) == 1
-            and signals.handlers_installed()
-            and leaf.target.is_plain()
-            and self._next_event(now) > now + leaf.longest_attempt
-        )
         # The first attempt ends at the time limit at the latest, so that the gate can report its result.
         deadline = FOREVER
         if leaf.verdict is None:
             deadline = min(self._deadlines.end, leaf.deadline or FOREVER)
-        self._prober.start(leaf, deadline, here=here)
+        self._prober.start(leaf, deadline)
 
     def _explain_shortage(self) -> None:
         """Report the targets whose first attempt has to wait for a free thread."""
         for leaf in self._prober.waiting():
             if leaf.verdict is None:
                 leaf.verdict = Verdict(Cause.LOCAL, f"waits for its turn: {self._prober.shortage}")
-                self._tell(leaf)
+                self._report_changes(leaf)
 
     def _note(self, leaf: Leaf, verdict: Verdict) -> None:
         """Record a verdict, plan the next attempt, and report what changed."""
@@ -224,7 +188,7 @@ class Gate:
         interval = leaf.interval or self.settings.interval
         if verdict.cause == Cause.AUTH_REFUSED and leaf.refusals == 1 and interval is None:
             # A hint would come too late: the log shows hints only with its first reminder.
-            self._report.noted(leaf.target.name, LONG_PAUSES)
+            self._report.noted(leaf.target.name, REFUSED_LOGIN_NOTE)
         if was_ready and not verdict.ready and not verdict.final:
             known = verdict.replace(cause=Cause.LOST, seen=f"was ready, then lost: {verdict.seen}")
         failed_first = leaf.verdict is None and not verdict.ready
@@ -238,30 +202,30 @@ class Gate:
         self._prober.retry(leaf, verdict, longest=longest)
         if self._report.verbose:
             self._report.attempted(self._tree.state(leaf))
-        self._tell(leaf)
+        self._report_changes(leaf)
 
-    def _tell(self, node: Node) -> None:
+    def _report_changes(self, node: Node) -> None:
         for state in self._tree.news(node):
             self._report.changed(state)
 
-    def _judge(self, now: float) -> int | None:
+    def _judge(self, now: float) -> ExitStatus | None:
         """Return the exit status, or None if the gate has to keep waiting."""
         tree = self._tree
         if self._cancelled:
             return ExitStatus.TIMED_OUT
         if self.settings.once and tree.unchecked:
             return None
-        if self._prober.confirm(now) and not (now < self._patience and tree.unchecked):
+        if self._prober.confirm(now) and not (now < self._optional_deadline and tree.unchecked):
             return ExitStatus.OPEN
         for node in self._deadlines.passed(now):
             tree.expire(node)
-            self._tell(node)
+            self._report_changes(node)
         if tree.failures > self._judged:
             self._judged = tree.failures
-            if not tree.root.outlook(ignore_deadline=False)[0]:
+            if not tree.root.outlook(ignore_deadline=False).can_be_ready:
                 return (
                     ExitStatus.TIMED_OUT
-                    if tree.root.outlook(ignore_deadline=True)[0]
+                    if tree.root.outlook(ignore_deadline=True).can_be_ready
                     else ExitStatus.FAILED
                 )
         if now >= self._deadlines.end:
@@ -271,8 +235,6 @@ class Gate:
 
 class Deadlines:
     """The time limit of the whole gate, and the time limits of single targets and groups."""
-
-    __slots__ = ("_passed", "_pending", "_postponed", "_tree", "end")
 
     def __init__(self, tree: Tree, end: float) -> None:
         self.end = end
@@ -295,8 +257,8 @@ class Deadlines:
         while node is not None:
             deadlines.append(node.deadline or FOREVER)
             node = node.parent
-        pauses = (deadline - LAST_ATTEMPT - leaf.checked for deadline in deadlines)
-        return min((pause for pause in pauses if pause >= LAST_ATTEMPT), default=FOREVER)
+        pauses = (deadline - LAST_ATTEMPT_SECONDS - leaf.checked for deadline in deadlines)
+        return min((pause for pause in pauses if pause >= LAST_ATTEMPT_SECONDS), default=FOREVER)
 
     def postpone(self, planned: float, now: float) -> bool:
         """Postpone the deadlines that passed while the process was suspended.
@@ -321,7 +283,7 @@ class Deadlines:
         """Yield each node whose deadline passed before it was ready (or gone, below `not`)."""
         while self._pending and _deadline(self._pending[-1]) <= now:
             node = self._pending[-1]
-            if now < _deadline(node) + GRACE and _awaits_first_verdict(node):
+            if now < _deadline(node) + GRACE_SECONDS and _awaits_first_verdict(node):
                 break
             self._passed.append(self._pending.pop())
         for node in self._passed:
@@ -330,7 +292,7 @@ class Deadlines:
 
     def in_grace(self, now: float) -> bool:
         """Return True just after the gate's time limit, if a first attempt is about to end."""
-        return now < self.end + GRACE and any(map(_awaits_first_verdict, self._tree.leaves))
+        return now < self.end + GRACE_SECONDS and any(map(_awaits_first_verdict, self._tree.leaves))
 
 
 def _deadline(node: Node) -> float:

@@ -6,7 +6,8 @@ verdict means. After each verdict, `retry` plans the next attempt.
 
 from __future__ import annotations
 
-import os
+import math
+import random
 from collections.abc import Callable, Iterator, Sequence
 from errno import EMFILE, ENFILE
 from heapq import heappop, heappush
@@ -25,49 +26,29 @@ from . import schedule
 from .tree import Leaf, Tree
 from .workers import News, Workers
 
-FOREVER = float("inf")
+FOREVER = math.inf
 # After a refused login, the pauses between attempts are long. During a pause, check at this interval, in
 # seconds, whether the target's credential files have changed.
-CREDENTIAL_CHECK = 1.0
+CREDENTIAL_CHECK_SECONDS = 1.0
 # The result of an attempt that made no probe, because it is too early to retry a refused login.
 TOO_EARLY = object()
 # If N targets are not ready, the delay between two attempts on one of them is at least N times this many
-# seconds, up to the longest delay. So a hundred targets cause 250 attempts per second, which use 2% of a CPU.
-SHARE = 0.004
+# seconds, up to the longest delay. So a hundred targets cause 250 attempts per second.
+DELAY_PER_TARGET_SECONDS = 0.004
 # Do not rely on a verdict that is older than this many seconds. See `Prober.confirm`.
-FRESH = 1.0
+FRESH_SECONDS = 1.0
 # An attempt ends at its deadline, unless a file system or a scheme from another package hangs. If it still runs
 # this many seconds later, report that. With little CPU time, attempts also end a little late.
-LATE = 5.0
-# Do not repeat the last MOST_NOTES notes of a target in the log.
-MOST_NOTES = 64
+LATE_SECONDS = 5.0
+# Do not repeat the last MAX_NOTES notes of a target in the log.
+MAX_NOTES = 64
+
+# The shared generator of `random` belongs to the application, which may have seeded it.
+_draw = random.SystemRandom().random
 
 
 class Prober:
     """Runs attempts on the leaves of a tree."""
-
-    __slots__ = (
-        "_awaited",
-        "_begun",
-        "_closed",
-        "_defects",
-        "_draw",
-        "_interval",
-        "_late_check",
-        "_met_slow",
-        "_on_defect",
-        "_on_note",
-        "_once",
-        "_planned",
-        "_plans",
-        "_shared",
-        "_stops_at_final",
-        "_tree",
-        "_workers",
-        "confirming",
-        "is_confirming",
-        "trusted",
-    )
 
     def __init__(
         self,
@@ -95,7 +76,7 @@ class Prober:
         self._plans = 0
         # The leaves with an attempt in flight, and the time of the next search for one that is late.
         self._awaited: set[Leaf] = set()
-        self._late_check = begun + LATE
+        self._late_check = begun + LATE_SECONDS
         self._on_defect = on_defect
         self._on_note = on_note
         # The verdicts on the defects that `on_defect` has received.
@@ -134,10 +115,10 @@ class Prober:
         stays in flight, so that no more threads hang.
         """
         if now >= self._late_check:
-            self._late_check = now + LATE
+            self._late_check = now + LATE_SECONDS
             for leaf in self._awaited:
                 if leaf.late_at <= now:
-                    self._workers.submit(leaf, _late(leaf), here=True)
+                    self._workers.post(leaf, News(_late_verdict(leaf)))
         if not self._planned or self._planned[0][0] > now:
             return
         self._draw = _draw()
@@ -151,16 +132,15 @@ class Prober:
             if leaf.running:
                 # A watch has reported no change since the last verdict, or an attempt still does not end. So the
                 # last verdict counts once more.
-                self._workers.submit(leaf, lambda: News(None), here=True)
+                self._workers.post(leaf, News(None))
             else:
                 yield leaf
 
-    def start(self, leaf: Leaf, deadline: float, *, here: bool) -> None:
+    def start(self, leaf: Leaf, deadline: float) -> None:
         """Start an attempt or a watch on a leaf.
 
         If it is too early to retry a refused login, the attempt ends without a verdict, unless a credential
-        file of the target has changed. The attempt ends at `deadline` at the latest. With `here`, the calling
-        thread makes the attempt.
+        file of the target has changed. The attempt ends at `deadline` at the latest.
         """
         leaf.running = True
         self._awaited.add(leaf)
@@ -173,7 +153,7 @@ class Prober:
             attempt.deadline = min(attempt.deadline, deadline)
             return leaf.target.scheme.probe(leaf.target, attempt)
 
-        self._workers.submit(leaf, self._attempt(leaf, probe), here=here)
+        self._workers.submit(leaf, lambda: self._attempt(leaf, probe))
 
     @property
     def shortage(self) -> str:
@@ -197,79 +177,48 @@ class Prober:
                 report(verdict)
             return Verdict(Cause.CLOSED_EARLY, "the watch ended", inconclusive=True)
 
-        return lambda report: self._attempt(leaf, lambda attempt: report_all(attempt, report))()
+        return lambda report: self._attempt(leaf, lambda attempt: report_all(attempt, report))
 
-    def _attempt(self, leaf: Leaf, probe: Callable[[Attempt], Verdict]) -> Callable[[], object]:
-        """Return a function that makes one attempt. Expected errors of `probe` become verdicts.
+    def _attempt(self, leaf: Leaf, probe: Callable[[Attempt], Verdict]) -> object:
+        """Make one attempt and return its verdict, or TOO_EARLY. This runs in a worker."""
+        leaf.late_at = clock.monotonic() + leaf.longest_attempt + LATE_SECONDS
+        # Get the version of the credential files before the attempt reads them. If a file changes
+        # in between, the next check notices the change.
+        credentials = leaf.credentials_version()
+        if leaf.refusals:
+            if credentials != leaf.credentials:
+                leaf.refusals = 0
+            elif clock.monotonic() < leaf.refused_until:
+                return TOO_EARLY
+        leaf.credentials = credentials
+        attempt = Attempt(
+            clock.monotonic() + leaf.attempt_timeout,
+            self._shared,
+            kept=leaf.kept,
+            lifetime=leaf.lifetime,
+            memory=leaf.memory,
+            sends_login=leaf.target.has_login,
+            note=lambda text: self._note(leaf, text),
+            is_abandoned=lambda: self._workers.closed,
+        )
+        if leaf.wanted:
+            # Only a new look-up proves that a target is gone.
+            attempt.since, attempt.reuses_addresses = leaf.checked, True
+        if leaf.kept is None:
+            # A connection that is still open may repeat the secrets of earlier attempts.
+            leaf.secrets.forget()
+        try:
+            return _run_probe(probe, leaf, attempt)
+        finally:
+            leaf.kept, leaf.lifetime = attempt.kept, attempt.lifetime
+            leaf.is_slow = clock.monotonic() - attempt.started > FRESH_SECONDS
+            if self._closed:
+                leaf.drop()
 
-        The function returns TOO_EARLY if it is too early to retry a refused login.
-        """
-
-        def note(text: str) -> None:
-            if text not in leaf.notes:
-                leaf.notes = (*leaf.notes[1 - MOST_NOTES :], text)
-                self._on_note(leaf.target.name, printable(text))
-
-        def work() -> object:
-            leaf.late_at = clock.monotonic() + leaf.longest_attempt + LATE
-            # Get the version of the credential files before the attempt reads them. If a file changes in
-            # between, the next check notices the change.
-            credentials = leaf.credentials_version()
-            if leaf.refusals:
-                if credentials != leaf.credentials:
-                    leaf.refusals = 0
-                elif clock.monotonic() < leaf.refused_until:
-                    return TOO_EARLY
-            leaf.credentials = credentials
-            attempt = Attempt(clock.monotonic() + leaf.attempt_timeout, self._shared)
-            attempt.kept, attempt.lifetime = leaf.kept, leaf.lifetime
-            attempt.memory = leaf.memory
-            attempt.sends_login = leaf.target.has_login
-            attempt.note = note
-            attempt.is_abandoned = lambda: self._workers.closed
-            if leaf.wanted:
-                # Only a new look-up proves that a target is gone.
-                attempt.since, attempt.reuses_addresses = leaf.checked, True
-            if leaf.kept is None:
-                # A connection that is still open may repeat the secrets of earlier attempts.
-                leaf.secrets.forget()
-            try:
-                with leaf.secrets:
-                    return _count_greeting(leaf, attempt, probe(attempt))
-            except NotReady as error:
-                verdict = _count_greeting(leaf, attempt, error.verdict)
-                if attempt.accepted and verdict.cause in NOBODY:
-                    # One server of the target refused, but another one accepted. So the target is not gone.
-                    return verdict.replace(inconclusive=True)
-                return verdict
-            except ImportError as error:
-                if leaf.target.scheme.name in schemes.BUILT_IN:
-                    raise
-                missing = (
-                    f"{leaf.target.scheme.name}:// needs a module that is not installed: {error}"
-                )
-                return Verdict(Cause.LOCAL, missing)
-            except MemoryError:
-                return Verdict(
-                    Cause.LOCAL, "there is not enough memory for an attempt", shortage=True
-                )
-            except OSError as error:
-                # Without a free file descriptor, an attempt cannot load the modules that it needs.
-                if error.errno not in SHORTAGES:
-                    raise
-                lacking = (
-                    "no free file descriptor"
-                    if error.errno in (EMFILE, ENFILE)
-                    else "not enough memory"
-                )
-                return Verdict(Cause.LOCAL, f"there is {lacking} for an attempt", shortage=True)
-            finally:
-                leaf.kept, leaf.lifetime = attempt.kept, attempt.lifetime
-                leaf.is_slow = clock.monotonic() - attempt.started > FRESH
-                if self._closed:
-                    leaf.drop()
-
-        return work
+    def _note(self, leaf: Leaf, text: str) -> None:
+        if text not in leaf.notes:
+            leaf.notes = (*leaf.notes[1 - MAX_NOTES :], text)
+            self._on_note(leaf.target.name, printable(text))
 
     def take(self, timeout: float) -> tuple[Leaf, Verdict] | None:
         """Return the next verdict and its leaf. Return None after `wake`, or if no verdict arrives in time."""
@@ -291,7 +240,7 @@ class Prober:
             # Without threads, `take` itself makes the attempts, and Ctrl-C can interrupt one.
             raise result
         if result is TOO_EARLY:
-            self.plan(leaf, min(leaf.refused_until, clock.monotonic() + CREDENTIAL_CHECK))
+            self.plan(leaf, min(leaf.refused_until, clock.monotonic() + CREDENTIAL_CHECK_SECONDS))
             return None
         if not isinstance(result, Verdict):
             result = self._explain_defect(leaf, result)
@@ -349,19 +298,22 @@ class Prober:
             waited = leaf.checked - self._begun
             floor = 0.0 if verdict.cause in NOT_REACHED else leaf.target.scheme.floor
             wait = schedule.next_wait(waited, leaf.attempts, floor, self._draw, interval)
-            # With many targets, each is probed less often. See SHARE.
-            share = min(interval or schedule.ceiling(waited), SHARE * self._tree.unsettled)
+            # With many targets, each is probed less often. See DELAY_PER_TARGET_SECONDS.
+            share = min(
+                interval or schedule.ceiling(waited),
+                DELAY_PER_TARGET_SECONDS * self._tree.unsettled,
+            )
             wait = max(wait, share)
-            soonest = max(floor, schedule.LEAST, wait * (1 - schedule.JITTER))
+            soonest = max(floor, schedule.MIN_DELAY_SECONDS, wait * (1 - schedule.JITTER))
         if verdict.retry_after is not None and verdict.retry_after > soonest:
             wait = soonest = max(wait, verdict.retry_after)
         if leaf.greetings:
             wait = soonest = max(wait, schedule.greeted_wait(leaf.greetings, interval))
-            longest = max(longest, schedule.GREETED_FIRST)
+            longest = max(longest, schedule.MIN_GREETED_SECONDS)
         wait, soonest = min(wait, longest), min(soonest, longest)
         if leaf.refusals:
             leaf.refused_until = leaf.checked + wait
-            wait = soonest = min(wait, CREDENTIAL_CHECK)
+            wait = soonest = min(wait, CREDENTIAL_CHECK_SECONDS)
         if leaf.watching and pause is None and not (verdict.ready and leaf.successes < leaf.needed):
             # Cancel an earlier plan, which would repeat the verdict.
             leaf.due = FOREVER
@@ -404,12 +356,12 @@ class Prober:
         if leaf in self.trusted:
             return False
         interval = None if leaf.greetings else leaf.interval or self._interval
-        return now - leaf.checked > min(FRESH, interval or FRESH)
+        return now - leaf.checked > min(FRESH_SECONDS, interval or FRESH_SECONDS)
 
     @property
-    def busy(self) -> bool:
+    def runs_inline(self) -> bool:
         """True if no thread can be started, so that `take` makes the attempts itself."""
-        return self._workers.busy_here
+        return self._workers.runs_inline
 
     def wake(self) -> None:
         """Make `take` return at once. Any thread may call this."""
@@ -423,6 +375,32 @@ class Prober:
         self._closed = True
         for leaf in self._tree.leaves:
             leaf.drop()
+
+
+def _run_probe(probe: Callable[[Attempt], Verdict], leaf: Leaf, attempt: Attempt) -> Verdict:
+    """Return the verdict of a probe. Expected errors become verdicts, too."""
+    try:
+        with leaf.secrets:
+            return _count_greeting(leaf, attempt, probe(attempt))
+    except NotReady as error:
+        verdict = _count_greeting(leaf, attempt, error.verdict)
+        if attempt.accepted and verdict.cause in NOBODY:
+            # One server of the target refused, but another one accepted. So it is not gone.
+            return verdict.replace(inconclusive=True)
+        return verdict
+    except ImportError as error:
+        scheme = leaf.target.scheme.name
+        if scheme in schemes.BUILT_IN:
+            raise
+        return Verdict(Cause.LOCAL, f"{scheme}:// needs a module that is not installed: {error}")
+    except MemoryError:
+        return Verdict(Cause.LOCAL, "there is not enough memory for an attempt", shortage=True)
+    except OSError as error:
+        if error.errno not in SHORTAGES:
+            raise
+        lacks_descriptor = error.errno in (EMFILE, ENFILE)
+        lacking = "no free file descriptor" if lacks_descriptor else "not enough memory"
+        return Verdict(Cause.LOCAL, f"there is {lacking} for an attempt", shortage=True)
 
 
 def _count_greeting(leaf: Leaf, attempt: Attempt, verdict: Verdict) -> Verdict:
@@ -445,19 +423,14 @@ def _count_greeting(leaf: Leaf, attempt: Attempt, verdict: Verdict) -> Verdict:
     return verdict.replace(hint=f"write mysql://{where}, because {why}")
 
 
-def _late(leaf: Leaf) -> Callable[[], News]:
-    """Return a job which reports that the attempt on a leaf does not end."""
+def _late_verdict(leaf: Leaf) -> Verdict:
+    """Return the verdict on a leaf whose attempt does not end."""
     scheme = leaf.target.scheme.name
     seen = "the attempt does not end, although its time limit has passed"
     if scheme in schemes.BUILT_IN:
         # Only a file system can hang here, so this is the same problem as a file that cannot be read.
         hint = "check that the file systems with the target's files respond"
-        return lambda: News(Verdict(Cause.LOCAL, seen, hint))
+        return Verdict(Cause.LOCAL, seen, hint)
     # The probe may still wait for its server. Like every defect of a probe, this is inconclusive.
     hint = f"the probe of {scheme}:// may ignore attempt.deadline; report this to its authors"
-    return lambda: News(Verdict(Cause.LOCAL, seen, hint, inconclusive=True))
-
-
-def _draw() -> float:
-    """Return a random number in [0, 1), without the cost of importing `random`."""
-    return int.from_bytes(os.urandom(4), "big") / 0x1_0000_0000
+    return Verdict(Cause.LOCAL, seen, hint, inconclusive=True)

@@ -1,13 +1,23 @@
-"""What the gate expects of a report. Only type checkers need this module."""
+"""The interface between a gate and its report."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Protocol
+from typing import Protocol
 
-from .state import Outcome, State
+from .state import Outcome, Settings, State
 
-if TYPE_CHECKING:
-    from .gate import Gate
+
+class Progress(Protocol):
+    """A running gate, as a report sees it. `begun` is the `monotonic()` time of its start."""
+
+    settings: Settings
+    begun: float
+
+    def waited(self) -> float:
+        """Return the seconds since the gate began."""
+
+    def states(self) -> tuple[State, ...]:
+        """Return the state of each dependency, in the order given."""
 
 
 class Report(Protocol):
@@ -21,7 +31,7 @@ class Report(Protocol):
     def verbose(self) -> bool:
         """True if the gate should call `attempted` for each verdict."""
 
-    def begin(self, gate: Gate) -> None:
+    def begin(self, gate: Progress) -> None:
         """Handle the start of the gate, before the first attempt."""
 
     def changed(self, state: State) -> None:

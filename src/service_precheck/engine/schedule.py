@@ -8,26 +8,28 @@ time waited, up to 30 s. So a gate is at most 2% late, and makes at most 520 att
 
 from __future__ import annotations
 
-SHARE = 0.02
+DELAY_RATIO = 0.02
 # The shortest delay of all schemes. The numbers above depend on it.
-LEAST = 0.025
-STEADY = 300.0
+MIN_DELAY_SECONDS = 0.025
+STEADY_SECONDS = 300.0
 # The longest delay during the first five minutes. The delay and the next attempt together take about a
 # second.
-SHORTEST_CEILING = 0.95
-SLOWEST = 30.0
+MAX_EARLY_DELAY_SECONDS = 0.95
+MAX_DELAY_SECONDS = 30.0
 # Jitter shortens a delay by at most this share. The numbers above include it.
 JITTER = 0.03
 
 # The delays after refused logins grow, because servers lock accounts.
-REFUSED_FIRST, REFUSED_MOST = 1.0, 30.0
+MIN_REFUSED_SECONDS = 1.0
+MAX_REFUSED_SECONDS = 30.0
 # MySQL blocks an address after 100 connections without a login. With these delays, that takes over an hour.
-GREETED_FIRST, GREETED_MOST = 1.0, 60.0
+MIN_GREETED_SECONDS = 1.0
+MAX_GREETED_SECONDS = 60.0
 
 
 def ceiling(waited: float) -> float:
     """Return the longest delay after `waited` seconds."""
-    return min(SLOWEST, max(SHORTEST_CEILING, waited / STEADY))
+    return min(MAX_DELAY_SECONDS, max(MAX_EARLY_DELAY_SECONDS, waited / STEADY_SECONDS))
 
 
 def next_wait(
@@ -41,11 +43,11 @@ def next_wait(
     The first delay is random, between `floor` and twice `floor`. This is enough to keep apart gates that
     started together, because each later delay is the same share of the time waited.
     """
-    floor = max(floor, LEAST)
+    floor = max(floor, MIN_DELAY_SECONDS)
     if attempts == 1:
         return floor * (1 + draw)
     longest = ceiling(waited) if interval is None else interval
-    return max(floor, min(SHARE * waited, longest) * (1 - JITTER * draw))
+    return max(floor, min(DELAY_RATIO * waited, longest) * (1 - JITTER * draw))
 
 
 def refused_wait(refusals: int, interval: float | None = None) -> float:
@@ -53,8 +55,8 @@ def refused_wait(refusals: int, interval: float | None = None) -> float:
 
     `interval` limits the delay, but not to less than a second.
     """
-    longest = min(REFUSED_MOST, max(REFUSED_FIRST, interval or REFUSED_MOST))
-    return min(longest, REFUSED_FIRST * 2.0 ** min(refusals - 1, 10))
+    longest = min(MAX_REFUSED_SECONDS, max(MIN_REFUSED_SECONDS, interval or MAX_REFUSED_SECONDS))
+    return min(longest, MIN_REFUSED_SECONDS * 2.0 ** min(refusals - 1, 10))
 
 
 def greeted_wait(greetings: int, interval: float | None = None) -> float:
@@ -63,5 +65,6 @@ def greeted_wait(greetings: int, interval: float | None = None) -> float:
     `interval` limits the delay, but not to less than a second.
     """
     return max(
-        GREETED_FIRST, min(GREETED_FIRST * greetings, GREETED_MOST, interval or GREETED_MOST)
+        MIN_GREETED_SECONDS,
+        min(MIN_GREETED_SECONDS * greetings, MAX_GREETED_SECONDS, interval or MAX_GREETED_SECONDS),
     )

@@ -1,19 +1,19 @@
-"""What the engine finds out: the state of each dependency, and the outcome of a wait.
+"""The settings of a wait, the state of each dependency, and the outcome.
 
-Both are immutable and contain no secrets. Reports, JSON, metrics and the library use the same objects.
+All are immutable and contain no secrets. Reports, JSON, metrics and the library use the same objects.
 """
 
 from __future__ import annotations
 
+from dataclasses import KW_ONLY, dataclass
 from enum import IntEnum
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.frozen import Frozen
 from service_precheck.core.verdict import Verdict
 from service_precheck.targets.groups import Group
 
 # The sentence about a group names at most this many members, and counts the others.
-MOST_LISTED = 8
+MAX_LISTED_MEMBERS = 8
 
 
 class ExitStatus(IntEnum):
@@ -28,7 +28,22 @@ class ExitStatus(IntEnum):
     NOT_FOUND = 127
 
 
-class State(Frozen):
+@dataclass(frozen=True)
+class Settings:
+    """How to wait. Durations are in seconds.
+
+    `timeout` is None for no time limit, and `interval` is None for the delays of the schedule. With `once`,
+    the gate probes each target only once.
+    """
+
+    timeout: float | None = None
+    interval: float | None = None
+    keep_waiting: bool = False
+    once: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class State:
     """The state of a dependency, or of a group of them.
 
     `name` is the `name` option, or else the target without its options. `target` is the whole target.
@@ -38,55 +53,17 @@ class State(Frozen):
     dependency. `optional` is True if nothing waits for it.
     """
 
-    __slots__ = (
-        "attempts",
-        "failed",
-        "members",
-        "name",
-        "optional",
-        "ready",
-        "retry_in",
-        "target",
-        "verdict",
-        "waited",
-    )
     name: str
     target: str
+    _: KW_ONLY
     ready: bool
-    optional: bool
-    failed: bool
-    verdict: Verdict | None
-    waited: float
-    attempts: int
-    retry_in: float | None
-    members: tuple[State, ...]
-
-    def __init__(
-        self,
-        name: str,
-        target: str,
-        *,
-        ready: bool,
-        optional: bool = False,
-        failed: bool = False,
-        verdict: Verdict | None = None,
-        waited: float = 0.0,
-        attempts: int = 0,
-        retry_in: float | None = None,
-        members: tuple[State, ...] = (),
-    ) -> None:
-        self._set(
-            name=name,
-            target=target,
-            ready=ready,
-            optional=optional,
-            failed=failed,
-            verdict=verdict,
-            waited=waited,
-            attempts=attempts,
-            retry_in=retry_in,
-            members=members,
-        )
+    optional: bool = False
+    failed: bool = False
+    verdict: Verdict | None = None
+    waited: float = 0.0
+    attempts: int = 0
+    retry_in: float | None = None
+    members: tuple[State, ...] = ()
 
     @property
     def cause(self) -> Cause | None:
@@ -97,16 +74,13 @@ class State(Frozen):
         return self.ready
 
 
-class Outcome(Frozen):
+@dataclass(frozen=True, slots=True)
+class Outcome:
     """How a wait ended: the gate's exit status, the seconds it took, and the state of each dependency."""
 
-    __slots__ = ("states", "status", "waited")
-    status: int
+    status: ExitStatus
     waited: float
     states: tuple[State, ...]
-
-    def __init__(self, status: int, waited: float, states: tuple[State, ...]) -> None:
-        self._set(status=status, waited=waited, states=states)
 
     @property
     def ready(self) -> bool:
@@ -131,7 +105,7 @@ def group_verdict(group: Group, ready: bool, members: tuple[State, ...]) -> Verd
     """Return a verdict on a group.
 
     If the group is ready, the text names its ready members. Otherwise, it names the other members and says
-    why they are not ready. The members are in parentheses, so that a report can leave them out.
+    why they are not ready.
     """
     known = [member for member in members if member.verdict is not None]
     if not known:
@@ -140,12 +114,7 @@ def group_verdict(group: Group, ready: bool, members: tuple[State, ...]) -> Verd
         (verdict,) = (member.verdict for member in known)
         assert verdict is not None
         if ready:
-            # Nobody waits for the member, so the text has neither "yet" nor "needed".
-            seen = verdict.seen.removesuffix(" yet")
-            (inner,) = group.members
-            if isinstance(inner, Group):
-                seen = seen.replace(f", {inner.need} needed", "", 1)
-            return Verdict(None, f"{seen}, so it is gone")
+            return Verdict(None, f"{verdict.absence or verdict.seen}, so it is gone")
         if verdict.ready:
             return Verdict(Cause.NOT_READY, f"{verdict.seen}, so it is still there", verdict.hint)
         # The usual hint is to create the object, but the operator wants it to be gone.
@@ -159,8 +128,10 @@ def group_verdict(group: Group, ready: bool, members: tuple[State, ...]) -> Verd
     count = f"{len(good)} of {len(members)} ready"
     if ready:
         return Verdict(None, f"{count} ({_listed(good, ', ')})")
-    bad = [_explained(member) for member in members if not member.ready]
-    return Verdict(Cause.TOO_FEW, f"{count}, {group.need} needed ({_listed(bad, '; ')})")
+    reasons = _listed([_explained(member) for member in members if not member.ready], "; ")
+    return Verdict(
+        Cause.TOO_FEW, f"{count}, {group.need} needed ({reasons})", absence=f"{count} ({reasons})"
+    )
 
 
 def _explained(member: State) -> str:
@@ -169,5 +140,9 @@ def _explained(member: State) -> str:
 
 
 def _listed(texts: list[str], between: str) -> str:
-    more = f"{between}and {len(texts) - MOST_LISTED} more" if len(texts) > MOST_LISTED else ""
-    return between.join(texts[:MOST_LISTED]) + more
+    more = (
+        f"{between}and {len(texts) - MAX_LISTED_MEMBERS} more"
+        if len(texts) > MAX_LISTED_MEMBERS
+        else ""
+    )
+    return between.join(texts[:MAX_LISTED_MEMBERS]) + more

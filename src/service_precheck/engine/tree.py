@@ -6,7 +6,9 @@ and states from here. Only `Tree.note` and `Tree.expire` change them.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.secrets import Secrets
@@ -20,50 +22,20 @@ from service_precheck.targets.target import Target
 from .state import State, group_verdict
 
 # See `Tree.news`.
-RECENT = 30.0
+RECENT_CAUSE_SECONDS = 30.0
 # A cause, and the hint of an urgent verdict. A change of either is news.
-Reason = tuple[str | None, str]
+Reason = tuple[Cause | None, str]
+
+
+class Outlook(NamedTuple):
+    """The values that a node can still get."""
+
+    can_be_ready: bool
+    can_be_gone: bool
 
 
 class Leaf:
     """A target, its last verdict, and how its attempts went."""
-
-    __slots__ = (
-        "attempt_timeout",
-        "attempts",
-        "causes",
-        "checked",
-        "credentials",
-        "deadline",
-        "due",
-        "expired",
-        "final_refusal",
-        "greetings",
-        "interval",
-        "is_slow",
-        "kept",
-        "late_at",
-        "lifetime",
-        "longest_attempt",
-        "memory",
-        "name",
-        "needed",
-        "notes",
-        "optional",
-        "parent",
-        "refusals",
-        "refused_until",
-        "reported",
-        "running",
-        "secrets",
-        "successes",
-        "target",
-        "text",
-        "value",
-        "verdict",
-        "wanted",
-        "watching",
-    )
 
     def __init__(
         self, target: Target, wanted: bool, begun: float, once: bool, optional: bool = False
@@ -114,7 +86,7 @@ class Leaf:
         # What an attempt left open for the next one, such as a connection.
         self.kept: Kept | None = None
         # If an attempt is still running at this time, something is wrong. See `Prober.due`.
-        self.late_at = float("inf")
+        self.late_at = math.inf
         # How long the target has kept connections open before it closed them.
         self.lifetime = 0.0
         # What the scheme remembers from earlier attempts.
@@ -140,12 +112,12 @@ class Leaf:
         """True if the target is ready, or gone below `not`. Then the gate no longer waits for it."""
         return self.value is self.wanted
 
-    def outlook(self, ignore_deadline: bool) -> tuple[bool, bool]:
-        """Return whether the value can still become True, and whether it can still become False."""
+    def outlook(self, ignore_deadline: bool) -> Outlook:
+        """Return the values that this node can still get."""
         if self.verdict is not None and self.verdict.final:
-            return self.verdict.ready, not self.verdict.ready
+            return Outlook(self.verdict.ready, not self.verdict.ready)
         open_end = ignore_deadline or not self.expired
-        return open_end, open_end
+        return Outlook(open_end, open_end)
 
     def shown(self) -> Verdict | None:
         """Return the verdict to report. It is "ready" only after enough successes in a row."""
@@ -155,7 +127,7 @@ class Leaf:
         count = f"{self.successes} of {self.needed} successes in a row"
         return Verdict(Cause.NOT_READY, f"{verdict.seen}, {count}", verdict.hint)
 
-    def cause(self) -> str | None:
+    def cause(self) -> Cause | None:
         """Return the cause if the target is not ready. None if it is ready, or if there is no verdict yet."""
         verdict = self.shown()
         return None if verdict is None or self.value is True else verdict.cause
@@ -187,22 +159,6 @@ class Leaf:
 
 class Branch:
     """A group and its members."""
-
-    __slots__ = (
-        "causes",
-        "counts",
-        "deadline",
-        "expired",
-        "group",
-        "members",
-        "name",
-        "optional",
-        "parent",
-        "reported",
-        "text",
-        "value",
-        "wanted",
-    )
 
     def __init__(
         self,
@@ -241,17 +197,18 @@ class Branch:
             return True
         return None if self.counts[True] + self.counts[None] >= self.group.need else False
 
-    def outlook(self, ignore_deadline: bool) -> tuple[bool, bool]:
-        """Return whether the value can still become True, and whether it can still become False."""
+    def outlook(self, ignore_deadline: bool) -> Outlook:
+        """Return the values that this node can still get."""
         if self.expired and not ignore_deadline:
-            return False, False
+            return Outlook(False, False)
         outlooks = [member.outlook(ignore_deadline) for member in self.members]
-        can, cannot = (sum(one[side] for one in outlooks) for side in (0, 1))
+        ready = sum(outlook.can_be_ready for outlook in outlooks)
+        gone = sum(outlook.can_be_gone for outlook in outlooks)
         if self.group.kind == "not":
-            return bool(cannot), bool(can)
-        return can >= self.group.need, cannot > len(outlooks) - self.group.need
+            return Outlook(bool(gone), bool(ready))
+        return Outlook(ready >= self.group.need, gone > len(outlooks) - self.group.need)
 
-    def cause(self) -> str | None:
+    def cause(self) -> Cause | None:
         """Return the cause that `group_verdict` reports, without creating the text of that verdict."""
         if self.value is True:
             return None
@@ -271,26 +228,15 @@ class Tree:
     verdict.
     """
 
-    __slots__ = (
-        "_begun",
-        "_once",
-        "failures",
-        "leaves",
-        "members",
-        "root",
-        "unchecked",
-        "unsettled",
-    )
-
     def __init__(self, root: Group, begun: float, *, once: bool = False) -> None:
         self._begun = begun
         self._once = once
         self.leaves: list[Leaf] = []
         self.members = tuple(
-            self._grow(one, True, one.option("optional") is True) for one in root.members
+            self._grow(member, True, member.option("optional") is True) for member in root.members
         )
         # Nothing waits for optional members, so they are not below the root.
-        required = tuple(one for one in self.members if not one.optional)
+        required = tuple(member for member in self.members if not member.optional)
         self.root = Branch(Group("all", len(required), ()), required, True, False, begun)
         self.unsettled = self.unchecked = len(self.leaves)
         # The number of nodes that have failed or expired. While it is 0, every node can still become ready.
@@ -353,13 +299,13 @@ class Tree:
 
     def has_failed(self, node: Node) -> bool:
         """Return True if a node can no longer become ready."""
-        return self.failures > 0 and not node.outlook(ignore_deadline=False)[0]
+        return self.failures > 0 and not node.outlook(ignore_deadline=False).can_be_ready
 
     def news(self, node: Node) -> Iterator[State]:
         """Yield the new states of a node and of the groups around it, but only those that have changed.
 
         Two causes may alternate from one attempt to the next. So a cause is not news if the dependency already had
-        it in the last RECENT seconds. Nodes below `not` have no news of their own.
+        it in the last RECENT_CAUSE_SECONDS seconds. Nodes below `not` have no news of their own.
         """
         now = clock.monotonic()
         changed: Node | None = node
@@ -372,7 +318,7 @@ class Tree:
                 before, changed.reported = changed.reported, (ready, failed, cause)
                 if before is None or before[:2] != (ready, failed):
                     changed.causes.clear()
-                is_recent = now - changed.causes.get(cause, float("-inf")) < RECENT
+                is_recent = now - changed.causes.get(cause, -math.inf) < RECENT_CAUSE_SECONDS
                 changed.causes[cause] = now
                 if before == changed.reported:
                     return

@@ -12,7 +12,7 @@ import ssl
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
-from service_precheck.system import signals
+from service_precheck.system import cleanup
 
 
 class MemoryFile:
@@ -31,7 +31,7 @@ class MemoryFile:
                 import tempfile
 
                 self._descriptor, self.path = tempfile.mkstemp(prefix="service-precheck-")
-                signals.files.add(self.path)
+                cleanup.registry.files.add(self.path)
             os.write(self._descriptor, data)
         except OSError as error:
             why = os.strerror(error.errno or 0)
@@ -40,8 +40,8 @@ class MemoryFile:
     def close(self) -> None:
         """Remove the file."""
         os.close(self._descriptor)
-        if self.path in signals.files:
-            signals.remove(self.path)
+        if self.path in cleanup.registry.files:
+            cleanup.remove_file(self.path)
 
 
 def certificate_error(path: str) -> str:

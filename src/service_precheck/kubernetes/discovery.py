@@ -11,11 +11,13 @@ even if many targets need that kind.
 
 from __future__ import annotations
 
+import threading
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
-from service_precheck.system import clock, threads
+from service_precheck.system import clock
 
 from .client import Client
 from .kinds import Kind, built_in
@@ -26,7 +28,7 @@ RETRY = 10.0
 _found: dict[tuple[str, int, str], Kind] = {}
 # The time of the last search for each missing kind, and the error that the search returned.
 _missing: dict[tuple[str, int, str], tuple[float, NotReady]] = {}
-_lock = threads.Lock()
+_lock = threading.Lock()
 
 
 def kind_of(word: str, client: Client) -> Kind:

@@ -11,6 +11,7 @@ attempt waits for the same run. Once no target waits for a run any more, the run
 from __future__ import annotations
 
 import os
+import threading
 import time
 from collections.abc import Iterator
 from contextlib import closing
@@ -22,7 +23,7 @@ from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.core.text import seconds
 from service_precheck.net import http1, json
 from service_precheck.net.attempt import CANCEL_CHECK_SECONDS, Attempt, Cancelled
-from service_precheck.system import clock, threads
+from service_precheck.system import clock
 from service_precheck.system.command import Command, keep_variables
 from service_precheck.system.environment import child_environment
 
@@ -90,8 +91,8 @@ class Plugin:
         self._arguments = arguments
         self._environment = environment
         self._hint = hint
-        self._turn = threads.Lock()
-        self._waiters_lock = threads.Lock()
+        self._turn = threading.Lock()
+        self._waiters_lock = threading.Lock()
         self._waiters: set[_Waiter] = set()
         self._run: Command | None = None
         self._began = 0.0

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterable, Iterator
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.engine.prober import FOREVER, Prober
-from service_precheck.engine.schedule import REFUSED_FIRST
+from service_precheck.engine.schedule import MIN_REFUSED_SECONDS
 from service_precheck.engine.state import State
 from service_precheck.engine.tree import Leaf, Node, Tree
 from service_precheck.engine.workers import Workers
@@ -116,7 +116,7 @@ class Watcher:
             self._expires = now + EXPIRY * self._every
             for leaf in self._prober.due(now):
                 self._starts[leaf] = now
-                self._prober.start(leaf, FOREVER, here=False)
+                self._prober.start(leaf, FOREVER)
             if not self._was_ready and self._prober.confirm(now):
                 self._was_ready = True
                 self._next_post = now
@@ -180,7 +180,9 @@ class Watcher:
             # A server may block this address after too many unfinished logins, also for the application.
             return FOREVER
         interval = leaf.interval or self._every
-        return max(interval, REFUSED_FIRST) if verdict.cause == Cause.AUTH_REFUSED else interval
+        return (
+            max(interval, MIN_REFUSED_SECONDS) if verdict.cause == Cause.AUTH_REFUSED else interval
+        )
 
     def _update(self, node: Node, took: float) -> None:
         """Find out what a verdict means for the dependency, and report it."""

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-import _socket
 import errno
 import os
+import re
+import socket
 from socket import AF_INET, AF_INET6
+
+_LABEL = re.compile(r"[A-Za-z0-9_-]{1,63}")
 
 
 def family_of(address: str) -> int | None:
@@ -16,7 +19,7 @@ def family_of(address: str) -> int | None:
         return None
     for family, text in ((AF_INET, address), (AF_INET6, bare)):
         try:
-            _socket.inet_pton(family, text)
+            socket.inet_pton(family, text)
         except (OSError, ValueError):
             continue
         return family
@@ -42,7 +45,7 @@ def one_spelling(host: str) -> str:
     if family_of(host) != AF_INET6:
         return host.lower()
     address, percent, zone = host.partition("%")
-    return _socket.inet_ntop(AF_INET6, _socket.inet_pton(AF_INET6, address)) + percent + zone
+    return socket.inet_ntop(AF_INET6, socket.inet_pton(AF_INET6, address)) + percent + zone
 
 
 def read_port(text: str) -> int | None:
@@ -54,11 +57,7 @@ def read_port(text: str) -> int | None:
 def is_name(text: str) -> bool:
     """Return True for a name that DNS can look up (RFC 1035 section 3.1)."""
     bare = text.removesuffix(".")
-    return (
-        len(bare) < 254
-        and all(c.isascii() and (c.isalnum() or c in "-._") for c in bare)
-        and all(0 < len(label) < 64 for label in bare.split("."))
-    )
+    return len(bare) < 254 and all(_LABEL.fullmatch(label) for label in bare.split("."))
 
 
 def is_address(text: str) -> bool:
@@ -79,7 +78,7 @@ def endpoint(address: str, port: int) -> tuple[str, int] | tuple[str, int, int, 
     if zone.isdecimal() and int(zone) < 1 << 32:
         return bare, port, 0, int(zone)
     try:
-        return bare, port, 0, _socket.if_nametoindex(zone)
+        return bare, port, 0, socket.if_nametoindex(zone)
     except OSError as error:
         # CPython 3.11 raises this error without an errno.
         raise OSError(errno.ENODEV, os.strerror(errno.ENODEV)) from error

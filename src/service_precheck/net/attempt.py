@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import math
+import threading
 from collections.abc import Callable
+from dataclasses import KW_ONLY, dataclass, field
 from typing import TYPE_CHECKING, Any, Protocol
 
 from service_precheck.core.secrets import forget_secrets, printable
 from service_precheck.core.text import seconds
-from service_precheck.system import clock, threads
+from service_precheck.system import clock
 
 from .addresses import host_port, is_address
 from .dns.resolver import Resolver
@@ -34,79 +37,63 @@ class Cancelled(Exception):
 class Shared:
     """What the attempts of one gate share: the resolver and the certificates.
 
-    Each is loaded on its first use, because many targets need neither. `refused` contains the hosts and ports that
+    `refused` contains the hosts and ports that
     refused the last connection. `local` contains the addresses that are known to belong to this machine.
     """
 
-    __slots__ = ("_contexts", "_lock", "_resolver", "local", "refused")
-
     def __init__(self, resolver: Resolver | None = None) -> None:
-        self._lock = threads.Lock()
-        self._resolver = resolver
+        self._lock = threading.Lock()
+        self.resolver = resolver or Resolver()
         self._contexts: Contexts | None = None
         self.refused: set[tuple[str, int]] = set()
         self.local: set[str] = set()
-
-    def resolver(self) -> Resolver:
-        """Return the resolver. Any thread may call this."""
-        with self._lock:
-            if self._resolver is None:
-                from .dns.resolver import Resolver
-
-                self._resolver = Resolver()
-            return self._resolver
 
     def contexts(self) -> Contexts:
         """Return the TLS contexts that the attempts share. Any thread may call this."""
         with self._lock:
             if self._contexts is None:
-                from .tls import Contexts
+                from .tls import Contexts  # noqa: PLC0415 only targets with TLS load ssl
 
                 self._contexts = Contexts()
             return self._contexts
 
 
+@dataclass(eq=False, repr=False)
 class Attempt:
-    """The limits of one probe, and what it shares with the gate.
+    """The limits of one probe, and what it shares with the gate. Times are `monotonic()` times."""
 
-    `started` and `deadline` are `monotonic()` times. `shared` contains the resolver and the certificates.
+    deadline: float
+    shared: Shared
+    _: KW_ONLY
+    started: float = field(init=False)
+    # If True, messages also contain the name of each host.
+    several_hosts: bool = False
+    # The servers that have accepted a connection, and those that have sent MySQL's greeting.
+    accepted: list[str] = field(default_factory=list)
+    mysql_servers: list[str] = field(default_factory=list)
 
-    `cancelled()` returns True when the gate no longer needs a watch (`Scheme.watch`). With `several_hosts`,
-    messages also contain the name of each host. Three fields pass something from one attempt to the next:
-    `kept` is something like an open connection (`Stream.keep`), `lifetime` is how long the target has
-    kept connections open before it closed them (`Stream.check_stays_open`), and `memory` contains whatever
-    the scheme stores there. `sends_login()` returns True if
-    the target contains a login. `note` writes a sentence to the gate's log at once.
-    `accepted` lists the servers that have accepted a connection, and `mysql_servers` those that have sent MySQL's
-    greeting. `is_abandoned()` returns True once the gate or the monitor has ended, so that nobody needs the verdict.
+    # Only for a watch: returns True when the gate no longer needs it.
+    cancelled: Callable[[], bool] | None = None
+    # Returns True once the gate or the monitor has ended, so that nobody needs the verdict.
+    is_abandoned: Callable[[], bool] = lambda: False
+    # Returns True if the target contains a login.
+    sends_login: Callable[[], bool] = lambda: False
+    # Writes a sentence to the gate's log at once.
+    note: Callable[[str], None] = lambda _: None
 
-    Two fields allow an attempt to use earlier look-ups. `since` is the time of the target's last verdict: if another
-    target's look-up of the same name has failed since then, this counts. `reuses_addresses` lets `connect` try the
-    addresses of an earlier look-up first.
-    """
+    # The next attempt inherits these three: an open connection (`Stream.keep`), how long the target
+    # has kept connections open (`Stream.check_stays_open`), and whatever the scheme stores.
+    kept: Kept | None = None
+    lifetime: float = 0.0
+    memory: dict[str, Any] = field(default_factory=dict)
 
-    __slots__ = (
-        *("accepted", "cancelled", "deadline", "kept", "lifetime", "note", "reuses_addresses"),
-        *("mysql_servers", "sends_login", "several_hosts", "shared", "since", "started"),
-        *("is_abandoned", "memory"),
-    )
+    # If another target's look-up of the same name has failed after this time, that counts.
+    since: float = math.inf
+    # If True, `connect` first tries the addresses of an earlier look-up.
+    reuses_addresses: bool = False
 
-    def __init__(self, deadline: float, shared: Shared) -> None:
+    def __post_init__(self) -> None:
         self.started = clock.monotonic()
-        self.deadline = deadline
-        self.shared = shared
-        self.several_hosts = False
-        self.accepted: list[str] = []
-        self.mysql_servers: list[str] = []
-        self.cancelled: Callable[[], bool] | None = None
-        self.is_abandoned: Callable[[], bool] = lambda: False
-        self.kept: Kept | None = None
-        self.lifetime = 0.0
-        self.memory: dict[str, Any] = {}
-        self.sends_login: Callable[[], bool] = lambda: False
-        self.note: Callable[[str], None] = lambda _: None
-        self.since = float("inf")
-        self.reuses_addresses = False
 
     def restart(self) -> None:
         """Start the time limit again, and forget old secrets. A watch calls this before it connects again."""
@@ -120,19 +107,22 @@ class Attempt:
         It has no `since`, because a verdict on several hosts does not show how old each denial is.
         """
         now = clock.monotonic()
-        share = Attempt(now + max(0.0, self.deadline - now) / left, self.shared)
-        share.started = now
-        share.several_hosts = self.several_hosts
-        share.sends_login = self.sends_login
-        share.note, share.is_abandoned = self.note, self.is_abandoned
-        share.accepted, share.mysql_servers = self.accepted, self.mysql_servers
-        share.reuses_addresses = self.reuses_addresses
-        return share
+        return Attempt(
+            now + max(0.0, self.deadline - now) / left,
+            self.shared,
+            several_hosts=self.several_hosts,
+            accepted=self.accepted,
+            mysql_servers=self.mysql_servers,
+            is_abandoned=self.is_abandoned,
+            sends_login=self.sends_login,
+            note=self.note,
+            reuses_addresses=self.reuses_addresses,
+        )
 
     @property
     def resolver(self) -> Resolver:
-        """The resolver, loaded on first use."""
-        return self.shared.resolver()
+        """The resolver that all attempts share."""
+        return self.shared.resolver
 
     def limit(self) -> str:
         """Return the time limit as text, like `3s`."""

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import errno
 import os
+import socket
+import stat
 import sys
-from stat import S_IFMT, S_IFSOCK
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from service_precheck.core.causes import Cause
@@ -13,7 +15,7 @@ from service_precheck.core.errors import SHORTAGES, NotReady, blocked
 from service_precheck.core.verdict import Verdict
 from service_precheck.system import clock, polling
 
-from . import sockets
+from . import mesh, sockets
 from .addresses import is_address
 from .attempt import Attempt
 from .stream import PROXY_HINT, Stream, mask_host
@@ -79,7 +81,7 @@ def _connect_again(
         return None
     connection.attempt, connection.deadline = attempt, attempt.deadline
     try:
-        current = [attempt.describe(host, one, port) for one in attempt.addresses(host)]
+        current = [attempt.describe(host, address, port) for address in attempt.addresses(host)]
     except BaseException:
         connection.close()
         raise
@@ -94,43 +96,41 @@ def connect_any(host: str, addresses: tuple[str, ...], port: int, attempt: Attem
     local = attempt.shared.local
     # Only connections to other machines can be intercepted.
     remote = [address for address in addresses if address not in local]
-    accepted, refused = sockets.local_replies() if remote else (b"", b"")
-    failures: list[tuple[str, str]] = []
+    accepted, refused = mesh.tcp_counters() if remote else mesh.TcpCounters()
+    failures: list[tuple[Cause, str]] = []
     silent: list[str] = []
-    connection = _first(host, addresses, port, attempt, failures, silent)
+    connection = _race(host, addresses, port, attempt, failures, silent)
     if connection is not None:
         sock, peer = connection
         attempt.accepted.append(peer)
         return Stream(sock, peer, attempt, accepted)
     failure = _not_connected(silent, failures, attempt)
-    if remote and failure.verdict.cause == Cause.REFUSED and refused != sockets.local_replies()[1]:
+    if remote and failure.verdict.cause == Cause.REFUSED and refused != mesh.tcp_counters().refused:
         # IPv6 and IPv4 addresses take turns, so this usually covers both.
         local.update(filter(sockets.is_local, remote[:2]))
         remote = [address for address in remote[:2] if address not in local]
         if remote:
-            from . import mesh
-
             failure = mesh.explain(failure, remote, port)
     verdict = failure.verdict
-    if 0 < [cause for cause, _ in failures].count("refused") < len(addresses):
+    if 0 < [cause for cause, _ in failures].count(Cause.REFUSED) < len(addresses):
         # A refusal by one address proves nothing about the others.
         verdict = verdict.replace(inconclusive=True)
     raise NotReady(verdict)
 
 
-def _first(
+def _race(
     host: str,
     addresses: tuple[str, ...],
     port: int,
     attempt: Attempt,
-    failures: list[tuple[str, str]],
+    failures: list[tuple[Cause, str]],
     silent: list[str],
-) -> tuple[sockets.Socket, str] | None:
+) -> tuple[socket.socket, str] | None:
     """Return the first connection that one of the addresses accepts, with the name of the peer.
 
     Add the cause of each failure to `failures`, and the peers that do not answer before the deadline to `silent`.
     """
-    pending: dict[sockets.Socket, str] = {}
+    pending: dict[socket.socket, str] = {}
     untried = list(addresses)
     next_start = clock.monotonic()
     try:
@@ -164,7 +164,7 @@ def _first(
             sock.close()
 
 
-def _outcome(sock: sockets.Socket) -> int:
+def _outcome(sock: socket.socket) -> int:
     """Return the errno of a finished connection attempt, or 0 if it succeeded.
 
     The kernel may give a socket the very port that it connects to. If nothing listens there, the socket
@@ -196,35 +196,35 @@ def connect_unix(path: str, attempt: Attempt) -> Stream:
     return Stream(sock, path, attempt)
 
 
-def _unix_failure(path: str, error: OSError) -> tuple[str, str, str]:
+def _unix_failure(path: str, error: OSError) -> tuple[Cause, str, str]:
     code = error.errno or 0
     if code in (errno.ENOENT, errno.ENOTDIR):
         return Cause.MISSING_OBJECT, f"{path} does not exist", ""
     if code in (errno.EACCES, errno.EPERM):
         hint = "give this user write permission on the socket and access to its folders"
-        return "local", f"this user is not allowed to connect to {path}", hint
+        return Cause.LOCAL, f"this user is not allowed to connect to {path}", hint
     if code == errno.ECONNREFUSED and _is_other_file(path):
         # Linux returns the same error for any other file as for a socket without a server.
         code = errno.ENOTSOCK
     if code == errno.ECONNREFUSED:
-        return "refused", f"nothing listens on {path}", ""
+        return Cause.REFUSED, f"nothing listens on {path}", ""
     if code == errno.EAGAIN:
-        return "overloaded", f"the connection queue of {path} is full", ""
+        return Cause.OVERLOADED, f"the connection queue of {path} is full", ""
     if code in (errno.ENOTSOCK, errno.EPROTOTYPE):
         hint = f"to wait only until it exists, write file://{path}"
-        return "protocol", f"{path} is not a stream socket", hint
-    return "local", f"cannot connect to {path}: {os.strerror(code) if code else error}", ""
+        return Cause.PROTOCOL, f"{path} is not a stream socket", hint
+    return Cause.LOCAL, f"cannot connect to {path}: {os.strerror(code) if code else error}", ""
 
 
 def _is_other_file(path: str) -> bool:
     """Return True if the path exists, but is not a socket. An abstract socket has no file."""
     try:
-        return not path.startswith("@") and S_IFMT(os.stat(path).st_mode) != S_IFSOCK
+        return not path.startswith("@") and not stat.S_ISSOCK(Path(path).stat().st_mode)
     except OSError:
         return False
 
 
-def _failure(peer: str, code: int) -> tuple[str, str]:
+def _failure(peer: str, code: int) -> tuple[Cause, str]:
     cause, phrase = sockets.explain_errno(code)
     if code in (errno.ECONNRESET, errno.EPIPE):
         # The server accepted the connection, and reset it before we looked. (If it had refused the
@@ -235,7 +235,7 @@ def _failure(peer: str, code: int) -> tuple[str, str]:
 
 
 def _not_connected(
-    silent: list[str], failures: list[tuple[str, str]], attempt: Attempt
+    silent: list[str], failures: list[tuple[Cause, str]], attempt: Attempt
 ) -> NotReady:
     messages = [text for _, text in failures]
     causes = [cause for cause, _ in failures]

@@ -5,8 +5,9 @@ Paths and comparisons may also be written as in jq, JSONPath and kubectl.
 
 from __future__ import annotations
 
+from threading import Lock
+
 from service_precheck.core.frozen import Frozen
-from service_precheck.system.threads import Lock
 
 _QUOTES = ("'", '"')
 # Longer signs come first, because the first one that matches counts.

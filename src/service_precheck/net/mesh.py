@@ -4,15 +4,19 @@ Istio, Linkerd and other meshes redirect a pod's connections to a proxy in the s
 connection, even to a port that is closed. While the proxy is not running, the pod's own kernel refuses every
 connection.
 
-The gate loads this module only if `net.local_replies` has changed while it connected to another machine. There
-can be other reasons for such a change, so the functions here make sure. They need no privileges, and connect to
+The first sign is that `tcp_counters` change while we connect to another machine. There
+can be other reasons for such a change, so the other functions make sure. They need no privileges, and connect to
 no address but the target's.
 """
 
 from __future__ import annotations
 
 import errno
+import socket
 from collections.abc import Iterable
+from contextlib import closing
+from pathlib import Path
+from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
@@ -21,14 +25,32 @@ from service_precheck.system import clock, polling
 from . import sockets
 
 # If this machine refuses a connection several times in a row, this is not a coincidence.
-TRIES = 3
+MIN_REFUSALS = 3
 # The kernel refuses a redirected connection at once. Do not wait longer than this many seconds for it.
-AT_ONCE = 0.1
+REFUSAL_SECONDS = 0.1
 # How /proc/net/tcp shows 127.0.0.1, also as an IPv6 address, and ::1. The order of the bytes depends on the CPU.
 LOOPBACK = ("0100007F", "7F000001", f"{'0' * 24}01000000", f"{'0' * 31}1")
 
 
-def has_accepted(sock: sockets.Socket) -> bool:
+class TcpCounters(NamedTuple):
+    """How many connections a pod has accepted, and how many it has refused. None if unknown."""
+
+    accepted: int | None = None
+    refused: int | None = None
+
+
+def tcp_counters() -> TcpCounters:
+    """Return the kernel's counters for this network namespace (RFC 4022)."""
+    try:
+        lines = Path("/proc/thread-self/net/snmp").read_bytes().splitlines()
+        names, values = (line.split() for line in lines if line.startswith(b"Tcp:"))
+        counters = dict(zip(names, values, strict=True))
+        return TcpCounters(int(counters[b"PassiveOpens"]), int(counters[b"OutRsts"]))
+    except (OSError, ValueError, KeyError):
+        return TcpCounters()
+
+
+def has_accepted(sock: socket.socket) -> bool:
     """Return True if a proxy on this machine has accepted a connection to another machine.
 
     The kernel's table of connections then contains the proxy's end of the connection. This is the only kind of
@@ -69,9 +91,9 @@ def explain(error: NotReady, addresses: Iterable[str], port: int) -> NotReady:
 
 def _refuses(address: str, port: int) -> bool:
     """Return True if this machine itself refuses connections to another machine."""
-    for _ in range(TRIES):
-        before = sockets.local_replies()[1]
-        if not _is_refused(address, port) or sockets.local_replies()[1] == before:
+    for _ in range(MIN_REFUSALS):
+        before = tcp_counters().refused
+        if not _is_refused(address, port) or tcp_counters().refused == before:
             return False
     return True
 
@@ -82,8 +104,6 @@ def _is_refused(address: str, port: int) -> bool:
         sock = sockets.start_connecting(address, port)
     except OSError as error:
         return error.errno == errno.ECONNREFUSED
-    try:
-        polling.wait((), (sock,), clock.monotonic() + AT_ONCE)
+    with closing(sock):
+        polling.wait((), (sock,), clock.monotonic() + REFUSAL_SECONDS)
         return sockets.connect_error(sock) == errno.ECONNREFUSED
-    finally:
-        sock.close()

@@ -8,6 +8,8 @@ system into causes, so that a probe contains only its protocol.
 from __future__ import annotations
 
 import errno
+import socket
+from contextlib import suppress
 from typing import TYPE_CHECKING, Self
 
 from service_precheck.core.causes import Cause
@@ -15,7 +17,7 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.system import clock, polling
 
-from . import sockets
+from . import mesh, sockets
 from .attempt import CANCEL_CHECK_SECONDS, Attempt, Cancelled
 
 if TYPE_CHECKING:
@@ -27,7 +29,8 @@ if TYPE_CHECKING:
 SETTLE_SECONDS = 0.1
 # If earlier connections to the same target were closed, watch for this many times their longest lifetime, but
 # not longer than the second number.
-PATIENCE, LONGEST_SETTLE = 4, 1.0
+LIFETIME_FACTOR = 4
+MAX_SETTLE_SECONDS = 1.0
 # A stream buffers at most this many bytes before the caller reads them.
 MAX_BUFFERED_BYTES = 65_536
 PROXY_HINT = (
@@ -49,26 +52,11 @@ class Stream:
     peer accepted the connection.
     """
 
-    __slots__ = (
-        "_accepted_before",
-        "_buffer",
-        "_sock",
-        "_tls",
-        "attempt",
-        "deadline",
-        "ended",
-        "obstacle",
-        "opened",
-        "peer",
-        "received",
-        "session",
-    )
-
     def __init__(
-        self, sock: sockets.Socket, peer: str, attempt: Attempt, accepted_before: bytes = b""
+        self, sock: socket.socket, peer: str, attempt: Attempt, accepted_before: int | None = None
     ) -> None:
         self._sock = sock
-        # How many connections this machine had accepted before we opened this one. Empty if unknown.
+        # How many connections this machine had accepted before we opened this one. None if unknown.
         self._accepted_before = accepted_before
         self._tls: TlsClient | None = None
         self.session: Session | None = None
@@ -122,10 +110,8 @@ class Stream:
     def close(self) -> None:
         """Close the connection. Read all data first, or the kernel resets the connection."""
         if self._tls is not None:
-            try:
+            with suppress(OSError):
                 sockets.send(self._sock, self._tls.goodbye())
-            except OSError:
-                pass
         self._sock.close()
 
     def write(self, data: bytes) -> None:
@@ -135,11 +121,11 @@ class Stream:
             data = self._tls.take()
         self._send(data)
 
-    def read_some(self, most: int = CHUNK_BYTES) -> bytes:
-        """Wait for data and return up to `most` bytes of it, or b"" at the end of the connection."""
+    def read_some(self, max_bytes: int = CHUNK_BYTES) -> bytes:
+        """Wait for data and return up to `max_bytes` bytes of it, or b"" at the end of the connection."""
         if not self._buffer:
             self._buffer += self._receive()
-        return self._taken(most)
+        return self._taken(max_bytes)
 
     def read_exactly(self, count: int, what: str = "") -> bytes:
         """Return `count` bytes. If the connection ends first, the cause is `closed-early`.
@@ -155,18 +141,18 @@ class Stream:
         while count:
             count -= len(self.read_exactly(min(count, CHUNK_BYTES), what))
 
-    def read_until(self, mark: bytes, most: int = MAX_BUFFERED_BYTES, what: str = "") -> bytes:
+    def read_until(self, mark: bytes, max_bytes: int = MAX_BUFFERED_BYTES, what: str = "") -> bytes:
         """Return everything up to and including `mark`. `what` describes this data in messages.
 
-        The cause is `protocol` if the first `most` bytes do not contain `mark`, and `closed-early` if the
+        The cause is `protocol` if the first `max_bytes` bytes do not contain `mark`, and `closed-early` if the
         connection ends first.
         """
         searched = 0
-        while (at := self._buffer.find(mark, searched, most)) < 0:
-            if len(self._buffer) >= most:
+        while (at := self._buffer.find(mark, searched, max_bytes)) < 0:
+            if len(self._buffer) >= max_bytes:
                 what = what or f"{mark!r}"
                 raise blocked(
-                    Cause.PROTOCOL, f"{self.peer} sent {most} bytes without the end of {what}"
+                    Cause.PROTOCOL, f"{self.peer} sent {max_bytes} bytes without the end of {what}"
                 )
             searched = max(0, len(self._buffer) - len(mark) + 1)
             self._fill(what or f"{mark!r}")
@@ -180,7 +166,9 @@ class Stream:
         """
         attempt = self.attempt
         if duration is None:
-            duration = max(SETTLE_SECONDS, min(LONGEST_SETTLE, PATIENCE * attempt.lifetime))
+            duration = max(
+                SETTLE_SECONDS, min(MAX_SETTLE_SECONDS, LIFETIME_FACTOR * attempt.lifetime)
+            )
         until = self.opened + duration
         self.deadline = max(self.deadline, until)
         try:
@@ -200,7 +188,7 @@ class Stream:
 
     def is_intercepted(self) -> bool:
         """Return True if a proxy on this machine has accepted the connection in place of the peer."""
-        if not self._accepted_before:
+        if self._accepted_before is None:
             return False
         try:
             if self._sock.getpeername()[0] == self._sock.getsockname()[0]:
@@ -209,10 +197,8 @@ class Stream:
         except OSError:
             # The peer has just reset the connection.
             return False
-        if self._accepted_before == sockets.local_replies()[0]:
+        if self._accepted_before == mesh.tcp_counters().accepted:
             return False
-        from . import mesh
-
         return mesh.has_accepted(self._sock)
 
     def keep_alive(self) -> None:
@@ -230,23 +216,23 @@ class Stream:
             return
         until = min(clock.monotonic() + duration, self.deadline)
         how = "closed"
-        got = None if self._tls is None else self._plain()
+        data = None if self._tls is None else self._plain()
         try:
-            while got is None and not (self._tls is not None and self._tls.confirmed):
+            while data is None and not (self._tls is not None and self._tls.confirmed):
                 if not sockets.readable(self._sock, until):
                     return
-                got = self._step()
+                data = self._step()
         except NotReady as error:
             if error.verdict.cause != Cause.CLOSED_EARLY or error.verdict.hint:
                 raise
-            got, how = b"", "reset"
-        if got == b"":
+            data, how = b"", "reset"
+        if data == b"":
             raise blocked(
                 Cause.CLOSED_EARLY,
                 f"{self.peer} accepted the connection, then {how} it",
                 PROXY_HINT,
             )
-        self._buffer += got or b""
+        self._buffer += data or b""
 
     def upgrade(self, settings: Settings, host: str) -> Session:
         """Start TLS and describe the session. Raises NotReady with one of the causes that begin with `tls-`.
@@ -265,10 +251,8 @@ class Stream:
                 channel.feed(self._recv("the rest of the TLS handshake"))
         except NotReady as error:
             # Send the alert, so that the server's log contains the reason too.
-            try:
+            with suppress(OSError):
                 sockets.send(self._sock, channel.take())
-            except OSError:
-                pass
             raise mask_host(_explained(error, channel), host) from None
         self._send(channel.take())
         self._tls = channel
@@ -277,7 +261,7 @@ class Stream:
 
     def tls_client(self, settings: Settings, host: str) -> TlsClient:
         """Return a TLS client for this peer, without a connection. Raises NotReady (`local`)."""
-        from .tls import TlsClient
+        from .tls import TlsClient  # noqa: PLC0415 only targets with TLS load ssl
 
         contexts = self.attempt.shared.contexts()
         began = clock.monotonic()
@@ -287,48 +271,48 @@ class Stream:
             raise blocked(Cause.LOCAL, f"reading the root certificates took longer than {limit}")
         return TlsClient(settings, host, self.peer, context)
 
-    def _taken(self, most: int) -> bytes:
-        got = bytes(self._buffer[:most])
-        del self._buffer[:most]
-        return got
+    def _taken(self, max_bytes: int) -> bytes:
+        data = bytes(self._buffer[:max_bytes])
+        del self._buffer[:max_bytes]
+        return data
 
     def _fill(self, wanted: str) -> None:
-        got = self._receive(wanted)
-        if not got:
+        data = self._receive(wanted)
+        if not data:
             after = f"after {len(self._buffer)} bytes, " if self._buffer else ""
             raise blocked(
                 Cause.CLOSED_EARLY,
                 f"{self.peer} closed the connection {after}before it sent {wanted}",
             )
-        self._buffer += got
+        self._buffer += data
 
     def _receive(self, wanted: str = _REPLY) -> bytes:
         """Return the next data for the reader, or b"" at the end of the connection."""
         if self.ended:
             return b""
-        got = None if self._tls is None else self._plain()
-        while got is None:
-            got = self._step(wanted)
-        self.ended = not got
-        return got
+        data = None if self._tls is None else self._plain()
+        while data is None:
+            data = self._step(wanted)
+        self.ended = not data
+        return data
 
     def _step(self, wanted: str = _REPLY) -> bytes | None:
         """Read from the socket once. Return data for the reader, or None if more bytes are needed.
 
         At the end of the connection, return b"".
         """
-        got = self._recv(wanted)
+        data = self._recv(wanted)
         if self._tls is None:
-            return got
-        self._tls.feed(got)
+            return data
+        self._tls.feed(data)
         return self._plain()
 
     def _plain(self) -> bytes | None:
         assert self._tls is not None
-        got = self._tls.read(CHUNK_BYTES)
+        data = self._tls.read(CHUNK_BYTES)
         # TLS may have a reply of its own to send.
         self._send(self._tls.take())
-        return got
+        return data
 
     def _recv(self, wanted: str) -> bytes:
         """Return the next bytes from the socket. One deadline covers all reads.
@@ -337,17 +321,17 @@ class Stream:
         """
         while clock.monotonic() < self.deadline:
             try:
-                got = self._sock.recv(CHUNK_BYTES)
+                data = self._sock.recv(CHUNK_BYTES)
+            except BlockingIOError:
+                sockets.readable(self._sock, self._next_wakeup())
             except OSError as error:
-                if error.errno != errno.EAGAIN:
-                    raise self._failure(error) from error
-                sockets.readable(self._sock, self._next_look())
+                raise self._failure(error) from error
             else:
                 # MySQL's greeting is a short packet with the number 0, the protocol version 10 and a server version.
-                if not self.received and got[1:5] == b"\0\0\0\n" and got[5:6].isdigit():
+                if not self.received and data[1:5] == b"\0\0\0\n" and data[5:6].isdigit():
                     self.attempt.mysql_servers.append(self.peer)
-                self.received = self.received or bool(got)
-                return got
+                self.received = self.received or bool(data)
+                return data
         limit = self.attempt.limit()
         raise blocked(
             Cause.NO_REPLY,
@@ -356,7 +340,7 @@ class Stream:
             else f"{self.peer} accepted the connection, then sent nothing for {limit}",
         )
 
-    def _next_look(self) -> float:
+    def _next_wakeup(self) -> float:
         """Return the time until which to wait for data.
 
         A watch waits only until it must check again whether the gate still needs it. If the gate no longer
@@ -389,15 +373,15 @@ class Stream:
         Raises NotReady if there is nothing to read.
         """
         try:
-            got = self._sock.recv(CHUNK_BYTES)
+            data = self._sock.recv(CHUNK_BYTES)
         except OSError:
-            got = b""
-        if not got:
+            data = b""
+        if not data:
             raise self._failure(error) from error
         if self._tls is None:
-            self._buffer += got
+            self._buffer += data
             return
-        self._tls.feed(got)
+        self._tls.feed(data)
         self._buffer += self._tls.read(CHUNK_BYTES) or b""
 
     def _failure(self, error: OSError) -> NotReady:

@@ -1,9 +1,8 @@
-"""Explain a reply that is not in the expected protocol.
-
-The gate loads this module when the first such reply arrives.
-"""
+"""Explain a reply that is not in the expected protocol."""
 
 from __future__ import annotations
+
+from contextlib import suppress
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
@@ -12,9 +11,10 @@ from service_precheck.system import clock
 
 from .stream import Stream
 
-# An error message shows at most _SHOWN characters of the reply. The gate waits at most _PATIENCE seconds for
+# An error message shows at most MAX_SHOWN_BYTES characters of the reply. The gate waits at most READ_TIMEOUT_SECONDS seconds for
 # these characters.
-_SHOWN, _PATIENCE = 60, 0.2
+MAX_SHOWN_BYTES = 60
+READ_TIMEOUT_SECONDS = 0.2
 
 
 def explain(stream: Stream, start: bytes, name: str, tls: str = "") -> NotReady:
@@ -23,12 +23,14 @@ def explain(stream: Stream, start: bytes, name: str, tls: str = "") -> NotReady:
     `start` is the part of the reply that was already read. `tls` is the hint to show if the server replied
     in TLS.
     """
-    stream.deadline = min(stream.deadline, clock.monotonic() + _PATIENCE)
-    try:
-        while len(start) < _SHOWN and b"\n" not in start and (more := stream.read_some(_SHOWN)):
+    stream.deadline = min(stream.deadline, clock.monotonic() + READ_TIMEOUT_SECONDS)
+    with suppress(NotReady):
+        while (
+            len(start) < MAX_SHOWN_BYTES
+            and b"\n" not in start
+            and (more := stream.read_some(MAX_SHOWN_BYTES))
+        ):
             start += more
-    except NotReady:
-        pass
     # TLS: an alert or a handshake message, then a version that begins with 3 (RFC 8446 section 5.1).
     if start[:2] in (b"\x15\x03", b"\x16\x03"):
         return blocked(Cause.PROTOCOL, f"{stream.peer} replied in TLS to a plain-text request", tls)
@@ -37,5 +39,5 @@ def explain(stream: Stream, start: bytes, name: str, tls: str = "") -> NotReady:
         hint = "if it is a gRPC server, use grpc://"
         return blocked(Cause.PROTOCOL, f"{stream.peer} speaks HTTP/2, not {name}", hint)
     line = start.lstrip(b"\r\n").partition(b"\n")[0].rstrip() or start
-    shown = printable(line.decode("utf-8", "replace"), _SHOWN)
+    shown = printable(line.decode("utf-8", "replace"), MAX_SHOWN_BYTES)
     return blocked(Cause.PROTOCOL, f"{stream.peer} does not speak {name}; it sent '{shown}'")

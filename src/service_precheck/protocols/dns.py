@@ -57,8 +57,8 @@ def check(target: Target) -> tuple[str, ...]:
     record = target.text("type")
     for text in target.texts("expect") if record != "TXT" else ():
         if "," in text:
-            each = "".join(f"#expect={value.strip()}" for value in text.split(","))
-            return (f"#expect={text} is not one value; write {each}",)
+            options = "".join(f"#expect={value.strip()}" for value in text.split(","))
+            return (f"#expect={text} is not one value; write {options}",)
         if "|" in text:
             return (f"#expect={text} is not one value; write one target for each, in any(...)",)
         if problem := _problem(text, record):
@@ -94,11 +94,11 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
                 Cause.NO_ADDRESSES,
                 f"{found.name} has only the SRV target '.', which means that the service is not available",
             )
-    least = int(target.number("min") or 1)
-    if len(values) < least:
+    minimum = int(target.number("min") or 1)
+    if len(values) < minimum:
         raise blocked(
             Cause.TOO_FEW,
-            f"{found.name} has {len(values)} of {least} {_kind(record, least)}: {_listed(values)}",
+            f"{found.name} has {len(values)} of {minimum} {_kind(record, minimum)}: {_listed(values)}",
         )
     missing = _missing(target.texts("expect"), values, record)
     if any(":" in text for text in missing) and not record and ":" not in values[0]:
@@ -139,7 +139,7 @@ def _missing(expected: tuple[str, ...], values: list[str], record: str) -> list[
 
 
 def _describe(found: Found, values: list[str], record: str) -> str:
-    if found.source != "DNS":
+    if found.source:
         return f"resolves to {_listed(values)} in {found.source}"
     via = f" via {found.via}" if found.via != found.name else ""
     if record in ("", "A", "AAAA"):

@@ -7,26 +7,27 @@ at the end of the probe.
 
 from __future__ import annotations
 
-import _signal
+import signal
+from urllib.parse import unquote
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked, suggestion
 from service_precheck.core.secrets import Secrets, keep_secret, printable, redacted
-from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.system.clock import monotonic
 from service_precheck.system.command import SECRET_WORDS, Command, keep_variables
 from service_precheck.system.environment import child_environment
+from service_precheck.targets.masking import secrets_in
 from service_precheck.targets.target import Option, Scheme, Target, password_start, quoted
 from service_precheck.targets.values import TEXT
 
-LONGEST_LINE = 300
+MAX_LINE_CHARACTERS = 300
 # While a command runs, check at this interval, in seconds, whether anybody still needs its result.
-LOOK = 0.25
+ABANDON_CHECK_SECONDS = 0.25
 # Shells and programs such as `timeout` use the statuses from here on if they could not run a command, or if a
 # time limit or a signal ended it.
-LEAST_UNFINISHED = 124
+MIN_UNFINISHED_STATUS = 124
 
 # Without a command, they exit with status 0.
 _SHELLS = ("sh", "ash", "bash", "dash", "zsh")
@@ -37,12 +38,9 @@ def _keep_secrets(variables: dict[str, str]) -> None:
     keep_variables(variables)
     lines = (line for value in variables.values() for line in value.splitlines())
     for line in filter(_is_like_connection_string, lines):
-        # This module is slow to load, and it masks much of any other text.
-        from service_precheck.targets.masking import secrets_in
-
         for secret in secrets_in(line):
             keep_secret(secret)
-            keep_secret(percent_decoded(secret))
+            keep_secret(unquote(secret))
 
 
 def _is_like_connection_string(text: str) -> bool:
@@ -60,7 +58,9 @@ class _Argument(Option):
         """Return an argument with its secrets masked. Look for values, because Kubernetes replaces names first."""
         text = super().shown(value)
         with Secrets():
-            _keep_secrets({name: one for name, one in child_environment().items() if one in text})
+            _keep_secrets(
+                {name: value for name, value in child_environment().items() if value in text}
+            )
             return redacted(text)
 
 
@@ -74,9 +74,9 @@ def check(target: Target) -> tuple[str, ...]:
     is_file = bool(arguments) and (" " not in script or script[0] == "/")
     if target.path.rpartition("/")[2] not in _SHELLS or is_file:
         return ()
-    wrong = "the shell needs -c before its command" if arguments else "the shell gets no command"
-    right = f"exec://{target.path}#arg=-c#arg={quoted(script.removeprefix('-c '))}"
-    return (f"{wrong}; {suggestion(right)}",)
+    problem = "the shell needs -c before its command" if arguments else "the shell gets no command"
+    corrected = f"exec://{target.path}#arg=-c#arg={quoted(script.removeprefix('-c '))}"
+    return (f"{problem}; {suggestion(corrected)}",)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -87,7 +87,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     try:
         ended = False
         while not ended and monotonic() < attempt.deadline and not attempt.is_abandoned():
-            ended = command.wait(min(attempt.deadline, monotonic() + LOOK))
+            ended = command.wait(min(attempt.deadline, monotonic() + ABANDON_CHECK_SECONDS))
     finally:
         status = command.end()
     if command.output:
@@ -104,17 +104,17 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     if status:
         how = f"exited with status {status}"
         if status < 0:
-            name = _signal.strsignal(-status) or "unknown"
+            name = signal.strsignal(-status) or "unknown"
             how = f"was killed by signal {-status} ({name})"
         # After a signal or with one of the high statuses, the command did not finish its check.
-        finished = 0 < status < LEAST_UNFINISHED
+        finished = 0 < status < MIN_UNFINISHED_STATUS
         raise NotReady(Verdict(Cause.NOT_READY, f"{path} {how}{output}", inconclusive=not finished))
     return ready(f"{path} exited with status 0{output}")
 
 
 def _last_line(output: bytes) -> str:
     lines = output.decode("utf-8", "replace").rstrip().splitlines()
-    return printable(lines[-1].strip(), LONGEST_LINE) if lines else ""
+    return printable(lines[-1].strip(), MAX_LINE_CHARACTERS) if lines else ""
 
 
 SCHEMES = (

@@ -8,24 +8,26 @@ from __future__ import annotations
 
 import errno
 import os
+import stat
 import time
 from collections.abc import Iterator
-from stat import S_IFMT, S_IFREG
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import SHORTAGES, NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import seconds
 from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net import json_rules
 from service_precheck.net.attempt import Attempt
+from service_precheck.system.files import open_nonblocking
 from service_precheck.targets.target import Option, Scheme, Target
 from service_precheck.targets.values import DURATION, FLAG, JSON, SIZE, TEXT
 
 # The most bytes of a file that the probe searches for text.
-MOST = 1 << 20
+MAX_SEARCH_BYTES = 1 << 20
 # The most bytes of a file with JSON. Parsing it takes much more memory than that.
-MOST_JSON = 65_536
-_PIECE = 65_536
+MAX_JSON_BYTES = 65_536
+CHUNK_BYTES = 65_536
 
 
 _OPTIONS = (
@@ -73,12 +75,16 @@ def probe(target: Target, attempt: Attempt) -> Verdict:  # noqa: ARG001 (it neve
     if target.flag("absent"):
         raise blocked(Cause.NOT_READY, f"{path} still exists")
     facts = [f"{path} exists"]
-    least, texts, rules = target.number("min-size"), target.texts("contains"), target.texts("json")
-    if (least is not None or texts or rules) and S_IFMT(found.st_mode) != S_IFREG:
+    min_size, texts, rules = (
+        target.number("min-size"),
+        target.texts("contains"),
+        target.texts("json"),
+    )
+    if (min_size is not None or texts or rules) and not stat.S_ISREG(found.st_mode):
         raise blocked(Cause.NOT_READY, f"{path} is not a regular file")
-    if least is not None:
-        if found.st_size < least:
-            raise blocked(Cause.NOT_READY, f"{path} has {found.st_size} of {least:.0f} bytes")
+    if min_size is not None:
+        if found.st_size < min_size:
+            raise blocked(Cause.NOT_READY, f"{path} has {found.st_size} of {min_size:.0f} bytes")
         facts.append(f"has {found.st_size} byte{'' if found.st_size == 1 else 's'}")
     limit = target.number("max-age")
     if limit is not None:
@@ -92,9 +98,9 @@ def probe(target: Target, attempt: Attempt) -> Verdict:  # noqa: ARG001 (it neve
     for text in texts:
         if not _contains(path, text.encode()):
             seen = f"{path} does not contain '{printable(text, 80)}'"
-            if found.st_size > MOST:
+            if found.st_size > MAX_SEARCH_BYTES:
                 raise _unreadable(f"the first 1 MiB of {seen}")
-            if any(b"\0" in piece for piece in _pieces(path, MOST)):
+            if any(b"\0" in piece for piece in _pieces(path, MAX_SEARCH_BYTES)):
                 hint = (
                     "write this file in UTF-8: it contains null bytes, as UTF-16 and binary data do"
                 )
@@ -108,7 +114,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:  # noqa: ARG001 (it neve
 
 def _contains(path: str, text: bytes) -> bool:
     tail = b""
-    for piece in _pieces(path, MOST):
+    for piece in _pieces(path, MAX_SEARCH_BYTES):
         if text in tail + piece:
             return True
         tail = (tail + piece)[1 - len(text) :] if len(text) > 1 else b""
@@ -120,11 +126,9 @@ def _compare(path: str, rules: tuple[str, ...]) -> list[str]:
 
     Many files contain secrets. So the only part of the file that appears in a message is a value that is wrong.
     """
-    from service_precheck.net import json_rules
-
-    document = b"".join(_pieces(path, MOST_JSON + 1))
-    if len(document) > MOST_JSON:
-        seen = f"{path} is longer than {MOST_JSON >> 10} KiB"
+    document = b"".join(_pieces(path, MAX_JSON_BYTES + 1))
+    if len(document) > MAX_JSON_BYTES:
+        seen = f"{path} is longer than {MAX_JSON_BYTES >> 10} KiB"
         raise _unreadable(seen, "use #json= with a shorter file, or use #contains=")
     try:
         values = json_rules.values(document, rules)
@@ -142,16 +146,13 @@ def _compare(path: str, rules: tuple[str, ...]) -> list[str]:
     return [f"{rule.path} is {rule.expected()}" for rule, _, _ in values]
 
 
-def _pieces(path: str, most: int) -> Iterator[bytes]:
-    """Yield the first `most` bytes of a file, in pieces. Raises NotReady."""
+def _pieces(path: str, max_bytes: int) -> Iterator[bytes]:
+    """Yield the first `max_bytes` bytes of a file, in pieces. Raises NotReady."""
     try:
-        descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK | os.O_NOCTTY)
-        try:
-            while most and (piece := os.read(descriptor, min(_PIECE, most))):
-                most -= len(piece)
+        with open_nonblocking(path) as file:
+            while max_bytes and (piece := os.read(file.fileno(), min(CHUNK_BYTES, max_bytes))):
+                max_bytes -= len(piece)
                 yield piece
-        finally:
-            os.close(descriptor)
     except OSError as error:
         raise _unusable(path, error) from error
 

@@ -6,42 +6,44 @@ See RFC 9293, and RFC 8305 for the order of addresses. The probe opens a connect
 
 from __future__ import annotations
 
+import re
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.core.text import seconds
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.net import stream
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect, connect_any
+from service_precheck.net.stream import Stream
+from service_precheck.targets import hosts
 from service_precheck.targets.target import Option, Scheme, Target, enclosed
 from service_precheck.targets.values import DURATION, FLAG, Kind, Wrong
 
 # The probe searches at most this many bytes of the server's reply for the text in `expect`.
-MOST_REPLY = 4096
+MAX_REPLY_BYTES = 4096
 # With `each`, wait this many seconds for IPv6 addresses after the IPv4 addresses have arrived.
-IPV6_WAIT = 0.5
+IPV6_WAIT_SECONDS = 0.5
 # The proxy of a service mesh accepts every connection. If the server's port is closed, the proxy closes the
 # connection within this many seconds, even if it retries. A server that sends something is ready at once.
-MESH_SETTLE = 2.0
+MESH_SETTLE_SECONDS = 2.0
 
-_ESCAPES = {"r": b"\r", "n": b"\n", "t": b"\t", "0": b"\0"}
-_HEX = frozenset("0123456789abcdefABCDEF")
+_ESCAPES = {b"r": b"\r", b"n": b"\n", b"t": b"\t", b"0": b"\0", b"\\": b"\\"}
+_ESCAPE = re.compile(rb"\\(?:x(?P<hex>[0-9a-fA-F]{2})|(?P<letter>.?))")
 
 
 def _unescaped(text: str) -> bytes:
     r"""Replace `\r`, `\n`, `\t`, `\0`, `\\` and `\xHH` as in C. Raises Wrong."""
-    first, *parts = text.replace("\\\\", "\\x5c").split("\\")
-    out = first.encode()
-    for part in parts:
-        escape, length = _ESCAPES.get(part[:1]), 1
-        if part[:1] == "x" and len(part) > 2 and _HEX.issuperset(part[1:3]):
-            escape, length = bytes.fromhex(part[1:3]), 3
-        if escape is None:
-            wrong = f"{chr(92) + part[:1]!r} is not a valid escape"
-            raise Wrong(f"{wrong}; use \\r, \\n, \\t, \\0, \\\\ or \\xHH")
-        out += escape + part[length:].encode()
-    return out
+    return _ESCAPE.sub(_escaped_byte, text.encode())
+
+
+def _escaped_byte(match: re.Match[bytes]) -> bytes:
+    if match["hex"]:
+        return bytes([int(match["hex"], 16)])
+    if match["letter"] not in _ESCAPES:
+        escape = match[0].decode(errors="replace")
+        raise Wrong(rf"{escape!r} is not a valid escape; use \r, \n, \t, \0, \\ or \xHH")
+    return _ESCAPES[match["letter"]]
 
 
 def _read_send(text: str) -> str:
@@ -83,13 +85,11 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     if not target.flag("each"):
         with connect(target.host, port, attempt) as connection:
             return _check(target, connection, attempt)
-    from service_precheck.targets import hosts
-
-    connections: list[stream.Stream] = []
+    connections: list[Stream] = []
     obstacles: list[Verdict] = []
     try:
         # Open all connections first, so that their checks run at the same time.
-        for address in attempt.addresses(target.host, IPV6_WAIT):
+        for address in attempt.addresses(target.host, IPV6_WAIT_SECONDS):
             try:
                 connection = connect_any(target.host, (address,), port, attempt)
                 connections.append(connection)
@@ -107,7 +107,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     return ready(f"{count} addresses accept connections")
 
 
-def _check(target: Target, connection: stream.Stream, attempt: Attempt) -> Verdict:
+def _check(target: Target, connection: Stream, attempt: Attempt) -> Verdict:
     expected = target.text("expect")
     send = target.text("send")
     if send:
@@ -116,29 +116,31 @@ def _check(target: Target, connection: stream.Stream, attempt: Attempt) -> Verdi
         settle = target.number("settle")
         connection.check_stays_open(settle)
         if settle is None and not connection.received and connection.is_intercepted():
-            connection.check_stays_open(MESH_SETTLE)
+            connection.check_stays_open(MESH_SETTLE_SECONDS)
             if not connection.received:
-                kept = f"a proxy in this pod kept it open for {seconds(MESH_SETTLE)}"
+                kept = f"a proxy in this pod kept it open for {seconds(MESH_SETTLE_SECONDS)}"
                 return ready(f"{connection.peer} did not refuse a connection: {kept}")
         return ready(f"{connection.peer} accepts connections")
     reply = b""
     while _unescaped(expected) not in reply:
-        if len(reply) >= MOST_REPLY:
-            raise _unexpected(connection.peer, reply, expected, f"in the first {MOST_REPLY} bytes")
+        if len(reply) >= MAX_REPLY_BYTES:
+            raise _unexpected(
+                connection.peer, reply, expected, f"in the first {MAX_REPLY_BYTES} bytes"
+            )
         try:
-            got = connection.read_some(MOST_REPLY - len(reply))
+            data = connection.read_some(MAX_REPLY_BYTES - len(reply))
         except NotReady as error:
             if reply and error.verdict.cause == Cause.NO_REPLY:
                 within = f"within {attempt.limit()}"
                 raise _unexpected(connection.peer, reply, expected, within) from error
             raise
-        if not got and reply:
+        if not data and reply:
             raise _unexpected(connection.peer, reply, expected, "before it closed the connection")
-        if not got:
+        if not data:
             raise blocked(
                 Cause.CLOSED_EARLY, f"{connection.peer} accepted the connection, then closed it"
             )
-        reply += got
+        reply += data
     return ready(f'{connection.peer} sent "{printable(expected)}"')
 
 

@@ -8,8 +8,7 @@ from __future__ import annotations
 
 import os
 
-from service_precheck.engine.gate import Gate
-from service_precheck.engine.reports import Report
+from service_precheck.engine.reports import Progress, Report
 from service_precheck.engine.state import Outcome, State
 from service_precheck.system.files import file_version
 
@@ -33,7 +32,7 @@ class Several:
     def wake(self) -> float:
         return min(report.wake for report in self._reports)
 
-    def begin(self, gate: Gate) -> None:
+    def begin(self, gate: Progress) -> None:
         for report in self._reports:
             report.begin(gate)
 

@@ -11,7 +11,7 @@ from _json import encode_basestring_ascii as quote
 from collections.abc import Callable, Sequence
 
 from service_precheck.core.text import escaped
-from service_precheck.engine.gate import Gate
+from service_precheck.engine.reports import Progress
 from service_precheck.engine.state import (
     ExitStatus,
     Outcome,
@@ -46,11 +46,11 @@ class JsonLines:
         # The numbers of the next events. A reader that is too slow misses lines, and can tell this from a gap
         # in the numbers.
         self._numbers = iter(range(1, 1 << 62))
-        self._gate: Gate | None = None
+        self._gate: Progress | None = None
         self.verbose = verbose and not quiet
         self.wake = float("inf")
 
-    def begin(self, gate: Gate) -> None:
+    def begin(self, gate: Progress) -> None:
         self._gate = gate
         signals.before_exit.append(self._ended_by)
         if not self._quiet:

@@ -14,7 +14,7 @@ import os
 import time
 
 from service_precheck.core.text import seconds
-from service_precheck.engine.gate import Gate
+from service_precheck.engine.reports import Progress
 from service_precheck.engine.state import Outcome, State, unready_optional
 from service_precheck.system import clock, polling, signals
 
@@ -64,7 +64,7 @@ class Live:
         # A negative descriptor means that there is no terminal.
         self._own = own if own >= 0 else descriptor
         self._style = Style(os.environ, verbose)
-        self._gate: Gate | None = None
+        self._gate: Progress | None = None
         # The report that has replaced the table.
         self._plain: Plain | None = None
         # Bytes that the terminal has not taken yet.
@@ -78,7 +78,7 @@ class Live:
         self.verbose = verbose
         self.wake = float("inf")
 
-    def begin(self, gate: Gate) -> None:
+    def begin(self, gate: Progress) -> None:
         self._gate = gate
         self._due = self.wake = clock.monotonic() + FIRST
         signals.before_exit.append(self._ended_by)

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.text import seconds
-from service_precheck.engine.gate import Gate
+from service_precheck.engine.reports import Progress
 from service_precheck.engine.state import Outcome, State, blocking, unready_optional
 from service_precheck.system import clock, signals
 
@@ -43,7 +43,7 @@ class Plain:
     def __init__(self, descriptor: int, verbose: bool, quiet: bool) -> None:
         self._descriptor = descriptor
         self._quiet = quiet
-        self._gate: Gate | None = None
+        self._gate: Progress | None = None
         # The time at which each hint was written, by the dependency, the cause and the urgent hint.
         self._hinted: dict[tuple[str, str | None, str], float] = {}
         # The last reason in the log for each target, and when it was written.
@@ -51,7 +51,7 @@ class Plain:
         self.verbose = verbose and not quiet
         self.wake = float("inf")
 
-    def begin(self, gate: Gate) -> None:
+    def begin(self, gate: Progress) -> None:
         self._gate = gate
         if not self._quiet:
             self.wake = clock.monotonic() + REMINDER

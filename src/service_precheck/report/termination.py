@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import os
 
-from service_precheck.engine.gate import Gate
+from service_precheck.engine.reports import Progress
 from service_precheck.engine.state import Outcome, State
 from service_precheck.system import clock, threads
 
@@ -31,12 +31,12 @@ class TerminationLog:
 
     def __init__(self, path: str) -> None:
         self._path = path
-        self._gate: Gate | None = None
+        self._gate: Progress | None = None
         self._text = ""
         self.verbose = False
         self.wake = float("inf")
 
-    def begin(self, gate: Gate) -> None:
+    def begin(self, gate: Progress) -> None:
         self._gate = gate
 
     def changed(self, state: State) -> None:

@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
 
-from .threads import _real
 
-monotonic = time.monotonic
-sleep: Callable[[float], None] = _real("time", "sleep")
+def monotonic() -> float:
+    """Return the seconds since an arbitrary moment. Changes of the date have no effect on it."""
+    return time.monotonic()
+
+
+def sleep(seconds: float) -> None:
+    """Block the calling thread."""
+    time.sleep(seconds)

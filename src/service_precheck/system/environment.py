@@ -3,28 +3,22 @@
 from __future__ import annotations
 
 import os
-import sys
+import re
+from contextlib import suppress
+from pathlib import Path
 
 
 def child_environment() -> dict[str, str]:
-    """Return the environment variables for another program, without the LC_CTYPE that Python may set (PEP 538)."""
-    # `os.environ` stores its changes here, too. This encoding keeps each byte.
-    encoding = sys.getfilesystemencoding()
-    variables = dict(os.environb)
-    if variables.get(b"LC_CTYPE") in (b"C.UTF-8", b"C.utf8", b"UTF-8"):
-        try:
-            with open("/proc/self/environ", "rb") as file:
-                _, found, rest = (b"\0" + file.read()).partition(b"\0LC_CTYPE=")
-        except OSError:
-            pass
-        else:
-            variables[b"LC_CTYPE"] = rest.partition(b"\0")[0]
-            if not found:
-                del variables[b"LC_CTYPE"]
-    return {
-        name.decode(encoding, "surrogateescape"): value.decode(encoding, "surrogateescape")
-        for name, value in variables.items()
-    }
+    """Return the variables for another program, without Python's own LC_CTYPE (PEP 538)."""
+    variables = dict(os.environ)
+    if variables.get("LC_CTYPE") in ("C.UTF-8", "C.utf8", "UTF-8"):
+        with suppress(OSError):
+            inherited = Path("/proc/self/environ").read_bytes()
+            if match := re.search(rb"(?:^|\0)LC_CTYPE=([^\0]*)", inherited):
+                variables["LC_CTYPE"] = os.fsdecode(match[1])
+            else:
+                del variables["LC_CTYPE"]
+    return variables
 
 
 def secret_problem(value: str) -> str:

@@ -6,8 +6,9 @@ Nothing is cached, because secrets rotate. If a value is missing or unusable, al
 
 from __future__ import annotations
 
+import io
 import os
-from stat import S_IFIFO, S_IFMT
+import stat
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
@@ -17,7 +18,14 @@ from .environment import secret_problem
 
 # The most bytes that a file with one secret may have. Even the token of a large directory has only a few
 # KiB.
-MOST = 65_536
+MAX_SECRET_BYTES = 65_536
+
+
+def open_nonblocking(path: str) -> io.FileIO:
+    """Open a file for reading. Unlike `open`, this does not wait for the writer of a pipe."""
+    return io.FileIO(
+        path, opener=lambda name, flags: os.open(name, flags | os.O_NONBLOCK | os.O_NOCTTY)
+    )
 
 
 def read_secret(path: str) -> str:
@@ -27,42 +35,38 @@ def read_secret(path: str) -> str:
 
 def read_text(path: str) -> str:
     """Return the text of a file without its final line break."""
-    text = read_whole(path, MOST).rstrip("\r\n")
+    text = read_whole(path, MAX_SECRET_BYTES).rstrip("\r\n")
     if not text:
         raise blocked(Cause.LOCAL, f"{path} is empty")
     return text
 
 
-def read_whole(path: str, most: int) -> str:
-    """Return the text of a file that has at most `most` bytes."""
+def read_whole(path: str, max_bytes: int) -> str:
+    """Return the text of a file that has at most `max_bytes` bytes."""
     try:
-        # Without O_NONBLOCK, a pipe without a writer would block the probe forever.
-        descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK)
-        try:
-            status = os.fstat(descriptor)
-            if S_IFMT(status.st_mode) == S_IFIFO:
+        with open_nonblocking(path) as file:
+            status = os.fstat(file.fileno())
+            if stat.S_ISFIFO(status.st_mode):
                 hint = "each attempt reads the file again, so use a regular file or an environment variable"
                 raise blocked(Cause.LOCAL, f"{path} is a pipe, which can be read only once", hint)
             # Allocate no more memory than the file needs. Files in /proc do not report a size.
-            raw = os.read(descriptor, min(max(MOST, status.st_size), most) + 1)
-        finally:
-            os.close(descriptor)
+            raw = os.read(file.fileno(), min(max(MAX_SECRET_BYTES, status.st_size), max_bytes) + 1)
         text = raw.decode()
     except OSError as error:
         why = os.strerror(error.errno or 0)
         raise blocked(Cause.LOCAL, f"{path} cannot be read: {why}") from error
     except UnicodeDecodeError as error:
         raise blocked(Cause.LOCAL, f"{path} is not valid UTF-8") from error
-    if len(raw) > most:
-        raise blocked(Cause.LOCAL, f"{path} is longer than {most >> 10} KiB")
+    if len(raw) > max_bytes:
+        raise blocked(Cause.LOCAL, f"{path} is longer than {max_bytes >> 10} KiB")
     return text
 
 
 def secret_from_environment(name: str) -> str:
     """Return the value of an environment variable, and mask it in all output."""
     secret = os.environ.get(name, "")
-    if wrong := secret_problem(secret):
-        raise blocked(Cause.LOCAL, f"the environment variable {name} {wrong}")
+    if problem := secret_problem(secret):
+        raise blocked(Cause.LOCAL, f"the environment variable {name} {problem}")
     return keep_secret(secret)
 
 

@@ -1,14 +1,18 @@
-"""Wait for file descriptors until a deadline."""
+"""Wait for sockets and pipes until a deadline.
+
+This uses poll(2), because epoll and kqueue need a descriptor of their own, and none may be free.
+"""
 
 from __future__ import annotations
 
-import os
-import select
+import selectors
 from collections.abc import Iterable
 from typing import Protocol
 
-from . import clock, signals
-from .threads import _MAIN, SIGNAL_CHECK, Poll, get_ident
+from . import clock
+
+# poll(2) rejects a timeout of more than 24 days.
+MAX_POLL_SECONDS = 86_400.0
 
 
 class Waitable(Protocol):
@@ -18,38 +22,22 @@ class Waitable(Protocol):
         """Return the file descriptor."""
 
 
-# The largest timeout of poll(2), in milliseconds: 24 days.
-_LONGEST_POLL = 0x7FFF_FFFF
-
-
-def wait(
-    reading: Iterable[Waitable], writing: Iterable[Waitable], deadline: float
-) -> dict[int, int]:
-    """Block until a socket is usable or the deadline passes. Return the events by file descriptor."""
-    poll = Poll()
-    for sock in reading:
-        poll.register(sock.fileno(), select.POLLIN)
-    for sock in writing:
-        poll.register(sock.fileno(), select.POLLOUT)
-    longest, alarm = _LONGEST_POLL, -1
-    if get_ident() == _MAIN:
-        if signals.pipe:
-            alarm = signals.pipe[0]
-            poll.register(alarm, select.POLLIN)
-        else:
-            longest = int(SIGNAL_CHECK * 1000)
-    while True:
-        left = deadline - clock.monotonic()
-        # Round up: a timeout of 0 ms just before the deadline would make this loop spin.
-        events = dict(poll.poll(min(int(left * 1000) + 1, longest) if left > 0 else 0))
-        if events.pop(alarm, 0):
-            os.read(alarm, 4096)
-        if events or left <= 0:
-            return events
+def wait(reading: Iterable[Waitable], writing: Iterable[Waitable], deadline: float) -> set[int]:
+    """Block until a file is usable or the deadline passes. Return the usable descriptors."""
+    with selectors.PollSelector() as selector:
+        for file in reading:
+            selector.register(file, selectors.EVENT_READ)
+        for file in writing:
+            selector.register(file, selectors.EVENT_WRITE)
+        while True:
+            remaining = deadline - clock.monotonic()
+            events = selector.select(min(remaining, MAX_POLL_SECONDS))
+            if events or remaining <= 0:
+                return {key.fd for key, _ in events}
 
 
 def is_writable(descriptor: int) -> bool:
     """Return True if writing a line to the descriptor would not block."""
-    poll = Poll()
-    poll.register(descriptor, select.POLLOUT)
-    return bool(poll.poll(0))
+    with selectors.PollSelector() as selector:
+        selector.register(descriptor, selectors.EVENT_WRITE)
+        return bool(selector.select(0))

@@ -26,9 +26,9 @@ def per_poll(result: Wait, zone: Zone) -> float:
 
 @pytest.mark.parametrize("draw", [0.0, 0.5, 0.999])
 @pytest.mark.parametrize("ttl", [None, 5, 30])
-@pytest.mark.parametrize(("name", "most"), [("db", 1.3), ("db-0.db.shop", 1.3), ("db.shop", 2.3)])
+@pytest.mark.parametrize(("name", "limit"), [("db", 1.3), ("db-0.db.shop", 1.3), ("db.shop", 2.3)])
 def test_a_missing_name_costs_one_or_two_queries_per_poll(
-    monkeypatch: pytest.MonkeyPatch, name: str, most: float, ttl: int | None, draw: float
+    monkeypatch: pytest.MonkeyPatch, name: str, limit: float, ttl: int | None, draw: float
 ) -> None:
     """While a name does not exist, a poll sends one or two queries on average, even with four search
     domains. All queries are for IPv4 addresses: a name that does not exist has no IPv6 addresses
@@ -37,7 +37,7 @@ def test_a_missing_name_costs_one_or_two_queries_per_poll(
     zone = Zone(clock, lambda *_: denial(ttl))
     result = wait(clock, make_resolver(zone, *SEARCH), name, 60, draw=draw)
     assert len(result.polls) > 150
-    assert per_poll(result, zone) <= most
+    assert per_poll(result, zone) <= limit
     assert {query.rtype for query in zone.queries} == {"A"}
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from service_precheck.core.errors import NotReady
 from service_precheck.net.dns import message
-from service_precheck.net.dns.exchange import HEDGE, Servers, shown
+from service_precheck.net.dns.exchange import HEDGE_SECONDS, Servers, shown
 from service_precheck.system import clock
 from tests.bed.fixtures import Enter
 from tests.bed.names import Query, Reply, ScriptedDNS
@@ -119,7 +119,7 @@ def test_a_silent_server_does_not_delay_the_next(names: ScriptedDNS, second: Scr
         before, begun = names.count(), time.monotonic()
         assert addresses(ask(names.address, second.address, state=state)) == ("192.0.2.1",)
         # If the machine stalls, the second server seems to be silent as well.
-        assert names.count() == before or time.monotonic() - begun > HEDGE
+        assert names.count() == before or time.monotonic() - begun > HEDGE_SECONDS
     assert second.count() >= 5
 
 
@@ -173,10 +173,10 @@ def test_a_server_needs_enough_time_to_count_as_silent(
 def test_closed_ports_are_not_silence() -> None:
     """If the ports of all DNS servers are closed, the cause is not a timeout. The verdict names all
     servers (fault 28)."""
-    one, other = free_port(), free_port()
-    verdict = failure(("127.0.0.1", one), ("127.0.0.1", other)).verdict
+    port, other = free_port(), free_port()
+    verdict = failure(("127.0.0.1", port), ("127.0.0.1", other)).verdict
     assert verdict.cause == "resolver-failure"
-    assert f"127.0.0.1:{one} does not listen for DNS queries" in verdict.seen
+    assert f"127.0.0.1:{port} does not listen for DNS queries" in verdict.seen
     assert f"127.0.0.1:{other} does not listen for DNS queries" in verdict.seen
 
 

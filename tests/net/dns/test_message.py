@@ -66,7 +66,7 @@ def rdata(draw: st.DrawFn) -> dns.rdata.Rdata:
         text = f"{draw(u16)} {draw(u16)} {draw(u16)} {draw(name)}"
     elif kind == "TXT":
         strings = draw(st.lists(st.binary(max_size=255), min_size=1, max_size=4))
-        wire = b"".join(bytes((len(one),)) + one for one in strings)
+        wire = b"".join(bytes((len(string),)) + string for string in strings)
         return dns.rdata.from_wire(dns.rdataclass.IN, dns.rdatatype.TXT, wire, 0, len(wire))
     elif kind == "SOA":
         text = f"{draw(name)} {draw(name)} 1 2 3 4 {draw(st.integers(0, 2**31 - 1))}"
@@ -132,7 +132,7 @@ def test_dnspython_reads_our_queries(
     assert question.rdclass == dns.rdataclass.IN
     assert query.edns == (0 if edns else -1)
     if edns:
-        assert query.payload == message.UDP_SIZE
+        assert query.payload == message.MAX_UDP_BYTES
         assert query.ednsflags == 0
         assert query.options == ()
     assert not query.answer

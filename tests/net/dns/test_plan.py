@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from service_precheck.net.dns.config import Config, parse_resolv_conf
-from service_precheck.net.dns.plan import EACH, FOURTH, SWEEP, plan
+from service_precheck.net.dns.plan import Frequency, plan
 
 POD = """\
 search shop.svc.cluster.local svc.cluster.local cluster.local corp.example
@@ -29,7 +29,7 @@ def tried(name: str, config: Config, when: str) -> list[str]:
 
 
 @pytest.mark.parametrize(
-    ("name", "each"),
+    ("name", "likely"),
     [
         ("db", ["db.shop.svc.cluster.local"]),
         ("db.shop", ["db.shop.shop.svc.cluster.local", "db.shop.svc.cluster.local"]),
@@ -43,36 +43,36 @@ def tried(name: str, config: Config, when: str) -> list[str]:
 )
 @pytest.mark.parametrize("config", [FOUR, SIX])
 def test_names_that_a_cluster_can_contain_are_tried_at_each_poll(
-    name: str, each: list[str], config: Config
+    name: str, likely: list[str], config: Config
 ) -> None:
     """Each poll tries the one or two full names that can exist in a cluster. Only some polls try the
     others. A name that ends in `.svc` gets only the cluster's domain."""
-    assert tried(name, config, EACH) == each
-    assert tried(name, config, FOURTH) == ([] if name.endswith(".svc") else [name])
-    others = 0 if name.endswith(".svc") else len(config.search) - len(each)
-    assert len(tried(name, config, SWEEP)) == others
+    assert tried(name, config, Frequency.EACH) == likely
+    assert tried(name, config, Frequency.FOURTH) == ([] if name.endswith(".svc") else [name])
+    others = 0 if name.endswith(".svc") else len(config.search) - len(likely)
+    assert len(tried(name, config, Frequency.SWEEP)) == others
 
 
 @pytest.mark.parametrize("name", ["db.prod.eu.example.com", "a.b.c.d", "_sql._tcp.db.prod.example"])
 def test_other_names_are_tried_as_written(name: str) -> None:
     """A name with too many labels for a service or a pod must be outside the cluster. So each poll
     tries the name as written."""
-    assert tried(name, FOUR, EACH) == [name]
-    assert tried(name, FOUR, FOURTH) == []
-    assert tried(name, FOUR, SWEEP) == [f"{name}.{suffix}" for suffix in FOUR.search]
+    assert tried(name, FOUR, Frequency.EACH) == [name]
+    assert tried(name, FOUR, Frequency.FOURTH) == []
+    assert tried(name, FOUR, Frequency.SWEEP) == [f"{name}.{suffix}" for suffix in FOUR.search]
 
 
 @pytest.mark.parametrize("name", ["db.shop.svc.cluster.local", "DB-0.db.shop.svc.Cluster.Local"])
 def test_a_name_in_the_clusters_domain_is_complete(name: str) -> None:
     """A name that ends in the cluster's domain needs no search list."""
-    assert planned(name, FOUR) == [f"{name.lower()} {EACH}"]
+    assert planned(name, FOUR) == [f"{name.lower()} {Frequency.EACH}"]
 
 
 @pytest.mark.parametrize("name", ["db.", "db.shop.", "www.example.com."])
 def test_a_final_dot_disables_the_search_list(name: str) -> None:
     """With a final dot or the option `absolute`, the resolver tries only the name as written."""
-    assert planned(name, FOUR) == [f"{name[:-1]} {EACH}"]
-    assert planned(name[:-1], FOUR, absolute=True) == [f"{name[:-1]} {EACH}"]
+    assert planned(name, FOUR) == [f"{name[:-1]} {Frequency.EACH}"]
+    assert planned(name[:-1], FOUR, absolute=True) == [f"{name[:-1]} {Frequency.EACH}"]
 
 
 def test_candidates_follow_the_order_of_the_c_library() -> None:
@@ -88,17 +88,19 @@ def test_candidates_follow_the_order_of_the_c_library() -> None:
 def test_a_cluster_may_have_another_domain() -> None:
     """The resolver finds the cluster's domain in the search list, even if it is not `cluster.local`."""
     assert OTHER_ZONE.zone == "k8s.corp.example"
-    assert tried("db-0.db.shop", OTHER_ZONE, EACH) == ["db-0.db.shop.svc.k8s.corp.example"]
+    assert tried("db-0.db.shop", OTHER_ZONE, Frequency.EACH) == [
+        "db-0.db.shop.svc.k8s.corp.example"
+    ]
 
 
 def test_outside_a_cluster_every_name_is_tried_at_each_poll() -> None:
     """Outside a cluster, no name is more likely than the others, so each poll tries them all."""
     assert planned("db", OFFICE) == [
-        f"db.corp.example {EACH}",
-        f"db.eu.corp.example {EACH}",
-        f"db {EACH}",
+        f"db.corp.example {Frequency.EACH}",
+        f"db.eu.corp.example {Frequency.EACH}",
+        f"db {Frequency.EACH}",
     ]
-    assert planned("db", Config(OFFICE.servers)) == [f"db {EACH}"]
+    assert planned("db", Config(OFFICE.servers)) == [f"db {Frequency.EACH}"]
 
 
 @pytest.mark.parametrize(
@@ -115,7 +117,9 @@ def test_a_name_with_svc_gets_only_a_clusters_domain(search: str, suffixes: list
     """This is also true without a pod's search list. Then the name as written counts, too, because a tool
     such as Telepresence may resolve it."""
     config = Config(FOUR.servers, tuple(search.split()))
-    assert planned("db.shop.svc", config) == [f"db.shop.svc{one} {EACH}" for one in suffixes]
+    assert planned("db.shop.svc", config) == [
+        f"db.shop.svc{suffix} {Frequency.EACH}" for suffix in suffixes
+    ]
 
 
 def test_only_the_clusters_own_domain_is_free_of_wildcards() -> None:
@@ -136,8 +140,8 @@ def test_without_a_suitable_search_domain_the_name_as_written_is_tried() -> None
     """Each poll must try at least one name. If no search domain is suitable, the poll tries the name as
     written."""
     config = Config(FOUR.servers, ("svc.cluster.local", "cluster.local"), ndots=5)
-    assert tried("db", config, EACH) == ["db"]
-    assert tried("db", config, FOURTH) == []
+    assert tried("db", config, Frequency.EACH) == ["db"]
+    assert tried("db", config, Frequency.FOURTH) == []
 
 
 @pytest.mark.parametrize(
@@ -157,8 +161,10 @@ def test_without_a_suitable_search_domain_the_name_as_written_is_tried() -> None
 def test_names_that_a_service_could_have(name: str, service: str) -> None:
     """If a Service or a pod could have the name as written, the plan contains the spelling that means
     nothing else."""
-    assert [each.service for each in plan(name, FOUR) if each.name == name] == [service]
-    assert all(not each.service for each in plan(name, OFFICE))
+    assert [candidate.service for candidate in plan(name, FOUR) if candidate.name == name] == [
+        service
+    ]
+    assert all(not candidate.service for candidate in plan(name, OFFICE))
 
 
 def test_the_zone_need_not_be_in_the_search_list() -> None:
@@ -187,11 +193,11 @@ def test_every_plan_matches_the_c_library(
     names = [candidate.name for candidate in candidates]
     assert len(set(names)) == len(names)
     assert all(len(candidate) <= 253 for candidate in names)
-    assert any(candidate.when is EACH for candidate in candidates)
+    assert any(candidate.when is Frequency.EACH for candidate in candidates)
     assert name in names or name.endswith(".svc")
     if len(names) > 1:
         rest = [f"{name}.{suffix}" for suffix in search if len(name) + 1 + len(suffix) <= 253]
         if name.endswith(".svc"):
-            rest = [one for one in rest if one == f"{name}.cluster.local"]
+            rest = [other for other in rest if other == f"{name}.cluster.local"]
         written = [name] * (name in names)
         assert names == (written + rest if name.count(".") >= ndots else rest + written)

@@ -14,7 +14,8 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.dns import message
-from service_precheck.net.dns.denials import LEARNING, NEAR_EXPIRY
+from service_precheck.net.dns.config import Files
+from service_precheck.net.dns.denials import LEARNING_PAUSES_SECONDS, NEAR_EXPIRY_SECONDS
 from service_precheck.net.dns.exchange import Server
 from service_precheck.net.dns.resolver import Found, Resolver
 from service_precheck.system import clock, threads
@@ -303,8 +304,8 @@ def test_threads_share_a_look_up(
     _note_waiting_threads(monkeypatch, servers)
     resolver = pod()
     resolver._servers = servers  # type: ignore[assignment]
-    one, other = _find_twice(resolver)
-    assert one == other
+    first, other = _find_twice(resolver)
+    assert first == other
     assert servers.queries == 1
 
 
@@ -318,9 +319,9 @@ def test_threads_share_the_end_of_a_cached_denial(monkeypatch: pytest.MonkeyPatc
     assert verdict(resolver, "db.").cause == "name-not-found"
     servers.waiting.clear()
     servers.answer = simulated.found("db")
-    time.sleep(LEARNING[0] - NEAR_EXPIRY / 2)
-    one, other = _find_twice(resolver)
-    assert one == other
+    time.sleep(LEARNING_PAUSES_SECONDS[0] - NEAR_EXPIRY_SECONDS / 2)
+    first, other = _find_twice(resolver)
+    assert first == other
     assert servers.queries == 2
 
 
@@ -500,8 +501,6 @@ def test_a_missing_resolv_conf_is_mentioned(tmp_path: Path, world: World) -> Non
     """Without resolv.conf, the resolver uses the default server 127.0.0.1. If this server does not
     answer, the verdict says why the resolver used it (fault 32)."""
     path = tmp_path / "resolv.conf"
-    from service_precheck.net.dns.config import Files
-
     resolver = Resolver(Files(str(path), str(tmp_path / "hosts")))
     seen = world.inside(lambda: verdict(resolver, "db.shop"))
     assert seen.cause == "resolver-failure"
@@ -559,6 +558,6 @@ def test_a_short_name_may_exist_in_the_nodes_domain(names: ScriptedDNS, reply: R
     names.script("db.corp.example", reply)
     resolver = pod(names, search=(*POD, "corp.example"))
     seen = [verdict(resolver, "db") for _ in range(5)]
-    assert {one.cause for one in seen} == {"name-not-found"}
+    assert {verdict.cause for verdict in seen} == {"name-not-found"}
     assert seen[0].inconclusive == seen[4].inconclusive == (reply.rcode != "NXDOMAIN")
     assert not verdict(resolver, "db.shop.svc").inconclusive

@@ -8,5 +8,6 @@ sends twice as many queries. The modules, from the bottom up:
 - `plan`: the names to try for a target, and how often
 - `exchange`: one query to the servers
 - `denials`: when a cached "no such name" expires
+- `public_names`: whether an answer from outside the cluster counts
 - `resolver`: all of these together
 """

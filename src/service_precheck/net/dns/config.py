@@ -8,40 +8,27 @@ from __future__ import annotations
 
 import os
 import sys
+from dataclasses import dataclass, replace
 
-from service_precheck.core.frozen import Frozen
 from service_precheck.net.addresses import is_address
 from service_precheck.system.files import file_version
 
 DNS_PORT = 53
 
 
-class Config(Frozen):
+@dataclass(frozen=True)
+class Config:
     """The resolver's settings.
 
     If no server is configured, `note` explains this in error messages. Otherwise, `note` is empty.
     """
 
-    __slots__ = ("attempts", "ndots", "note", "search", "servers", "tcp")
     servers: tuple[tuple[str, int], ...]
-    search: tuple[str, ...]
-    ndots: int
-    attempts: int
-    tcp: bool
-    note: str
-
-    def __init__(
-        self,
-        servers: tuple[tuple[str, int], ...],
-        search: tuple[str, ...] = (),
-        ndots: int = 1,
-        attempts: int = 2,
-        tcp: bool = False,
-        note: str = "",
-    ) -> None:
-        self._set(
-            servers=servers, search=search, ndots=ndots, attempts=attempts, tcp=tcp, note=note
-        )
+    search: tuple[str, ...] = ()
+    ndots: int = 1
+    attempts: int = 2
+    tcp: bool = False
+    note: str = ""
 
     @property
     def zone(self) -> str:
@@ -61,8 +48,6 @@ class Config(Frozen):
 
 class Files:
     """The parsed `/etc/resolv.conf` and `/etc/hosts`. They are read again when they change."""
-
-    __slots__ = ("_hosts", "_resolv", "hosts_path", "resolv_path")
 
     def __init__(
         self, resolv_path: str = "/etc/resolv.conf", hosts_path: str = "/etc/hosts"
@@ -88,14 +73,7 @@ class Files:
             if not parsed.servers:
                 problem = "lists no server" if text is not None else "cannot be read"
                 note = f"{self.resolv_path} {problem}, so the default 127.0.0.1 was used"
-                parsed = Config(
-                    (("127.0.0.1", DNS_PORT),),
-                    parsed.search,
-                    parsed.ndots,
-                    parsed.attempts,
-                    parsed.tcp,
-                    note,
-                )
+                parsed = replace(parsed, servers=(("127.0.0.1", DNS_PORT),), note=note)
             self._resolv = (version, parsed)
         return self._resolv[1]
 

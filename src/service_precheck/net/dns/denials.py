@@ -12,37 +12,25 @@ from . import message
 
 # If a denial has a shorter lifetime than this (in seconds), do not wait for its end, but follow the normal
 # schedule.
-SHORT_DENIAL = 3
+SHORT_DENIAL_SECONDS = 3
 # The pauses between the three queries that show whether a lifetime counts down. They add up to more than a
 # second, because lifetimes are whole seconds.
-LEARNING = (0.3, 0.75)
+LEARNING_PAUSES_SECONDS = (0.3, 0.75)
 # Caches round lifetimes up or down, so we know the end of a denial only to the second.
-ROUNDING = 1.0
-SLACK = 0.1
-# Send the next query EARLY seconds before a denial should end, and then one every NEAR_EXPIRY seconds. Some
+ROUNDING_SECONDS = 1.0
+SLACK_SECONDS = 0.1
+# Send the next query EARLY_SECONDS seconds before a denial should end, and then one every NEAR_EXPIRY_SECONDS seconds. Some
 # caches count whole seconds of the clock. If we saw the denial begin, we know its end more precisely, and
-# EARLY_WHEN_SEEN is enough.
-EARLY = 1.0
-EARLY_WHEN_SEEN = 0.5
-NEAR_EXPIRY = 0.1
+# EARLY_WHEN_SEEN_SECONDS is enough.
+EARLY_SECONDS = 1.0
+EARLY_WHEN_SEEN_SECONDS = 0.5
+NEAR_EXPIRY_SECONDS = 0.1
 # Never wait longer than this many seconds for a denial to expire, because somebody may flush the cache.
-TRUST = 60.0
+MAX_WAIT_SECONDS = 60.0
 
 
 class Denials:
     """The denials for one name and record type, and the time of the next useful query."""
-
-    __slots__ = (
-        "_cached",
-        "_end",
-        "_full",
-        "_last_query",
-        "_latest",
-        "_seen",
-        "_unpredictable",
-        "last",
-        "useful",
-    )
 
     def __init__(self) -> None:
         self._seen: list[tuple[float, int]] = []
@@ -83,27 +71,27 @@ class Denials:
 
     def _begin(self, now: float, ttl: int) -> None:
         self._seen.clear()
-        if ttl >= SHORT_DENIAL:
+        if ttl >= SHORT_DENIAL_SECONDS:
             self._seen.append((now, ttl))
-            self.useful = now + LEARNING[0]
+            self.useful = now + LEARNING_PAUSES_SECONDS[0]
 
     def _compare(self, now: float, ttl: int) -> None:
         first, first_ttl = self._seen[0]
         self._seen.append((now, ttl))
         ends = [time + left for time, left in self._seen]
-        if ttl >= first_ttl and now - first > first_ttl - ROUNDING - SLACK:
+        if ttl >= first_ttl and now - first > first_ttl - ROUNDING_SECONDS - SLACK_SECONDS:
             # The first denial may have expired, so this one may be new.
             self._begin(now, ttl)
-        elif max(ends) - min(ends) > ROUNDING + SLACK:
+        elif max(ends) - min(ends) > ROUNDING_SECONDS + SLACK_SECONDS:
             # The lifetime jumps: there are several caches behind one address.
             self._unpredictable = True
-        elif len(self._seen) <= len(LEARNING):
-            self.useful = now + LEARNING[len(self._seen) - 1]
+        elif len(self._seen) <= len(LEARNING_PAUSES_SECONDS):
+            self.useful = now + LEARNING_PAUSES_SECONDS[len(self._seen) - 1]
         elif ttl < first_ttl:
             self._cached = True
             self._full = first_ttl
             self._end, self._latest = ends[0], max(ends)
-            self._wait_for_end(now, EARLY)
+            self._wait_for_end(now, EARLY_SECONDS)
         else:
             # The lifetime did not change for over a second, so there is no cache.
             self._unpredictable = True
@@ -111,17 +99,27 @@ class Denials:
     def _follow(self, now: float, ttl: int, before: float) -> None:
         end = now + ttl
         overdue = now - self._latest
-        if abs(end - self._end) <= ROUNDING + SLACK:
+        if abs(end - self._end) <= ROUNDING_SECONDS + SLACK_SECONDS:
             self._latest = max(self._latest, end)
-            self._wait_for_end(now, EARLY)
-        elif overdue >= -ROUNDING - SLACK and ttl >= self._full - ROUNDING - max(0.0, overdue):
+            self._wait_for_end(now, EARLY_SECONDS)
+        elif (
+            overdue >= -ROUNDING_SECONDS - SLACK_SECONDS
+            and ttl >= self._full - ROUNDING_SECONDS - max(0.0, overdue)
+        ):
             self._full = max(self._full, ttl)
             self._end = self._latest = end
-            self._wait_for_end(now, EARLY_WHEN_SEEN if now - before <= 2 * NEAR_EXPIRY else EARLY)
+            self._wait_for_end(
+                now,
+                EARLY_WHEN_SEEN_SECONDS
+                if now - before <= 2 * NEAR_EXPIRY_SECONDS
+                else EARLY_SECONDS,
+            )
         else:
             # A single cache keeps a denial until its end, and only then stores a new one with the full
             # lifetime. This denial does not fit, so there are several caches behind one address.
             self._unpredictable = True
 
     def _wait_for_end(self, now: float, early: float) -> None:
-        self.useful = max(now + NEAR_EXPIRY, min(self._latest - early, now + TRUST))
+        self.useful = max(
+            now + NEAR_EXPIRY_SECONDS, min(self._latest - early, now + MAX_WAIT_SECONDS)
+        )

@@ -10,6 +10,9 @@ from __future__ import annotations
 
 import errno
 import os
+import socket
+from contextlib import closing
+from dataclasses import dataclass
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
@@ -20,31 +23,29 @@ from service_precheck.system import clock, polling
 from . import message
 
 Server = tuple[str, int]
+# For each server that has failed: the cause, and a phrase to put after its address.
+Failures = dict[Server, tuple[Cause, str]]
 
 # If a server has not answered after this many seconds, also try the next one.
-HEDGE = 0.25
+HEDGE_SECONDS = 0.25
 # Send the query to the same server again after this many seconds, because packets get lost.
-AGAIN = 1.0
+RESEND_SECONDS = 1.0
 # Prefer all other servers to a silent one for this many seconds.
-DISTRUST = 30.0
+DISTRUST_SECONDS = 30.0
 
 
+@dataclass
 class _Pending:
     """A query that one server has not answered yet."""
 
-    __slots__ = ("ident", "sent", "server", "sock")
-
-    def __init__(self, sock: sockets.Socket, server: Server, ident: int, sent: float) -> None:
-        self.sock = sock
-        self.server = server
-        self.ident = ident
-        self.sent = sent
+    sock: socket.socket
+    server: Server
+    ident: int
+    sent: float
 
 
 class Servers:
     """The state of the DNS servers. All queries of a gate share it."""
-
-    __slots__ = ("_plain", "_silent_until")
 
     def __init__(self) -> None:
         self._silent_until: dict[Server, float] = {}
@@ -68,7 +69,7 @@ class Servers:
         """
         now = clock.monotonic()
         order = sorted(servers, key=lambda server: self._silent_until.get(server, 0.0) > now)
-        failed: dict[Server, tuple[str, str]] = {}
+        failed: Failures = {}
         if tcp:
             for server in order:
                 # If a server does not support EDNS, it gets the query a second time, without EDNS.
@@ -77,9 +78,9 @@ class Servers:
                     if answer is not None and self._is_final(answer, server, failed):
                         return answer
             raise _no_answer(name, order, failed)
-        span = max(AGAIN, HEDGE * len(order))
+        span = max(RESEND_SECONDS, HEDGE_SECONDS * len(order))
         due = [
-            (now + turn * span + index * HEDGE, server)
+            (now + turn * span + index * HEDGE_SECONDS, server)
             for turn in range(rounds)
             for index, server in enumerate(order)
         ]
@@ -120,12 +121,10 @@ class Servers:
         """From now on, use servers last if they were silent although they had enough time to answer."""
         now = clock.monotonic()
         for pending in waiting:
-            if pending.sent <= now - HEDGE:
-                self._silent_until[pending.server] = now + DISTRUST
+            if pending.sent <= now - HEDGE_SECONDS:
+                self._silent_until[pending.server] = now + DISTRUST_SECONDS
 
-    def _is_final(
-        self, answer: message.Answer, server: Server, failed: dict[Server, tuple[str, str]]
-    ) -> bool:
+    def _is_final(self, answer: message.Answer, server: Server, failed: Failures) -> bool:
         """Return False if the server failed, or needs the query again without EDNS."""
         if answer.is_referral():
             failed[server] = (
@@ -143,9 +142,7 @@ class Servers:
             failed[server] = (Cause.RESOLVER_FAILURE, f"returned {rcode}")
         return False
 
-    def _send(
-        self, name: str, rtype: int, server: Server, failed: dict[Server, tuple[str, str]]
-    ) -> list[_Pending]:
+    def _send(self, name: str, rtype: int, server: Server, failed: Failures) -> list[_Pending]:
         ident = int.from_bytes(os.urandom(2), "big")
         query = message.encode_query(ident, name, rtype, server not in self._plain)
         try:
@@ -167,7 +164,7 @@ class Servers:
         rtype: int,
         servers: tuple[Server, ...],
         deadline: float,
-        failed: dict[Server, tuple[str, str]],
+        failed: Failures,
     ) -> message.Answer | None:
         """Receive a packet and return the answer in it, or None if the packet is invalid.
 
@@ -192,19 +189,18 @@ class Servers:
         server: Server,
         servers: tuple[Server, ...],
         deadline: float,
-        failed: dict[Server, tuple[str, str]],
+        failed: Failures,
     ) -> message.Answer | None:
         """Send a query over TCP and return the answer, or None after adding the reason to `failed`.
 
         If there are other servers, this waits at most 1 s.
         """
         if len(servers) > 1:
-            deadline = min(deadline, clock.monotonic() + AGAIN)
+            deadline = min(deadline, clock.monotonic() + RESEND_SECONDS)
         ident = int.from_bytes(os.urandom(2), "big")
         query = message.encode_query(ident, name, rtype, server not in self._plain)
         try:
-            sock = sockets.start_connecting(*server)
-            try:
+            with closing(sockets.start_connecting(*server)) as sock:
                 if not polling.wait((), (sock,), deadline):
                     raise TimeoutError(errno.ETIMEDOUT, "")
                 code = sockets.connect_error(sock)
@@ -217,8 +213,6 @@ class Servers:
                 if answer.truncated:
                     raise message.BadMessage("truncated")
                 return answer
-            finally:
-                sock.close()
         except message.BadMessage as error:
             failed[server] = (Cause.RESOLVER_FAILURE, f"sent an invalid answer over TCP ({error})")
         except OSError as error:
@@ -227,23 +221,23 @@ class Servers:
         return None
 
 
-def _read(sock: sockets.Socket, count: int, deadline: float) -> bytes:
-    got = b""
-    while len(got) < count:
+def _read(sock: socket.socket, count: int, deadline: float) -> bytes:
+    data = b""
+    while len(data) < count:
         if not sockets.readable(sock, deadline):
             raise TimeoutError(errno.ETIMEDOUT, "")
-        piece = sock.recv(count - len(got))
+        piece = sock.recv(count - len(data))
         if not piece:
             raise ConnectionResetError(errno.ECONNRESET, "")
-        got += piece
-    return got
+        data += piece
+    return data
 
 
-def _explain(error: OSError) -> tuple[str, str]:
+def _explain(error: OSError) -> tuple[Cause, str]:
     cause, phrase = sockets.explain_errno(error.errno or 0)
     if error.errno == errno.ECONNREFUSED:
         phrase = "does not listen for DNS queries"
-    causes = {"local": "local", Cause.CONNECT_TIMEOUT: Cause.RESOLVER_TIMEOUT}
+    causes = {Cause.LOCAL: Cause.LOCAL, Cause.CONNECT_TIMEOUT: Cause.RESOLVER_TIMEOUT}
     return causes.get(cause, Cause.RESOLVER_FAILURE), phrase
 
 
@@ -255,7 +249,7 @@ def shown(server: Server) -> str:
     return host_port(address, port)
 
 
-def _no_answer(name: str, servers: list[Server], failed: dict[Server, tuple[str, str]]) -> NotReady:
+def _no_answer(name: str, servers: list[Server], failed: Failures) -> NotReady:
     silent = [shown(server) for server in servers if server not in failed]
     problems = [f"{shown(server)} {phrase}" for server, (_, phrase) in failed.items()]
     causes = {cause for cause, _ in failed.values()}

@@ -6,7 +6,7 @@ On macOS, `/etc/resolv.conf` lists only the main DNS servers. The system also kn
 
 from __future__ import annotations
 
-import _socket
+import socket
 
 from service_precheck.system import clock, threads
 
@@ -16,16 +16,13 @@ def addresses(name: str, deadline: float) -> tuple[str, ...]:
 
     def look_up() -> tuple[str, ...]:
         try:
-            found = _socket.getaddrinfo(name, None, 0, _socket.SOCK_STREAM)
+            found = socket.getaddrinfo(name, None, 0, socket.SOCK_STREAM)
         except (OSError, UnicodeError):
             return ()
         return tuple(dict.fromkeys(str(place[0]) for *_, place in found))
 
     try:
         # Nothing can cancel this look-up, so it has a thread of its own.
-        known: tuple[str, ...] = threads.background(look_up, "names").get(
-            max(0.0, deadline - clock.monotonic())
-        )
+        return threads.call(look_up, "names", deadline - clock.monotonic())
     except TimeoutError:
         return ()
-    return known

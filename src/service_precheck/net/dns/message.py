@@ -7,7 +7,10 @@ raises `BadMessage` and nothing else.
 
 from __future__ import annotations
 
-from service_precheck.core.frozen import Frozen
+import ipaddress
+import re
+import struct
+from dataclasses import dataclass
 
 A, NS, CNAME, SOA, TXT, AAAA, SRV, OPT = 1, 2, 5, 6, 16, 28, 33, 41
 TYPES = {"A": A, "AAAA": AAAA, "CNAME": CNAME, "NS": NS, "SRV": SRV, "TXT": TXT}
@@ -15,52 +18,48 @@ NOERROR, FORMERR, SERVFAIL, NXDOMAIN, NOTIMP, REFUSED = range(6)
 RCODES = ("NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED")
 
 # The largest packet that is never fragmented, even with IPv6's smallest MTU (RFC 9715).
-UDP_SIZE = 1232
-MOST_RECORDS = 4096
+MAX_UDP_BYTES = 1232
+MAX_RECORDS = 4096
 # A name has at most this many labels, so it needs no more pointers.
-MOST_POINTERS = 127
+MAX_POINTERS = 127
 # DNS servers block a name with one of these addresses. A connection to them would reach this machine.
-NOWHERE = ("0.0.0.0", "::")
+BLOCKED_ADDRESSES = ("0.0.0.0", "::")
+
+# The id, the flags, and the numbers of questions, answers, authorities and additional records.
+_HEADER = struct.Struct("!6H")
+# After the name: the type and the class. A record also has a TTL and the length of its data.
+_QUESTION = struct.Struct("!HH")
+_RECORD = struct.Struct("!HHIH")
+_RESPONSE, _OPCODE, _TRUNCATED, _RECURSION_DESIRED, _RCODE = 0x8000, 0x7800, 0x0200, 0x0100, 0x000F
+_CLASS_IN = 1
 
 
 class BadMessage(ValueError):
     """Raised if the bytes are not a DNS message, or do not answer our query."""
 
 
-class Record(Frozen):
+@dataclass(frozen=True)
+class Record:
     """One resource record. `value` is its data as text: an address, a name, four SRV fields or a TXT text.
 
     `minimum` is the last field of an SOA record, in seconds. It is 0 for every other type.
     """
 
-    __slots__ = ("minimum", "name", "rtype", "ttl", "value")
     name: str
     rtype: int
     ttl: int
     value: str
-    minimum: int
-
-    def __init__(self, name: str, rtype: int, ttl: int, value: str, minimum: int = 0) -> None:
-        self._set(name=name, rtype=rtype, ttl=ttl, value=value, minimum=minimum)
+    minimum: int = 0
 
 
-class Answer(Frozen):
+@dataclass(frozen=True)
+class Answer:
     """A decoded response. Names are in lower case and without the final dot."""
 
-    __slots__ = ("answers", "authority", "rcode", "truncated")
     rcode: int
     truncated: bool
     answers: tuple[Record, ...]
     authority: tuple[Record, ...]
-
-    def __init__(
-        self,
-        rcode: int,
-        truncated: bool,
-        answers: tuple[Record, ...],
-        authority: tuple[Record, ...],
-    ) -> None:
-        self._set(rcode=rcode, truncated=truncated, answers=answers, authority=authority)
 
     def denial_ttl(self) -> int | None:
         """Return how many seconds a denial may be cached, or None if there is no SOA record.
@@ -81,10 +80,10 @@ class Answer(Frozen):
         """Follow the aliases (CNAME) of `name`. Return the last name's values of type `rtype`, and that name.
 
         Stops after 16 aliases, because they can form a loop (RFC 1034 section 3.6.2). Ignores the
-        addresses in NOWHERE.
+        addresses in BLOCKED_ADDRESSES.
         """
         for _ in range(16):
-            here = [r for r in self.answers if r.name == name and r.value not in NOWHERE]
+            here = [r for r in self.answers if r.name == name and r.value not in BLOCKED_ADDRESSES]
             found = tuple(r.value for r in here if r.rtype == rtype)
             if found:
                 return found, name
@@ -116,10 +115,10 @@ def encode_name(name: str) -> bytes:
 
 def encode_query(ident: int, name: str, rtype: int, edns: bool = True) -> bytes:
     """Encode a recursive query for one name and type of class IN. Raises ValueError for an invalid name."""
-    header = b"%c%c\x01\x00\x00\x01\x00\x00\x00\x00\x00%c" % (ident >> 8, ident & 255, edns)
-    query = header + encode_name(name) + b"%c%c\x00\x01" % (rtype >> 8, rtype & 255)
+    header = _HEADER.pack(ident, _RECURSION_DESIRED, 1, 0, 0, edns)
+    query = header + encode_name(name) + _QUESTION.pack(rtype, _CLASS_IN)
     if edns:
-        query += b"\x00\x00%c%c%c\x00\x00\x00\x00\x00\x00" % (OPT, UDP_SIZE >> 8, UDP_SIZE & 255)
+        query += encode_name(".") + _RECORD.pack(OPT, MAX_UDP_BYTES, 0, 0)
     return query
 
 
@@ -131,34 +130,32 @@ def decode(wire: bytes, ident: int, name: str, rtype: int) -> Answer:
     """
     try:
         return _decode(wire, ident, name.rstrip(".").lower(), rtype)
-    except IndexError:
+    except (IndexError, struct.error):
         raise BadMessage("the message is incomplete") from None
 
 
 def _decode(wire: bytes, ident: int, name: str, rtype: int) -> Answer:
-    if len(wire) < 12:
+    if len(wire) < _HEADER.size:
         raise BadMessage("shorter than a header")
-    if _u16(wire, 0) != ident:
+    answer_id, flags, questions, answers, authorities, _ = _HEADER.unpack_from(wire)
+    if answer_id != ident:
         raise BadMessage("the id of another query")
-    flags = _u16(wire, 2)
-    if not flags & 0x8000 or flags & 0x7800:
+    if not flags & _RESPONSE or flags & _OPCODE:
         raise BadMessage("not a response to a query")
-    questions, answers, authorities = _u16(wire, 4), _u16(wire, 6), _u16(wire, 8)
-    rcode = flags & 15
+    rcode = flags & _RCODE
     if questions != 1:
         # Some servers omit the question when they refuse a query. Any other answer must contain it.
         if questions or rcode in (NOERROR, NXDOMAIN):
             raise BadMessage(f"{questions} questions instead of one")
         return Answer(rcode, False, (), ())
-    question, at = _name(wire, 12)
-    if question != name or _u16(wire, at) != rtype or _u16(wire, at + 2) != 1:
+    question, at = _name(wire, _HEADER.size)
+    if question != name or _QUESTION.unpack_from(wire, at) != (rtype, _CLASS_IN):
         raise BadMessage("the answer to another question")
-    at += 4
-    truncated = bool(flags & 0x0200)
-    if truncated:
+    at += _QUESTION.size
+    if flags & _TRUNCATED:
         return Answer(rcode, True, (), ())
-    if answers + authorities > MOST_RECORDS:
-        raise BadMessage(f"{answers + authorities} records, more than {MOST_RECORDS}")
+    if answers + authorities > MAX_RECORDS:
+        raise BadMessage(f"{answers + authorities} records, more than {MAX_RECORDS}")
     found, at = _records(wire, at, answers)
     denied, at = _records(wire, at, authorities)
     return Answer(rcode, False, found, denied)
@@ -168,19 +165,14 @@ def _records(wire: bytes, at: int, count: int) -> tuple[tuple[Record, ...], int]
     records = []
     for _ in range(count):
         name, at = _name(wire, at)
-        rtype, rclass, ttl, length = (
-            _u16(wire, at),
-            _u16(wire, at + 2),
-            _u16(wire, at + 4) << 16 | _u16(wire, at + 6),
-            _u16(wire, at + 8),
-        )
-        at += 10
+        rtype, rclass, ttl, length = _RECORD.unpack_from(wire, at)
+        at += _RECORD.size
         end = at + length
         if end > len(wire):
             raise BadMessage("a record longer than the message")
         # A TTL with the top bit set counts as zero (RFC 2181 section 8).
         ttl = ttl if ttl < 0x80000000 else 0
-        if rclass == 1:
+        if rclass == _CLASS_IN:
             value, minimum = _value(wire, at, end, rtype)
             if value is not None:
                 records.append(Record(name, rtype, ttl, value, minimum))
@@ -190,14 +182,15 @@ def _records(wire: bytes, at: int, count: int) -> tuple[tuple[Record, ...], int]
 
 def _value(wire: bytes, at: int, end: int, rtype: int) -> tuple[str | None, int]:
     if rtype == A and end - at == 4:
-        return ".".join(str(byte) for byte in wire[at:end]), 0
+        return str(ipaddress.IPv4Address(wire[at:end])), 0
     if rtype == AAAA and end - at == 16:
-        return _ipv6(wire[at:end]), 0
+        return str(ipaddress.IPv6Address(wire[at:end])), 0
     if rtype in (CNAME, NS):
         return _name_to(wire, at, end), 0
     if rtype == SRV:
         target = _name_to(wire, at + 6, end)
-        return f"{_u16(wire, at)} {_u16(wire, at + 2)} {_u16(wire, at + 4)} {target}", 0
+        priority, weight, port = struct.unpack_from("!3H", wire, at)
+        return f"{priority} {weight} {port} {target}", 0
     if rtype == TXT:
         texts = []
         while at < end:
@@ -210,7 +203,7 @@ def _value(wire: bytes, at: int, end: int, rtype: int) -> tuple[str | None, int]
     if rtype == SOA:
         if end - at < 22:
             raise BadMessage("an SOA record that is too short")
-        return "", _u16(wire, end - 4) << 16 | _u16(wire, end - 2)
+        return "", int.from_bytes(wire[end - 4 : end])
     if rtype in (A, AAAA):
         raise BadMessage("an address of the wrong length")
     return None, 0
@@ -223,16 +216,12 @@ def _name_to(wire: bytes, at: int, end: int) -> str:
     return name or "."
 
 
-def _u16(wire: bytes, at: int) -> int:
-    return wire[at] << 8 | wire[at + 1]
-
-
 def _name(wire: bytes, at: int) -> tuple[str, int]:
     """Return the name at an offset, and the offset after it.
 
     Each compression pointer must point before the start of the previous part, so that pointers cannot form a
     loop. A message can still contain thousands of pointers in a row, and thousands of names that begin
-    there. So the decoder follows at most `MOST_POINTERS` pointers for each name.
+    there. So the decoder follows at most `MAX_POINTERS` pointers for each name.
     """
     labels: list[str] = []
     after = -1
@@ -248,8 +237,8 @@ def _name(wire: bytes, at: int) -> tuple[str, int]:
             if target >= start:
                 raise BadMessage("a compression pointer that does not point backwards")
             pointers += 1
-            if pointers > MOST_POINTERS:
-                raise BadMessage(f"a name with more than {MOST_POINTERS} pointers")
+            if pointers > MAX_POINTERS:
+                raise BadMessage(f"a name with more than {MAX_POINTERS} pointers")
             if after < 0:
                 after = at + 2
             at = start = target
@@ -269,32 +258,5 @@ def _name(wire: bytes, at: int) -> tuple[str, int]:
 
 def _label(raw: bytes) -> str:
     """Return a label as text, with dots, backslashes and unprintable bytes escaped (RFC 4343 section 2.1)."""
-    if raw.isalnum():
-        return raw.decode("ascii").lower()
-    return "".join(
-        f"\\{byte:03d}"
-        if byte < 33 or byte > 126
-        else f"\\{byte:c}"
-        if byte in b".\\"
-        else f"{byte:c}"
-        for byte in raw
-    ).lower()
-
-
-def _ipv6(raw: bytes) -> str:
-    """Return an IPv6 address as RFC 5952 writes it: in lower case, with `::` for the longest run of zeros."""
-    groups = [_u16(raw, at) for at in range(0, 16, 2)]
-    best, best_length = 0, 0
-    at = 0
-    while at < 8:
-        length = 0
-        while at + length < 8 and groups[at + length] == 0:
-            length += 1
-        if length > best_length:
-            best, best_length = at, length
-        at += length or 1
-    if best_length < 2:
-        return ":".join(f"{group:x}" for group in groups)
-    head = ":".join(f"{group:x}" for group in groups[:best])
-    tail = ":".join(f"{group:x}" for group in groups[best + best_length :])
-    return f"{head}::{tail}"
+    escaped = re.sub(rb"[.\\]", rb"\\\g<0>", raw.lower())
+    return re.sub(rb"[^!-~]", lambda match: b"\\%03d" % ord(match[0]), escaped).decode("ascii")

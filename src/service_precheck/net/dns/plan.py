@@ -11,15 +11,22 @@ If the cluster does not know a name, its DNS server looks the name up on the Int
 
 from __future__ import annotations
 
-from service_precheck.core.frozen import Frozen
+from dataclasses import dataclass
+from enum import StrEnum
 
 from .config import Config
 
-# How often a candidate is tried.
-EACH, FOURTH, SWEEP = "each poll", "every fourth poll", "a sweep"
+
+class Frequency(StrEnum):
+    """How often the resolver tries a candidate."""
+
+    EACH = "each poll"
+    FOURTH = "every fourth poll"
+    SWEEP = "a sweep"
 
 
-class Candidate(Frozen):
+@dataclass(frozen=True)
+class Candidate:
     """A fully qualified name that a target can refer to.
 
     `suffix` comes from the search list, and is empty for the name as written. `trusted` is True if no other
@@ -28,17 +35,11 @@ class Candidate(Frozen):
     the spelling that means nothing else, such as `mysql.shop.svc`.
     """
 
-    __slots__ = ("name", "service", "suffix", "trusted", "when")
     name: str
     suffix: str
-    when: str
-    trusted: bool
-    service: str
-
-    def __init__(
-        self, name: str, suffix: str, when: str, trusted: bool = False, service: str = ""
-    ) -> None:
-        self._set(name=name, suffix=suffix, when=when, trusted=trusted, service=service)
+    when: Frequency
+    trusted: bool = False
+    service: str = ""
 
     @property
     def is_foreign(self) -> bool:
@@ -51,30 +52,34 @@ def plan(name: str, config: Config, absolute: bool = False) -> tuple[Candidate, 
     bare = name.rstrip(".").lower()
     zone = config.zone
     if absolute or name.endswith(".") or not config.search:
-        return (Candidate(bare, "", EACH, trusted=True),)
+        return (Candidate(bare, "", Frequency.EACH, trusted=True),)
     if zone and bare.endswith(f".{zone}"):
-        return (Candidate(bare, "", EACH, trusted=True),)
+        return (Candidate(bare, "", Frequency.EACH, trusted=True),)
     possible = _cluster_suffixes(bare, zone, config.search) if zone else config.search
     candidates = [
         Candidate(
             f"{bare}.{suffix}",
             suffix,
-            EACH if suffix in possible else SWEEP,
+            Frequency.EACH if suffix in possible else Frequency.SWEEP,
             trusted=bool(zone) and f".{suffix}".endswith(f".{zone}"),
         )
         for suffix in config.search
         if len(bare) + len(suffix) < 253
     ]
-    likely = [candidate for candidate in candidates if zone and candidate.when is EACH]
+    likely = [candidate for candidate in candidates if zone and candidate.when is Frequency.EACH]
     if bare.endswith(".svc"):
         # Only a cluster has names like this one, wherever the gate runs.
         if likely:
             return tuple(likely)
-        candidates = [one for one in candidates if _is_cluster_domain(one.suffix, config.search)]
+        candidates = [
+            candidate
+            for candidate in candidates
+            if _is_cluster_domain(candidate.suffix, config.search)
+        ]
     as_written = Candidate(
         bare,
         "",
-        FOURTH if likely else EACH,
+        Frequency.FOURTH if likely else Frequency.EACH,
         trusted=not zone,
         service=_service(bare, config.namespace) if zone else "",
     )

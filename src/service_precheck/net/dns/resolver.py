@@ -9,86 +9,80 @@ Between polls, the resolver remembers how often it looked up a name, and when a 
   target uses such a failure only once. Its next look-up is due as if it had sent the query itself, so it finds a
   new name as quickly.
 - `recent` returns the addresses of the last look-up, for at most a second. They may belong to another server in
-  the meantime, so they never prove that a target is ready (see `stream.connect`).
+  the meantime, so they never prove that a target is ready (see `net.connect`).
 """
 
 from __future__ import annotations
 
+import math
 import sys
+import threading
 from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass, field
+from itertools import zip_longest
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
-from service_precheck.core.frozen import Frozen
 from service_precheck.core.verdict import Verdict
 from service_precheck.net import sockets
 from service_precheck.net.addresses import is_address
-from service_precheck.system import clock, threads
+from service_precheck.system import clock
 
-from . import message
+from . import macos, message, public_names
 from .config import DNS_PORT, Config, Files
-from .denials import NEAR_EXPIRY, Denials
-from .exchange import HEDGE, Server, Servers, shown
-from .plan import EACH, FOURTH, SWEEP, Candidate, plan
+from .denials import NEAR_EXPIRY_SECONDS, Denials
+from .exchange import HEDGE_SECONDS, Server, Servers, shown
+from .plan import Candidate, Frequency, plan
 
 # The shortest pause between two queries for one name, in seconds.
-SPACING = 0.025
+QUERY_SPACING_SECONDS = 0.025
 # The time limit for an unlikely candidate, in seconds. It keeps such a candidate from delaying the others.
-ASIDE = 1.0
+SIDE_QUERY_SECONDS = 1.0
 # The pause between two sweeps over unlikely names, in seconds.
-SWEEP_EVERY = 30.0
+SWEEP_INTERVAL_SECONDS = 30.0
 # The gate may use the result of an earlier look-up for at most this many seconds.
-RECENT = 1.0
+RECENT_SECONDS = 1.0
 # Servers can list new hosts without end, so remember only this many of those names.
-MOST_LISTED = 64
+MAX_LISTED_NAMES = 64
 
 
-class Found(Frozen):
+@dataclass(frozen=True)
+class Found:
     """The result of a look-up.
 
-    `name` is the candidate that answered, `via` the end of its CNAME chain, and `source` is "/etc/hosts" or
-    "DNS". `service` is set if the name is outside the cluster, but a Service could have it, too
+    `name` is the candidate that answered, `via` the end of its CNAME chain, and `source` names the origin of
+    values that are not from DNS, such as "/etc/hosts". `service` is set if the name is outside the cluster, but a Service could have it, too
     (see `plan.Candidate`). `at` is the time at which the answer arrived, and `ttl` the shortest lifetime of its
     records, in seconds.
     """
 
-    __slots__ = ("at", "name", "service", "source", "ttl", "values", "via")
     name: str
     values: tuple[str, ...]
     via: str
-    source: str
-    service: str
-    at: float
-    ttl: int
-
-    def __init__(
-        self,
-        name: str,
-        values: tuple[str, ...],
-        via: str,
-        source: str = "DNS",
-        service: str = "",
-        at: float = 0.0,
-        ttl: int = 0,
-    ) -> None:
-        self._set(name=name, values=values, via=via, source=source, service=service, at=at, ttl=ttl)
+    source: str | None = None
+    service: str = ""
+    at: float = 0.0
+    ttl: int = 0
 
 
 class _Doubt(NotReady):
     """Raised if a candidate has values, but they may be those of a stranger's server."""
 
 
+class _NoSuchName(NotReady):
+    """Raised if a candidate does not exist. `description` contains its name and its alias."""
+
+    def __init__(self, description: str) -> None:
+        super().__init__(Verdict(Cause.NAME_NOT_FOUND, f"no such name: {description}"))
+        self.description = description
+
+
 class _Name:
     """What the resolver remembers about a target's name between polls."""
 
-    __slots__ = (
-        *("answered", "denials", "doubt", "genuine", "last_query", "lock", "polls", "result"),
-        *("missing", "swept"),
-    )
-
     def __init__(self) -> None:
         # The thread that looks up the name holds this lock.
-        self.lock = threads.Lock()
+        self.lock = threading.Lock()
         # The last answer or failure, and the time at which it arrived.
         self.result: tuple[float, Found | Verdict | None] = (0.0, None)
         self.polls = 0
@@ -107,8 +101,6 @@ class _Name:
 
 class Resolver:
     """Looks up names for one gate, as the pod's own C library would. Threads may share it."""
-
-    __slots__ = ("_listed", "_names", "_recent", "_servers", "files")
 
     def __init__(self, files: Files | None = None) -> None:
         self.files = files or Files()
@@ -129,7 +121,7 @@ class Resolver:
         absolute: bool = False,
         wildcard: bool = False,
         listed: bool = False,
-        since: float = float("inf"),
+        since: float = math.inf,
     ) -> Found:
         """Look up `name` and return its values from the first candidate that has any.
 
@@ -147,7 +139,7 @@ class Resolver:
         config = self.files.config() if server is None else Config((server,))
         key = name, rtypes, config.servers, absolute, wildcard
         memory = (self._listed if listed else self._names).setdefault(key, _Name())
-        if len(self._listed) > MOST_LISTED:
+        if len(self._listed) > MAX_LISTED_NAMES:
             # Another thread may remove the same name.
             oldest, *_ = self._listed
             self._listed.pop(oldest, None)
@@ -161,8 +153,6 @@ class Resolver:
             return poll.run(since)
         except NotReady:
             if sys.platform == "darwin" and server is None:
-                from . import macos
-
                 # A final dot keeps macOS from adding its own search domains.
                 dot = "." * name.lower().endswith(".svc")
                 known = _of_types(rtypes, macos.addresses(name + dot, deadline))
@@ -177,7 +167,7 @@ class Resolver:
         hold: float = 0.05,
         sends_login: Callable[[], bool] = lambda: False,
         listed: bool = False,
-        since: float = float("inf"),
+        since: float = math.inf,
     ) -> tuple[str, ...]:
         """Return all addresses of a name, IPv6 and IPv4 in turn (RFC 8305 section 4).
 
@@ -192,13 +182,10 @@ class Resolver:
         found = self.find(name, (message.A, message.AAAA), deadline, listed=listed, since=since)
         addresses = self._with_ipv6(found, deadline, hold)
         if not (listed or found.service):
-            self._recent[name] = found.at + min(RECENT, found.ttl), addresses
-        if found.service and sends_login():
-            from . import strangers
-
-            if any(map(strangers.is_public, addresses)):
-                result = ", so no login was sent"
-                raise strangers.ambiguous(found.name, found.service, addresses, result)
+            self._recent[name] = found.at + min(RECENT_SECONDS, found.ttl), addresses
+        if found.service and sends_login() and any(map(public_names.is_public, addresses)):
+            result = ", so no login was sent"
+            raise public_names.ambiguous(found.name, found.service, addresses, result)
         return addresses
 
     def recent(self, name: str) -> tuple[str, ...]:
@@ -207,7 +194,7 @@ class Resolver:
         return addresses if clock.monotonic() < until else ()
 
     def _with_ipv6(self, found: Found, deadline: float, hold: float) -> tuple[str, ...]:
-        if found.source != "DNS" or ":" in found.values[0] or not _has_ipv6():
+        if found.source or ":" in found.values[0] or not _has_ipv6():
             return found.values
         config = self.files.config()
         limit = min(deadline, clock.monotonic() + hold)
@@ -220,49 +207,35 @@ class Resolver:
         return _alternate(answer.values(found.name, message.AAAA)[0], found.values)
 
 
+@dataclass
 class _Poll:
     """One look-up of a name, which tries the candidates that are due."""
 
-    __slots__ = (
-        *("candidates", "config", "deadline", "denied", "memory", "rtypes", "servers"),
-        "wildcard",
-    )
-
-    def __init__(
-        self,
-        candidates: tuple[Candidate, ...],
-        memory: _Name,
-        servers: Servers,
-        config: Config,
-        rtypes: tuple[int, ...],
-        deadline: float,
-        wildcard: bool,
-    ) -> None:
-        self.candidates = candidates
-        self.memory = memory
-        self.servers = servers
-        self.config = config
-        self.rtypes = rtypes
-        self.deadline = deadline
-        self.wildcard = wildcard
-        # The candidates that do not exist.
-        self.denied: set[str] = set()
+    candidates: tuple[Candidate, ...]
+    memory: _Name
+    servers: Servers
+    config: Config
+    rtypes: tuple[int, ...]
+    deadline: float
+    wildcard: bool
+    # The candidates that do not exist.
+    denied: set[str] = field(default_factory=set)
 
     def run(self, since: float) -> Found:
         """Return the result of this look-up, or that of another one if it counts (see `Resolver.find`)."""
         memory, began = self.memory, clock.monotonic()
-        each = [candidate for candidate in self.candidates if candidate.when is EACH]
+        likely = [candidate for candidate in self.candidates if candidate.when is Frequency.EACH]
         due: Iterable[Candidate] = self._due()
         while True:
             # Wait until no other thread looks up this name, but not for long: its query may be lost.
-            left = min(HEDGE, self.deadline - clock.monotonic())
+            left = min(HEDGE_SECONDS, self.deadline - clock.monotonic())
             locked = memory.lock.acquire(timeout=max(0.0, left))
             try:
                 at, result = memory.result
                 if isinstance(result, Found) and at > began:
                     return result
                 age = clock.monotonic() - at
-                if isinstance(result, Verdict) and at > min(since, began) and age < RECENT:
+                if isinstance(result, Verdict) and at > min(since, began) and age < RECENT_SECONDS:
                     raise NotReady(result.replace(age=age))
                 found = self._search(due)
                 if isinstance(found, Found):
@@ -270,8 +243,8 @@ class _Poll:
                     return found
                 # If a cached denial is about to expire, wait for that instead of ending the poll.
                 now = clock.monotonic()
-                soon = min(self._useful(candidate) for candidate in each)
-                if not now < soon <= now + NEAR_EXPIRY or soon >= self.deadline:
+                soon = min(self._useful(candidate) for candidate in likely)
+                if not now < soon <= now + NEAR_EXPIRY_SECONDS or soon >= self.deadline:
                     verdict = self._summary(found).verdict.replace(inconclusive=self._may_exist())
                     if now < self.deadline:
                         # This target's time limit did not end the look-up, so the result counts for others, too.
@@ -281,12 +254,14 @@ class _Poll:
                 if locked:
                     memory.lock.release()
             clock.sleep(soon - now)
-            due = each
+            due = likely
 
     def _may_exist(self) -> bool:
         """Return True unless DNS denied each likely candidate now, and each foreign one at its last look-up."""
-        likely = {one.name for one in self.candidates if one.when is not SWEEP}
-        foreign = {one.name for one in self.candidates if one.is_foreign}
+        likely = {
+            candidate.name for candidate in self.candidates if candidate.when is not Frequency.SWEEP
+        }
+        foreign = {candidate.name for candidate in self.candidates if candidate.is_foreign}
         return not (likely <= self.denied and foreign <= self.memory.missing)
 
     def _search(self, due: Iterable[Candidate]) -> Found | list[tuple[Candidate, NotReady]]:
@@ -318,7 +293,11 @@ class _Poll:
                 # stays silent.
                 if cause == Cause.RESOLVER_TIMEOUT:
                     break
-                if cause == Cause.RESOLVER_FAILURE and candidate.when is EACH and candidate.suffix:
+                if (
+                    cause == Cause.RESOLVER_FAILURE
+                    and candidate.when is Frequency.EACH
+                    and candidate.suffix
+                ):
                     cluster_failed |= candidate.trusted
                 if cause != Cause.RESOLVER_FAILURE and self.memory.answered == candidate.name:
                     self.memory.answered = ""
@@ -337,10 +316,8 @@ class _Poll:
             return False
         if not candidate.service:
             return True
-        from . import strangers
-
         namespace = candidate.service.split(".")[-2]
-        return namespace != self.config.namespace and not strangers.has_namespace(
+        return namespace != self.config.namespace and not public_names.has_namespace(
             namespace, self.config, self._ask_aside
         )
 
@@ -355,22 +332,22 @@ class _Poll:
         known = [candidate for candidate in candidates if candidate.name == memory.answered]
         yield from known
         lost = bool(known) and not memory.answered
-        sweep = lost or memory.polls == 0 or now - memory.swept >= SWEEP_EVERY
+        sweep = lost or memory.polls == 0 or now - memory.swept >= SWEEP_INTERVAL_SECONDS
         fourth = lost or memory.polls % 4 == 0
         memory.polls += 1
-        each = [candidate for candidate in candidates if candidate.when is EACH]
+        likely = [candidate for candidate in candidates if candidate.when is Frequency.EACH]
         # If all likely names have cached denials, this poll skips them and queries the name as written.
-        fourth = fourth or all(self._useful(candidate) > now for candidate in each)
-        for candidate in each:
+        fourth = fourth or all(self._useful(candidate) > now for candidate in likely)
+        for candidate in likely:
             if candidate not in known:
                 yield candidate
         for candidate in candidates:
-            if candidate.when is FOURTH and fourth and candidate not in known:
+            if candidate.when is Frequency.FOURTH and fourth and candidate not in known:
                 yield candidate
         if sweep:
             memory.swept = now
             for candidate in candidates:
-                if candidate.when is SWEEP and candidate not in known:
+                if candidate.when is Frequency.SWEEP and candidate not in known:
                     yield candidate
 
     def _useful(self, candidate: Candidate) -> float:
@@ -388,8 +365,8 @@ class _Poll:
     def _look_up(self, candidate: Candidate) -> Found:
         """Return a candidate's values of the first type that it has. NXDOMAIN rules out all types."""
         limit = self.deadline
-        if candidate.when is not EACH and candidate.name != self.memory.answered:
-            limit = min(limit, clock.monotonic() + ASIDE)
+        if candidate.when is not Frequency.EACH and candidate.name != self.memory.answered:
+            limit = min(limit, clock.monotonic() + SIDE_QUERY_SECONDS)
         obstacle: NotReady | None = None
         for rtype in self.rtypes:
             try:
@@ -405,7 +382,7 @@ class _Poll:
         denials = self.memory.denials.setdefault((candidate.name, rtype), Denials())
         if denials.useful > clock.monotonic():
             raise self._denial(candidate, denials)
-        early = self.memory.last_query + SPACING - clock.monotonic()
+        early = self.memory.last_query + QUERY_SPACING_SECONDS - clock.monotonic()
         if early > 0:
             clock.sleep(early)
         answer = self._query(candidate.name, rtype, limit)
@@ -438,7 +415,7 @@ class _Poll:
         first candidate is an alias of another one, which can be outside the cluster.
         """
         alias = answer.alias(candidate.name)
-        return next((one for one in self.candidates if one.name == alias), candidate)
+        return next((other for other in self.candidates if other.name == alias), candidate)
 
     def _query(self, name: str, rtype: int, deadline: float) -> message.Answer:
         config = self.config
@@ -457,26 +434,26 @@ class _Poll:
 
     def _check(self, candidate: Candidate, rtype: int, values: tuple[str, ...], via: str) -> None:
         """Raise `_Doubt` if the answer may not be about the server that the target means."""
-        from . import strangers
-
         if self.wildcard and candidate.suffix:
             return
         now = clock.monotonic()
         genuine, until = self.memory.genuine
         if not self.wildcard and (set(values) != genuine or now >= until):
             try:
-                strangers.refuse_wildcard(candidate, rtype, (values, via), self._ask_aside)
+                public_names.refuse_wildcard(candidate, rtype, (values, via), self._ask_aside)
             except NotReady as error:
                 raise _Doubt(error.verdict) from error
-            self.memory.genuine = set(values), now + SWEEP_EVERY
+            self.memory.genuine = set(values), now + SWEEP_INTERVAL_SECONDS
         service = candidate.service
-        if service and not strangers.is_outside(service, self.config, self._ask_aside):
-            raise _Doubt(strangers.ambiguous(candidate.name, service, values).verdict)
+        if service and not public_names.is_outside(service, self.config, self._ask_aside):
+            raise _Doubt(public_names.ambiguous(candidate.name, service, values).verdict)
 
     def _ask_aside(self, name: str, rtype: int) -> message.Answer | None:
         """Return the answer to a query that must not delay the look-up for long, or None."""
         try:
-            return self._query(name, rtype, min(self.deadline, clock.monotonic() + ASIDE))
+            return self._query(
+                name, rtype, min(self.deadline, clock.monotonic() + SIDE_QUERY_SECONDS)
+            )
         except NotReady:
             return None
 
@@ -484,7 +461,7 @@ class _Poll:
         rcode, via = denials.last
         alias = f"{candidate.name} (an alias for {via})" if via != candidate.name else via
         if rcode == message.NXDOMAIN:
-            return blocked(Cause.NAME_NOT_FOUND, f"no such name: {alias}")
+            return _NoSuchName(alias)
         return blocked(Cause.NO_ADDRESSES, f"{alias} exists, but has no {self._wanted()}")
 
     def _wanted(self) -> str:
@@ -507,9 +484,13 @@ class _Poll:
             Cause.RESOLVER_TIMEOUT,
             Cause.LOCAL,
         )
-        likely = [pair for pair in obstacles if pair[0].when is EACH] or obstacles
+        likely = [pair for pair in obstacles if pair[0].when is Frequency.EACH] or obstacles
         now = clock.monotonic()
-        useful = min(self._useful(one) for one in self.candidates if one.when is not SWEEP)
+        useful = min(
+            self._useful(candidate)
+            for candidate in self.candidates
+            if candidate.when is not Frequency.SWEEP
+        )
         retry_after = useful - now if useful > now else None
         for cause in rank:
             for _, error in obstacles if cause in rank[:2] else likely:
@@ -517,7 +498,10 @@ class _Poll:
                     return NotReady(error.verdict.replace(retry_after=retry_after))
         if doubt := self.memory.doubt:
             return NotReady(doubt[1].verdict.replace(retry_after=retry_after))
-        names = [error.verdict.seen.removeprefix("no such name: ") for _, error in likely]
+        names = [
+            error.description if isinstance(error, _NoSuchName) else candidate.name
+            for candidate, error in likely
+        ]
         servers = ", ".join(shown(server) for server in self.config.servers)
         plural = "s" if len(self.config.servers) > 1 else ""
         return blocked(
@@ -534,11 +518,7 @@ def _of_types(rtypes: tuple[int, ...], addresses: tuple[str, ...]) -> tuple[str,
 
 
 def _alternate(first: tuple[str, ...], second: tuple[str, ...]) -> tuple[str, ...]:
-    both: list[str] = []
-    for index in range(max(len(first), len(second))):
-        both += first[index : index + 1]
-        both += second[index : index + 1]
-    return tuple(both)
+    return tuple(address for pair in zip_longest(first, second) for address in pair if address)
 
 
 def _has_ipv6() -> bool:

@@ -163,7 +163,8 @@ class View:
             )
         if not seen:
             hint = _MISSING_JOB if self._kind.name == "job" else ""
-            return Verdict(Cause.MISSING_OBJECT, f"there {self._are} no {self.what} yet", hint)
+            absence = f"there {self._are} no {self.what}"
+            return Verdict(Cause.MISSING_OBJECT, f"{absence} yet", hint, absence=absence)
         if self._spec.name and not self._spec.same_node:
             one = next(iter(seen.values()))
             return one.replace(seen=f"{self.what} {one.seen}")

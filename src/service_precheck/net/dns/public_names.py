@@ -1,11 +1,12 @@
 """Find out whether an answer is about the server that the target means, or about a stranger's.
 
-The resolver loads this module only for names outside the cluster. In these functions, `ask` looks up a name and a
+This matters only for names outside the cluster. In these functions, `ask` looks up a name and a
 type of record. It returns None if there is no answer in time.
 """
 
 from __future__ import annotations
 
+import ipaddress
 import os
 from collections.abc import Callable
 
@@ -19,6 +20,23 @@ from .plan import Candidate
 Ask = Callable[[str, int], message.Answer | None]
 # The values in an answer, and the end of its CNAME chain.
 Values = tuple[tuple[str, ...], str]
+
+# `is_private` of `ipaddress` also covers ranges that lead to the Internet, such as tunnels and the
+# addresses that proxies invent. It also differs between versions of Python.
+_PRIVATE_NETWORKS = tuple(
+    ipaddress.ip_network(network)
+    for network in (
+        "10.0.0.0/8",
+        "100.64.0.0/10",
+        "127.0.0.0/8",
+        "169.254.0.0/16",
+        "172.16.0.0/12",
+        "192.168.0.0/16",
+        "::1/128",
+        "fc00::/7",
+        "fe80::/9",
+    )
+)
 
 
 def is_outside(service: str, config: Config, ask: Ask) -> bool:
@@ -71,7 +89,7 @@ def refuse_wildcard(candidate: Candidate, rtype: int, found: Values, ask: Ask) -
             return
         answers.append(answer.values(random, rtype))
     if _is_same(answers[0], answers[1]) or not all(
-        _is_same(answers[1], one) for one in answers[2:]
+        _is_same(answers[1], other) for other in answers[2:]
     ):
         where = f" under {domains[0]}" if candidate.suffix else ""
         source = (
@@ -86,9 +104,9 @@ def refuse_wildcard(candidate: Candidate, rtype: int, found: Values, ask: Ask) -
         )
 
 
-def _is_same(one: Values, other: Values) -> bool:
+def _is_same(first: Values, second: Values) -> bool:
     """Return True if two answers share a value, or are aliases of one name, whose addresses may rotate."""
-    return one[1] == other[1] or not set(one[0]).isdisjoint(other[0])
+    return first[1] == second[1] or not set(first[0]).isdisjoint(second[0])
 
 
 def ambiguous(name: str, service: str, addresses: tuple[str, ...], result: str = "") -> NotReady:
@@ -102,13 +120,5 @@ def ambiguous(name: str, service: str, addresses: tuple[str, ...], result: str =
 
 def is_public(address: str) -> bool:
     """Return False for an address that only a private network, a link or this machine uses."""
-    if ":" in address:
-        group = address.partition(":")[0]
-        return not (address == "::1" or (len(group) == 4 and group[:2] in ("fc", "fd", "fe")))
-    first, second = map(int, address.split(".")[:2])
-    return not (
-        first in (10, 127)
-        or (first == 172 and 16 <= second < 32)
-        or (first, second) in ((192, 168), (169, 254))
-        or (first == 100 and 64 <= second < 128)
-    )
+    parsed = ipaddress.ip_address(address)
+    return not any(parsed in network for network in _PRIVATE_NETWORKS)

@@ -1,1 +1,0 @@
-from collections import deque as deque
