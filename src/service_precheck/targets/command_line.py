@@ -1,0 +1,298 @@
+"""The gate's options, and the reader of command lines.
+
+The commands in `cli` read their own arguments with it, and `stack` those of the gates in manifests.
+It prints nothing, opens no file, and collects the mistakes instead of stopping at the first one.
+"""
+
+from __future__ import annotations
+
+import argparse
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import partial
+from typing import Any, NoReturn
+
+from service_precheck.core.errors import Masked, Mistake, MistakeKind, closest
+
+from .masking import mask
+from .target import Option
+from .values import DURATION, FLAG, PATH, Wrong, choice
+
+GATE = "service-precheck"
+VARIABLE_PREFIX = "PRECHECK_"
+# The kubelet reads a container's termination message from this file.
+TERMINATION_LOG = "/dev/termination-log"
+HELP_COLUMNS = 80
+
+FROM = Option(
+    "from", PATH, "read targets from a file, one per line; - means standard input", many=True
+)
+GATE_OPTIONS = (
+    Option(
+        "timeout", DURATION, "give up after this long (default: never, which is right for pods)"
+    ),
+    Option(
+        "interval",
+        DURATION,
+        "the longest pause between two attempts (default: 1s for five minutes, then up to 30s)",
+    ),
+    Option(
+        "output",
+        choice("plain", "json", "live", "auto"),
+        "how to show the progress; auto shows a live table on a terminal, and plain lines "
+        "elsewhere",
+        "auto",
+    ),
+    Option("verbose", FLAG, "show every attempt", False),
+    Option("quiet", FLAG, "show only failures", False),
+    FROM,
+    Option("allow-empty", FLAG, "open the gate if there are no targets", False),
+    Option("keep-waiting", FLAG, "keep waiting if a Job, a rollout or a query has failed", False),
+    Option(
+        "termination-log",
+        PATH,
+        "write what blocks the gate to this file, and keep it up to date",
+        TERMINATION_LOG,
+    ),
+)
+# The verbs of `precheck`. For the gate, they are names of hosts.
+VERBS = {
+    "check": "probe each target once and print all results",
+    "monitor": "watch targets while an application runs, and serve status pages",
+    "explain": "show what a target means, without sending anything",
+    "why": "name the cause that keeps workloads in a cluster from being up",
+    "lint": "find mistakes about waiting in Kubernetes manifests",
+    "rbac": "print the smallest Role that your kube: targets need",
+    "causes": "explain a cause and what to do about it",
+    "completion": "print a completion script for bash or zsh",
+    "demo": "show a gate that waits for four services to start",
+}
+
+_SHORT_NAMES = {"verbose": "-v", "quiet": "-q", "output": "-o", "namespace": "-n"}
+# What to write instead of the options of similar tools, such as wait-for-it.
+_FOREIGN_OPTIONS = {
+    **dict.fromkeys(("-t", "--wait"), "write --timeout DURATION"),
+    **dict.fromkeys(("-s", "--strict"), "remove it; the gate is always strict"),
+    **dict.fromkeys(("-h", "-p", "--host", "--port"), "write HOST:PORT"),
+}
+
+
+@dataclass(repr=False)
+class Arguments:
+    """The parts of a command line. They may contain secrets.
+
+    options: the value of each option, by its name.
+    operands: each other word before `--` with its place, such as "argument 2".
+    command: the words after `--`.
+    mistakes: the mistakes in the options and in the command. The operands are not checked.
+    """
+
+    options: dict[str, Any]
+    operands: list[tuple[str, str]] = field(default_factory=list)
+    command: tuple[str, ...] = ()
+    mistakes: list[Mistake] = field(default_factory=list)
+    wants_help: bool = False
+    wants_version: bool = False
+
+
+class Parser(argparse.ArgumentParser):
+    """The parser for a table of options. It collects the texts of each option in a list."""
+
+    def __init__(self, program: str, table: Sequence[Option]) -> None:
+        super().__init__(
+            program,
+            formatter_class=partial(argparse.RawDescriptionHelpFormatter, width=HELP_COLUMNS),
+            add_help=False,
+            allow_abbrev=False,
+            exit_on_error=False,
+        )
+        self.actions = {option.name: self._add_option(option) for option in table}
+
+    def error(self, message: str) -> NoReturn:
+        """Raise ArgumentError instead of printing the message, which may contain a secret."""
+        raise argparse.ArgumentError(None, message)
+
+    def _add_option(self, option: Option) -> argparse.Action:
+        meaning = option.meaning
+        if option.kind is not FLAG and (default := option.default_text()):
+            meaning += f" (default: {default})"
+        if self.prog == GATE:
+            meaning += f" [{variable(option)}]"
+        add = partial(self.add_argument, dest=option.name, action="append", help=meaning)
+        if option.kind is not FLAG:
+            return add(*spellings(option), metavar=option.kind.shape)
+        # Templates write `--quiet=false`, but argparse's flags take no value. See `_words`.
+        add(f"--{option.name}-value", help=argparse.SUPPRESS)
+        return add(*spellings(option), action="append_const", const="true")
+
+
+class _Word(str):  # noqa: SLOT000 it has an attribute
+    """An argument that keeps its number while it passes through argparse."""
+
+    number = 0
+
+
+def spellings(option: Option) -> list[str]:
+    """Return the names of an option on the command line, such as `-v` and `--verbose`."""
+    short = _SHORT_NAMES.get(option.name)
+    return [short, f"--{option.name}"] if short else [f"--{option.name}"]
+
+
+def variable(option: Option) -> str:
+    """Return the name of an option's environment variable."""
+    return VARIABLE_PREFIX + option.name.upper().replace("-", "_")
+
+
+def before_command(arguments: Sequence[str]) -> Sequence[str]:
+    """Return the arguments before the first `--`."""
+    return arguments[: arguments.index("--")] if "--" in arguments else arguments
+
+
+def read_gate_arguments(arguments: Sequence[str], environment: Mapping[str, str]) -> Arguments:
+    """Read the command line of the gate.
+
+    With targets, `--help` and `--version` are mistakes, because exit status 0 would mean that the
+    targets are ready. `db:5432 node --version` only lacks its `--`.
+    """
+    parsed = read_arguments(arguments, GATE, GATE_OPTIONS, environment)
+    if parsed.wants_help or parsed.wants_version:
+        if parsed.operands or any(word.startswith("--from") for word in before_command(arguments)):
+            name = Masked("--help" if parsed.wants_help else "--version")
+            advice = "use it alone, or put -- before the command that it belongs to"
+            parsed.mistakes.append(Mistake(name, "this option does not work with targets", advice))
+            parsed.wants_help = parsed.wants_version = False
+    if "--" in arguments and not any(parsed.command[:1]):
+        advice = "write -- COMMAND [ARG...]; if it is a variable, check that it is set"
+        parsed.mistakes.append(Mistake("", "the command after -- is empty", advice))
+    return parsed
+
+
+def read_arguments(
+    arguments: Sequence[str], program: str, table: Sequence[Option], environment: Mapping[str, str]
+) -> Arguments:
+    """Read a command line. For a missing option, use its variable, or else its default."""
+    words = _words(before_command(arguments), table)
+    defaults = {option.name: option.default for option in table}
+    parsed = Arguments(defaults, command=tuple(arguments[len(words) + 1 :]))
+    given: dict[str, list[str] | None] = {}
+    try:
+        namespace, rest = Parser(program, table).parse_known_args(words)
+    except argparse.ArgumentError as error:
+        parsed.mistakes.append(_malformed_option(error, program, table))
+    else:
+        given = vars(namespace)
+        _read_rest(rest, parsed, program, table)
+    for option in table:
+        if texts := given.get(option.name):
+            _read_values(option, texts, "", parsed)
+        elif text := environment.get(variable(option)):
+            _read_values(option, [text], variable(option), parsed)
+    if given.get("verbose") and parsed.options["verbose"] and not given.get("quiet"):
+        # The command line takes precedence over the variable for the opposite option, too.
+        parsed.options["quiet"] = False
+    return parsed
+
+
+def with_advice(mistakes: Sequence[Mistake], arguments: Sequence[str]) -> list[Mistake]:
+    """Return the mistakes of a gate, with advice if it got a verb, or a command without `--`."""
+    if mistakes and arguments and (verb := arguments[0]) in VERBS:
+        problem = f"{verb} is a verb of precheck, but service-precheck has no verbs"
+        advice = (
+            f"write precheck {verb} ..., or in a pod command: [precheck, {verb}]. "
+            f"For a host with this name, write dns://{verb}"
+        )
+        return [Mistake("", problem, advice, "argument 1")]
+    advice = "to run it as a command, put -- before it; to wait for the file, "
+    return [
+        replace(mistake, right=advice + mistake.right)
+        if mistake.kind is MistakeKind.PATH_WITHOUT_SCHEME and arguments and "--" not in arguments
+        else mistake
+        for mistake in mistakes
+    ]
+
+
+def _words(arguments: Sequence[str], table: Sequence[Option]) -> list[_Word]:
+    """Return the arguments with their numbers, in the spelling that `Parser` expects."""
+    flags_with_value = tuple(f"--{option.name}=" for option in table if option.kind is FLAG)
+    words = []
+    for number, text in enumerate(arguments, 1):
+        if text.startswith(flags_with_value):
+            text = text.replace("=", "-value=", 1)
+        elif text == "-h" and number == len(arguments):
+            # Many tools have an option `-h HOST`, which must not end with exit status 0.
+            text = "--help"
+        word = _Word(text)
+        word.number = number
+        words.append(word)
+    return words
+
+
+def _read_rest(words: list[str], parsed: Arguments, program: str, table: Sequence[Option]) -> None:
+    """Sort the words that argparse does not know into operands and unknown options."""
+    # The word after an unknown option may be its value, such as a password. No message may show it.
+    possible_value = None
+    for word in words:
+        number = word.number if isinstance(word, _Word) else 0
+        place = f"argument {number}" if number else ""
+        if word == "--help":
+            parsed.wants_help = True
+        elif word == "--version" and program == GATE:
+            parsed.wants_version = True
+        elif word.startswith("-") and word != "-":
+            parsed.mistakes.append(_unknown_option(word, parsed, program, table).at(place))
+            if not number:
+                # This is the rest of a word like `-vp`, so the place of its value is unknown.
+                return
+            possible_value = None if "=" in word else number + 1
+        elif number != possible_value:
+            parsed.operands.append((str(word), place))
+
+
+def _unknown_option(word: str, parsed: Arguments, program: str, table: Sequence[Option]) -> Mistake:
+    """Return the mistake about an unknown option, without its value."""
+    name = re.split(r"[=\s]", word)[0]
+    if program == GATE and name in _FOREIGN_OPTIONS:
+        advice = _FOREIGN_OPTIONS[name]
+    elif similar := closest(name.lstrip("-"), ["help", *(option.name for option in table)], 0.5):
+        advice = f"did you mean --{similar}?"
+    else:
+        advice = f"{program} --help lists all options"
+        if program == GATE and len(parsed.operands) > 1 and not parsed.command:
+            advice = f"if it belongs to a command, put -- before the command; otherwise, {advice}"
+    # In `-pSECRET`, the value follows the letter.
+    shown = mask(name) if name.startswith("--") or len(name) <= 2 else Masked(f"{name[:2]}***")
+    return Mistake(shown, "unknown option", advice)
+
+
+def _malformed_option(
+    error: argparse.ArgumentError, program: str, table: Sequence[Option]
+) -> Mistake:
+    """Return the mistake for an error of argparse, whose own text repeats the input."""
+    names = (error.argument_name or "").split("/")
+    for option in table:
+        if (name := f"--{option.name}") in names and option.kind is not FLAG:
+            advice = f"write {name} {option.kind.shape}"
+            return Mistake(Masked(name), "the value is missing", advice)
+    shown = Masked(f"{names[0]}***")
+    return Mistake(shown, "unknown option", f"{program} --help lists all options")
+
+
+def _read_values(option: Option, texts: Sequence[str], place: str, parsed: Arguments) -> None:
+    """Set an option to the last of these values, or to all if it may be repeated."""
+    values = []
+    # Before Python 3.13, argparse turns the value in `--from=--` into an empty list.
+    for text in (str(text or "") for text in texts):
+        try:
+            values.append(option.kind.read(text))
+        except Wrong as error:
+            # If the value is missing, the next target takes its place, perhaps with a password.
+            shown, problem = mask(text), str(error)
+            if shown != text:
+                problem = f"the value is wrong; write --{option.name} {option.kind.shape}"
+            elif option.name == "timeout" and text in ("0", "0s"):
+                problem = "it must be greater than zero; remove the option to wait forever"
+            problem = f"--{option.name}: {problem}"
+            parsed.mistakes.append(Mistake(shown, problem, place=place, is_unset="$(" in text))
+    if values:
+        parsed.options[option.name] = tuple(values) if option.many else values[-1]
