@@ -89,8 +89,8 @@ def main() -> int:
     output = options.output or (
         OUTPUT if not (options.quick or options.only or options.rival) else None
     )
-    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
 
     began = time.monotonic()
     sections: dict[str, Section] = {}

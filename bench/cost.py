@@ -31,7 +31,7 @@ from tests.bed.webservers import Nginx
 
 SYSTEM_ROOTS = Path("/etc/ssl/certs")
 BUNDLE = "ca-certificates.crt"
-HOLDING = "db-0.db.shop"
+READY_NAME = "db-0.db.shop"
 
 Words = list[str]
 # The command line of each program, and its additional environment variables.
@@ -89,7 +89,7 @@ def cases(
         scene = stack.enter_context(pod())
         ports = stack.enter_context(Ports(scene.world, 1))
         ports.open(0)
-        scene.publish(HOLDING)
+        scene.publish(READY_NAME)
         authority = stack.enter_context(Authority())
         nginx = stack.enter_context(
             Nginx(
@@ -106,7 +106,7 @@ def cases(
         def words(kind: str, target: str, *names: str) -> dict[str, Words]:
             return {name: command(target) for name, command in field.of(kind, *names).items()}
 
-        named = words(NAME, HOLDING, *pages, NSLOOKUP, GETADDRINFO, BARE)
+        named = words(NAME, READY_NAME, *pages, NSLOOKUP, GETADDRINFO, BARE)
         ported = words(PORT, ports.address(0), *pages, WAIT_FOR_IT)
         # `own` trusts only the private CA. `public` trusts all public CAs, as most users do.
         own = words(PAGE, f"{secure}#ca={authority.file}", *pages)
@@ -156,7 +156,7 @@ def limits(field: Field, *, quick: bool) -> Iterator[Row]:
         for share, text in ((0.1, "10%"), (0.01, "1%")):
             times: dict[str, list[float]] = {name: [] for name in rivals}
 
-            def one(command: Callable[[str], Words], share: float = share) -> float:
+            def elapsed_ms(command: Callable[[str], Words], share: float = share) -> float:
                 # Start each program in a new control group. In a shared group, the CPU time of one program
                 # would count towards the limit of the next.
                 with Cgroup(cpu=share) as group:
@@ -166,6 +166,6 @@ def limits(field: Field, *, quick: bool) -> Iterator[Row]:
 
             for _ in range(rounds):
                 for name, command in rivals.items():
-                    times[name].append(one(command))
+                    times[name].append(elapsed_ms(command))
             key = f"limit/{text.rstrip('%')}"
             yield Row(key, f"time from start to exit, with {text} of a CPU", "ms", times)

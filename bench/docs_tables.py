@@ -99,7 +99,7 @@ def given() -> str:
     rows = []
     for story in stories.STORIES:
         files = sorted((DOCS.parent / "examples" / "kubernetes" / story).glob("*.yaml"))
-        objects = [each for file in files for each in yaml.safe_load_all(file.read_text())]
+        objects = [resource for file in files for resource in yaml.safe_load_all(file.read_text())]
         for workload, loop, wait4x in ways.given(objects):
             rows.append(
                 (story, workload, "<br>".join(map(code, loop)), "<br>".join(map(code, wait4x)))

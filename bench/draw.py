@@ -92,19 +92,19 @@ def _scale(values: list[float]) -> tuple[Callable[[float], float], list[float], 
     Also return the values to mark on the scale, and whether the scale is logarithmic.
     """
     room = WIDTH - LEFT - RIGHT
-    most = max(values) or 1.0
-    positive = [value for value in values if value > 0] or [most]
-    least = min(positive)
-    if most / least > 60:
-        low, high = floor(log10(least)), ceil(log10(most))
+    maximum = max(values) or 1.0
+    positive = [value for value in values if value > 0] or [maximum]
+    minimum = min(positive)
+    if maximum / minimum > 60:
+        low, high = floor(log10(minimum)), ceil(log10(maximum))
 
         def by_tens(value: float) -> float:
             return LEFT + room * (log10(max(value, 10.0**low)) - low) / max(1, high - low)
 
         return by_tens, [10.0**power for power in range(low, high + 1)], True
-    step = 10.0 ** floor(log10(most))
-    step = next(s for s in (step / 5, step / 2, step, step * 2) if most / s <= 6)
-    top = ceil(most / step) * step
+    step = 10.0 ** floor(log10(maximum))
+    step = next(s for s in (step / 5, step / 2, step, step * 2) if maximum / s <= 6)
+    top = ceil(maximum / step) * step
     marks = [step * i for i in range(round(top / step) + 1)]
     return (lambda value: LEFT + room * value / top), marks, False
 

@@ -97,7 +97,7 @@ def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
     # A port is ready only after a connection has stayed open for 100 ms.
     goals_of = {NAME: (Goal(0.15, WAIT4X), 1000.0), PORT: (Goal(0.35, WAIT4X), 1100.0)}
     for kind, moments in found.items():
-        early, most = goals_of[kind]
+        early, max_ms = goals_of[kind]
         for low, high, text in ((2, 8, "2 to 8 s"), (8, 60, "8 to 60 s"), (60, 300, "60 to 299 s")):
             drawn = [moment for moment in moments if low <= moment.after < high]
             chosen = [moment for moment in drawn if moment.was_waited_for()]
@@ -108,7 +108,7 @@ def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
             )
             if chosen:
                 goals = [early] if low == 2 else []
-                goals.append(Goal(most, subject=GATE, figure="max"))
+                goals.append(Goal(max_ms, subject=GATE, figure="max"))
                 yield Row(
                     f"lateness/{kind}/{low}",
                     f"time to exit after a {kind} becomes ready, following a wait of {text}",
@@ -304,7 +304,7 @@ def negative_cache(field: Field, *, quick: bool) -> Iterator[Row]:
             late[rival].append(max(0.0, run.ended - watch.seen()) * MILLI)
             # Count the queries with each suffix of the search list, too.
             full_names = [f"{name}.{suffix}" for suffix in SEARCH]
-            count = sum(cache.count(one) for one in [*full_names, name])
+            count = sum(cache.count(queried) for queried in [*full_names, name])
             sent[rival].append(float(count - watch.asked))
     yield Row(
         "cached/late",

@@ -51,14 +51,14 @@ def enter(argv, env):
 """
 
 PARENT = r"""
-import _signal, os, select, time
+import signal, os, select, time
 log = os.open(os.environ.pop("LOG"), os.O_WRONLY | os.O_APPEND)
 null = os.open("/dev/null", os.O_RDONLY)
 wake, waker = os.pipe()
 os.set_blocking(wake, False)
 os.set_blocking(waker, False)
-_signal.set_wakeup_fd(waker)
-_signal.signal(_signal.SIGCHLD, lambda *_: None)
+signal.set_wakeup_fd(waker)
+signal.signal(signal.SIGCHLD, lambda *_: None)
 tokens = {}
 
 def start(token, argv, env, groups):
@@ -66,8 +66,8 @@ def start(token, argv, env, groups):
     pid = os.fork()
     if not pid:
         try:
-            for number in (_signal.SIGPIPE, _signal.SIGXFSZ):
-                _signal.signal(number, _signal.SIG_DFL)
+            for number in (signal.SIGPIPE, signal.SIGXFSZ):
+                signal.signal(number, signal.SIG_DFL)
             for group in groups:
                 with open(group, "w") as file:
                     file.write(str(os.getpid()))

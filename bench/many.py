@@ -13,7 +13,7 @@ from bench.results import MEBI, MILLI, Goal, Row
 from bench.rivals import DEBIAN, GATE, PORT, WAIT4X, Field
 from bench.scene import SILENT, Pod, Ports, pod
 
-FROM, LAST = 1.0, 4.0
+FIRST_OPENING_SECONDS, LAST_OPENING_SECONDS = 1.0, 4.0
 
 
 def many(field: Field, *, quick: bool) -> Iterator[Row]:
@@ -39,7 +39,7 @@ def many(field: Field, *, quick: bool) -> Iterator[Row]:
                 ):
                     targets = [ports.address(i) for i in range(count - silent)]
                     targets += [mute.address(i) for i in range(silent)]
-                    up, seen, run = _one(scene, ports, mute, command(*targets), times)
+                    up, seen, run = _run_round(scene, ports, mute, command(*targets), times)
                     late[rival].append((run.ended - up) * MILLI)
                     after[rival].append((run.ended - seen) * MILLI)
                     cpu[rival].append(run.cpu * MILLI)
@@ -67,8 +67,8 @@ def opening_times(count: int, turn: int, rounds: int) -> list[float]:
     wait4x checks its targets once a second. So its delay depends on the moment within this second at which the
     last port opens. This moment is random, but spread evenly over all rounds.
     """
-    last = LAST + (turn + random.random()) / rounds
-    return [*sorted(random.uniform(FROM, last) for _ in range(count - 1)), last]
+    last = LAST_OPENING_SECONDS + (turn + random.random()) / rounds
+    return [*sorted(random.uniform(FIRST_OPENING_SECONDS, last) for _ in range(count - 1)), last]
 
 
 def closed(field: Field, *, quick: bool) -> Row:
@@ -89,7 +89,7 @@ def closed(field: Field, *, quick: bool) -> Row:
     return Row("many/closed", title, "ms", spent, Goal(3.0, WAIT4X))
 
 
-def _one(
+def _run_round(
     scene: Pod, ports: Ports, mute: Ports, words: list[str], times: list[float]
 ) -> tuple[float, float, Run]:
     """Run the command line `words`, and open each port after its time.

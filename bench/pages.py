@@ -157,9 +157,9 @@ def jiffies() -> list[int]:
 
 def spent(before: list[int]) -> tuple[float, float]:
     """Return the share of CPU time since `before` that was busy, and the share that the hypervisor took."""
-    each = [after - was for after, was in zip(jiffies(), before, strict=True)]
-    total = sum(each) or 1
-    return 1 - (each[3] + each[4]) / total, each[7] / total
+    elapsed = [after - was for after, was in zip(jiffies(), before, strict=True)]
+    total = sum(elapsed) or 1
+    return 1 - (elapsed[3] + elapsed[4]) / total, elapsed[7] / total
 
 
 def noise(before: list[int]) -> str:

@@ -40,13 +40,13 @@ ALL = (
 )
 
 # Most programs call `getaddrinfo` like this, without AI_ADDRCONFIG. So it queries both A and AAAA records.
-LOOK_UP = """
-import _socket, sys, time
+GETADDRINFO_LOOP = """
+import socket, sys, time
 while True:
     try:
-        _socket.getaddrinfo(sys.argv[1], None, 0, _socket.SOCK_STREAM)
+        socket.getaddrinfo(sys.argv[1], None, 0, socket.SOCK_STREAM)
         break
-    except _socket.gaierror:
+    except socket.gaierror:
         time.sleep(1)
 """
 
@@ -161,7 +161,7 @@ class Field:
 
     def _getaddrinfo(self) -> Rival:
         def command(kind: str, target: str) -> list[str] | None:
-            return [PYTHON, "-IS", "-c", LOOK_UP, target] if kind == NAME else None
+            return [PYTHON, "-IS", "-c", GETADDRINFO_LOOP, target] if kind == NAME else None
 
         return Rival(GETADDRINFO, _output("getent", "--version").splitlines()[0], command)
 

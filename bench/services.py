@@ -55,7 +55,7 @@ while True:
 
 
 # Some drivers wait for a server themselves. This check fails immediately if nothing listens on the port.
-BRISK = """
+PORT_CHECK = """
 import socket
 def listens():
     socket.create_connection(("127.0.0.1", PORT), 1).close()
@@ -63,7 +63,7 @@ def listens():
 
 
 # The servers, as the titles of the results name them.
-SHOWN = {
+TITLES = {
     "mysql": "a MariaDB server",
     "postgresql": "a PostgreSQL server",
     "redis": "a Redis server",
@@ -86,7 +86,7 @@ class Service:
         wait4x: tuple[str, str],
         driver: str,
         *,
-        brisk: str = "",
+        no_retries: str = "",
         prepare: Callable[[Any], object] = lambda _: None,
         stop: Callable[[Any], object] = lambda server: server.stop(),
         launch: Callable[[Any], object] = lambda server: server.launch(),
@@ -98,7 +98,7 @@ class Service:
         self._target = target
         self._wait4x = wait4x
         self._driver = driver
-        self._brisk = brisk or driver
+        self._no_retries = no_retries or driver
 
     def script(self, port: int) -> str:
         """Return a script that defines `ask()`, using the driver as people usually do."""
@@ -106,7 +106,7 @@ class Service:
 
     def watching(self, port: int) -> str:
         """Return a script whose `ask()` fails immediately if the service is not ready, without retries."""
-        return BRISK.replace("PORT", str(port)) + self._brisk.replace("PORT", str(port))
+        return PORT_CHECK.replace("PORT", str(port)) + self._no_retries.replace("PORT", str(port))
 
     def words(self, field: Field, port: int) -> dict[str, list[str]]:
         """Return the command line of each program."""
@@ -171,7 +171,7 @@ def services() -> dict[str, Service]:
             "    url = 'mongodb://127.0.0.1:PORT/?serverSelectionTimeoutMS=1000'\n"
             "    with pymongo.MongoClient(url) as client:\n"
             "        client.admin.command('ping')\n",
-            brisk="import pymongo\n"
+            no_retries="import pymongo\n"
             "def ask():\n"
             "    listens()\n"
             "    url = 'mongodb://127.0.0.1:PORT/?serverSelectionTimeoutMS=100'\n"
@@ -187,7 +187,7 @@ def services() -> dict[str, Service]:
             "logging.disable(logging.CRITICAL)\n"
             "def ask():\n"
             "    kafka.KafkaAdminClient(bootstrap_servers='127.0.0.1:PORT').close()\n",
-            brisk="import kafka, logging\n"
+            no_retries="import kafka, logging\n"
             "logging.disable(logging.CRITICAL)\n"
             "def ask():\n"
             "    listens()\n"
@@ -197,7 +197,7 @@ def services() -> dict[str, Service]:
     }
 
 
-def dearer(authority: Authority) -> dict[str, Service]:
+def secured_services(authority: Authority) -> dict[str, Service]:
     """Return services that cost more CPU time: with TLS by default, or with SCRAM logins.
 
     No program checks the certificate, as is common inside a cluster.
@@ -244,15 +244,15 @@ def cost(field: Field, *, quick: bool) -> Iterator[Row]:
     with Launcher() as launcher, Authority() as authority:
         floor = launcher.run(FLOOR).peak * MEBI
         note = f"The measuring process itself uses {floor:.1f} MiB. A value near that is only an upper limit."
-        for name, service in (services() | dearer(authority)).items():
+        for name, service in (services() | secured_services(authority)).items():
             with service.server as server:
                 service.prepare(server)
                 cpu, peak = measured(launcher, service.words(field, server.port), {}, rounds)
-            title = f"CPU time to check {SHOWN[name]}"
+            title = f"CPU time to check {TITLES[name]}"
             yield Row(f"services-cpu/{name}", title, "ms", cpu, Goal(1.0, WAIT4X))
             yield Row(
                 f"services-memory/{name}",
-                f"peak memory to check {SHOWN[name]}",
+                f"peak memory to check {TITLES[name]}",
                 "MiB",
                 peak,
                 Goal(0.85 if name.endswith("-tls") else 0.6, WAIT4X),
@@ -316,7 +316,7 @@ def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
                     late.setdefault(rival, []).append(max(0.0, run.ended - seen) * MILLI)
         yield Row(
             f"services-lateness/{name}",
-            f"time to exit after {SHOWN[name]} becomes ready",
+            f"time to exit after {TITLES[name]} becomes ready",
             "ms",
             late,
             Goal(0.15, WAIT4X),
@@ -338,19 +338,19 @@ def stack(field: Field, *, quick: bool) -> Iterator[Row]:
             seen = servers.seen()
             launcher.good(run)
             servers.stop()
-            for name, one in seen.items():
-                if one.failed > run.ended:
+            for name, attempts in seen.items():
+                if attempts.failed > run.ended:
                     raise Failed(f"the gate opened before {name} was ready for its driver")
-            late.append(max(0.0, run.ended - max(one.begun for one in seen.values())) * MILLI)
+            late.append(max(0.0, run.ended - max(attempts.begun for attempts in seen.values())) * MILLI)
             peaks.append(run.peak * MEBI)
     note = "The time starts when a Python driver can use the last server for the first time."
-    most = Goal(500, figure="max")
+    goal = Goal(500, figure="max")
     yield Row(
         "stack-lateness",
         "time to exit after the last of 8 servers becomes ready",
         "ms",
         {GATE: late},
-        most,
+        goal,
         note=note,
     )
     yield Row(

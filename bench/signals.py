@@ -20,9 +20,9 @@ from tests.bed.sockets import Behaviour, Connection, Server, hang
 from tests.bed.tls import TLS, Authority
 
 RIVALS = (GATE, WAIT4X, DEBIAN)
-WITHIN = 200.0
+MAX_EXIT_MS = 200.0
 # Seconds between two bytes of a reply. This is so slow that even the shortest reply outlasts an attempt.
-DRAWL = 0.3
+BYTE_DELAY_SECONDS = 0.3
 # Waits for a line, and then runs a program. So we know the moment at which the program starts.
 HELD = f"{ENTER}\nimport sys\nsys.stdin.readline()\nenter(sys.argv[1:], {{}})"
 
@@ -142,7 +142,7 @@ def _drawled(recording: Recording, tls: TLS) -> Behaviour:
     """Return a server that sends the recorded replies so slowly that each client's attempt ends first."""
 
     def behave(connection: Connection) -> None:
-        replay(recording, every=DRAWL, tls=tls)(connection)
+        replay(recording, every=BYTE_DELAY_SECONDS, tls=tls)(connection)
 
     return behave
 
@@ -152,7 +152,7 @@ def _phase(scene: Pod, text: str, rivals: dict[str, list[str]], rounds: int) -> 
 
 
 def _row(text: str, took: dict[str, list[float]]) -> Row:
-    goals = [Goal(WITHIN, subject=GATE, figure="max")]
+    goals = [Goal(MAX_EXIT_MS, subject=GATE, figure="max")]
     return Row(
         f"sigterm/{text}",
         f"time to exit after a SIGTERM that arrives {text}",

@@ -58,11 +58,11 @@ COMMAND = (
 )
 
 # Output within this many seconds belongs to the same frame.
-TOGETHER = 0.05
+SAME_FRAME_SECONDS = 0.05
 # Nobody can read a frame that is visible for less than this many seconds, so we remove it.
-BRIEF = 0.2
+BRIEF_SECONDS = 0.2
 # The last frame stays this long before the picture starts again.
-REST = 5.0
+REST_SECONDS = 5.0
 
 # Pixels: the width of a character at this font size, the height of a line, and the margin.
 CHARACTER, LINE, MARGIN = 8.4, 20, 16
@@ -132,7 +132,7 @@ def record(inside: tuple[World, Etc], steps: Steps) -> Recording:
         with contextlib.suppress(OSError):
             while data := os.read(ours, 65536):
                 at = time.monotonic() - gate.started_at
-                if written and at - written[-1][0] < TOGETHER:
+                if written and at - written[-1][0] < SAME_FRAME_SECONDS:
                     at, before = written.pop()
                     data = before + data
                 written.append((at, data))
@@ -160,7 +160,7 @@ def frames(recording: Recording) -> list[tuple[float, Frame]]:
     for at, text in recording:
         screen.feed(text)
         frame = tuple(pieces(cells) for cells in screen.cells)
-        if found and at - found[-1][0] < BRIEF:
+        if found and at - found[-1][0] < BRIEF_SECONDS:
             at, _ = found.pop()
         if not found or frame != found[-1][1]:
             found.append((at, frame))
@@ -190,7 +190,7 @@ def draw(shown: list[tuple[float, Frame]]) -> str:
         number for _, frame in shown for number, line in enumerate(frame, 1) if line
     )
     width = COLUMNS * CHARACTER
-    length = shown[-1][0] + REST
+    length = shown[-1][0] + REST_SECONDS
     film, moves = [], []
     for number, (at, frame) in enumerate(shown):
         moves.append(f"{at / length:.2%}{{transform:translateY({-number * height}px)}}")

@@ -65,8 +65,8 @@ def main() -> int:
         )
         return 2
     output = options.output or (OUTPUT if not (options.quick or options.only) else None)
-    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
 
     began = time.monotonic()
     failures: dict[str, str] = {}
@@ -96,22 +96,22 @@ def main() -> int:
                 PAGES.write(output, machine, {name: section})
             if output == OUTPUT:
                 docs_tables.main()
-    told = f"Took {(time.monotonic() - began) / 60:.1f} minutes.\n"
-    told += "".join(f"\nNot measured: {name}: {reason}\n" for name, reason in failures.items())
-    print(told)
+    summary = f"Took {(time.monotonic() - began) / 60:.1f} minutes.\n"
+    summary += "".join(f"\nNot measured: {name}: {reason}\n" for name, reason in failures.items())
+    print(summary)
     return 1 if failures else 0
 
 
 def parts() -> dict[str, str]:
     """Return the versions of the programs in the cluster."""
-    told = {}
+    versions = {}
     programs = {"Kubernetes": str(BIN / "kubelet"), "containerd": "containerd", "runc": "runc"}
     for name, program in programs.items():
-        said = subprocess.run([program, "--version"], capture_output=True, text=True, check=True)
-        told[name] = said.stdout.splitlines()[0].removeprefix(name).strip()
+        result = subprocess.run([program, "--version"], capture_output=True, text=True, check=True)
+        versions[name] = result.stdout.splitlines()[0].removeprefix(name).strip()
     for name, program in (("CoreDNS", "coredns"), ("etcd", "etcd")):
-        told[name] = (BIN / program).resolve().name.rpartition("-")[2]
-    return told
+        versions[name] = (BIN / program).resolve().name.rpartition("-")[2]
+    return versions
 
 
 if __name__ == "__main__":

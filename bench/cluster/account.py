@@ -19,11 +19,11 @@ from tests.cluster.bed import Cluster
 from tools.cluster import CONTROL_GROUPS, control_group
 
 CPU = CONTROL_GROUPS / "cpuacct"
-# The machine is quiet if other programs use at most QUIET percent of its CPU time during LASTING seconds. We
-# wait at most PATIENCE seconds for this.
-QUIET, LASTING, PATIENCE = 10.0, 3.0, 600.0
+# The machine is quiet if other programs use at most MAX_BUSY_PERCENT percent of its CPU time during QUIET_SECONDS seconds. We
+# wait at most TIMEOUT_SECONDS seconds for this.
+MAX_BUSY_PERCENT, QUIET_SECONDS, TIMEOUT_SECONDS = 10.0, 3.0, 600.0
 # After this many tries, a result counts even if the machine was not quiet.
-TRIES = 3
+MAX_TRIES = 3
 
 T = TypeVar("T")
 
@@ -79,15 +79,15 @@ def account() -> Account:
 
 
 def quiet() -> None:
-    """Wait until the machine is quiet, but at most `PATIENCE` seconds.
+    """Wait until the machine is quiet, but at most `TIMEOUT_SECONDS` seconds.
 
     If it is still busy then, the measurement starts anyway, and the results show how busy the machine was.
     """
-    end = time.monotonic() + PATIENCE
+    end = time.monotonic() + TIMEOUT_SECONDS
     while time.monotonic() < end:
         before = account()
-        time.sleep(LASTING)
-        if before.others() <= QUIET:
+        time.sleep(QUIET_SECONDS)
+        if before.others() <= MAX_BUSY_PERCENT:
             return
 
 
@@ -97,8 +97,8 @@ def undisturbed(measure: Callable[[], T], others: Callable[[T], float]) -> T:
     Return the last result. For each result, `others` returns the percentage of CPU time that other programs
     used during the measurement.
     """
-    for _ in range(TRIES - 1):
+    for _ in range(MAX_TRIES - 1):
         found = measure()
-        if others(found) <= QUIET:
+        if others(found) <= MAX_BUSY_PERCENT:
             return found
     return measure()

@@ -40,8 +40,8 @@ CHART = "Airflow's chart"
 WAITER = "wait-for-airflow-migrations"
 WAIT = ("airflow", "db", "check-migrations", "--migration-wait-timeout=60")
 # In seconds: how long the database is away, and how long the slow migration is held back.
-OUTAGE, HELD = 60, 100
-PATIENCE = 900.0
+OUTAGE_SECONDS, HELD_SECONDS = 60, 100
+TIMEOUT_SECONDS = 900.0
 RELEASE = "/tmp/release"
 # The title and the unit of each figure.
 FIGURES = {
@@ -107,9 +107,9 @@ def as_in_the_chart(objects: list[Object]) -> list[Object]:
     The chart's migration has no init container. The image's entry point waits for the database.
     """
     made = copy.deepcopy(objects)
-    for each in made:
-        spec = pod_spec(each)
-        if spec and spec.pop("initContainers", None) and each["kind"] != "Job":
+    for resource in made:
+        spec = pod_spec(resource)
+        if spec and spec.pop("initContainers", None) and resource["kind"] != "Job":
             (main,) = spec["containers"]
             same = {key: main[key] for key in ("image", "envFrom")}
             spec["initContainers"] = [{"name": WAITER, "args": list(WAIT), **same}]
@@ -122,7 +122,7 @@ def prepared(cluster: Cluster, way: str) -> Iterator[tuple[Namespace, list[Objec
     with (
         tempfile.TemporaryDirectory(dir=STATE) as folder,
         new_namespace(cluster, "airflow") as namespace,
-        Watch(cluster, namespace.name, lambda one: is_gate(one) or one["name"] == WAITER) as watch,
+        Watch(cluster, namespace.name, lambda container: is_gate(container) or container["name"] == WAITER) as watch,
     ):
         os.chown(folder, 999, 999)
         spec = {
@@ -137,8 +137,8 @@ def prepared(cluster: Cluster, way: str) -> Iterator[tuple[Namespace, list[Objec
         )
         objects = namespace.rendered(STORY)
         # The worker's long grace period would delay the end of the namespace.
-        for each in objects:
-            (pod_spec(each) or {}).pop("terminationGracePeriodSeconds", None)
+        for resource in objects:
+            (pod_spec(resource) or {}).pop("terminationGracePeriodSeconds", None)
         yield namespace, objects if way == GATE else as_in_the_chart(objects), watch
 
 
@@ -147,15 +147,15 @@ def start(namespace: Namespace, objects: list[Object], watch: Watch, outcome: Ou
     with Sampler() as sampler:
         began = time.time()
         namespace.apply(*objects)
-        ready = watch.until(wanted(objects), PATIENCE)
+        ready = watch.until(wanted(objects), TIMEOUT_SECONDS)
     used = sampler.used(watch.pods.gates)
     outcome.figures.update(
         ready=ready - began,
         task=next_task(namespace, began) - began,
         failed=int(sql(namespace, "SELECT count(*) FROM task_instance WHERE state = 'failed'")),
         restarts=watch.pods.restarts(),
-        cpu=sum(each.cpu for each in used),
-        peak=max(each.peak for each in used) * MEBI,
+        cpu=sum(usage.cpu for usage in used),
+        peak=max(usage.peak for usage in used) * MEBI,
     )
 
 
@@ -164,15 +164,15 @@ def outage(namespace: Namespace, objects: list[Object], watch: Watch, outcome: O
     before = watch.pods.restarts()
     watch.pods.fallen.clear()
     namespace.kubectl("scale", "statefulset/postgres", "--replicas=0")
-    namespace.kubectl("wait", "pod/postgres-0", "--for=delete", f"--timeout={PATIENCE}s")
-    time.sleep(OUTAGE)
+    namespace.kubectl("wait", "pod/postgres-0", "--for=delete", f"--timeout={TIMEOUT_SECONDS}s")
+    time.sleep(OUTAGE_SECONDS)
     seen = [shown(namespace, "get", "pods")]
     if namespace.pod("worker")["spec"]["initContainers"][-1]["name"] == "monitor":
         seen.append(shown(namespace, "logs", "worker-0", "--container=monitor", "--tail=3"))
     namespace.kubectl("scale", "statefulset/postgres", "--replicas=1")
-    back = watch.until(Counter(postgres=1), PATIENCE)
+    back = watch.until(Counter(postgres=1), TIMEOUT_SECONDS)
     finished = next_task(namespace, back)
-    watch.until(wanted(objects), PATIENCE)
+    watch.until(wanted(objects), TIMEOUT_SECONDS)
     outcome.seen["outage-restarts"] = "\n\n".join(seen)
     outcome.figures["outage-restarts"] = watch.pods.restarts() - before
     outcome.figures["outage-unready"] = len(watch.pods.fallen - {"postgres-0"})
@@ -183,13 +183,13 @@ def slow_migration(
     namespace: Namespace, objects: list[Object], watch: Watch, outcome: Outcome
 ) -> None:
     """Measure a migration that takes longer than the chart waits. Fail if a pod does not wait for it."""
-    (job,) = [each for each in objects if each["kind"] == "Job"]
+    (job,) = [resource for resource in objects if resource["kind"] == "Job"]
     words = job["spec"]["template"]["spec"]["containers"][0]["args"]
     words[-1] = f"until [ -e {RELEASE} ]; do sleep 1; done; {words[-1]}"
     with Sampler() as sampler:
         namespace.apply(*objects)
-        watch.until(Counter(postgres=1, migrate=1), PATIENCE)
-        time.sleep(HELD)
+        watch.until(Counter(postgres=1, migrate=1), TIMEOUT_SECONDS)
+        time.sleep(HELD_SECONDS)
         (waiter,) = namespace.pod("scheduler")["spec"]["initContainers"]
         log = ("logs", "deployment/scheduler", f"--container={waiter['name']}", "--tail=4")
         seen = [shown(namespace, "get", "pods"), shown(namespace, *log)]
@@ -204,7 +204,7 @@ def slow_migration(
         started = reached(namespace, "scheduler", "running", "startedAt")
     outcome.seen["slow-restarts"] = "\n\n".join(seen)
     outcome.figures["slow-restarts"] = watch.pods.restarts()
-    outcome.figures["slow-cpu"] = sum(each.cpu for each in sampler.used(watch.pods.gates))
+    outcome.figures["slow-cpu"] = sum(usage.cpu for usage in sampler.used(watch.pods.gates))
     outcome.figures["slow-late"] = started - ended
 
 
@@ -236,10 +236,10 @@ def reached(namespace: Namespace, app: str, state: str, field: str) -> float:
 
 def awaited(read: Callable[[], str], problem: str, namespace: Namespace) -> str:
     """Return the first result of `read` that is not empty. Long pauses leave the CPU to Airflow."""
-    end = time.monotonic() + PATIENCE
+    end = time.monotonic() + TIMEOUT_SECONDS
     while not (found := read()):
         if time.monotonic() > end:
-            raise Failed(f"{problem} after {PATIENCE:.0f} s: {namespace.problems()}")
+            raise Failed(f"{problem} after {TIMEOUT_SECONDS:.0f} s: {namespace.problems()}")
         time.sleep(2)
     return found
 

@@ -27,7 +27,7 @@ from bench import pages
 from bench.cluster import meters
 from bench.cluster.account import account, quiet, undisturbed
 from bench.cluster.place import Network, answers, running_cluster
-from bench.cluster.wire import Capture, most_within, route
+from bench.cluster.wire import Capture, max_within, route
 from bench.launch import Failed, Launcher, Run
 from bench.results import MEBI, Goal, Row
 from bench.rivals import GATE, GETADDRINFO, NAME, NSLOOKUP, Field
@@ -44,9 +44,9 @@ SERVICE = "fleet"
 # The number of extra names that `Probe` queries. It uses each only once, because CoreDNS may remember that a
 # name was missing.
 PROBES = 400
-WINDOW = 0.025
-PATIENCE = 120.0
-THOUSAND = 1000
+WINDOW_SECONDS = 0.025
+TIMEOUT_SECONDS = 120.0
+PROJECTED_GATES = 1000
 Figures = dict[str, float]
 
 CACHED = COREFILE.replace("       disable denial cluster.local\n", "")
@@ -83,13 +83,13 @@ def measured(measure: str, corefile: str, field: Field, quick: bool) -> Iterator
                     lambda some: next(iter(some.values()))["others"],
                 )
             except (Failed, AssertionError, OSError) as error:
-                told = f"not measured: {' '.join(str(error).split())[:400]}"
-                failed.append(f"{text}, {told}")
+                summary = f"not measured: {' '.join(str(error).split())[:400]}"
+                failed.append(f"{text}, {summary}")
             else:
                 found[size] |= some
-                told = ", ".join(f"{one['seen']:.0f}" for one in some.values()) + " queries a gate"
-                told += f", {some[kinds[0]]['others']:.0f}% of the CPU used by other programs"
-            print(f"  {measure}, {text}: {told}", file=sys.stderr, flush=True)
+                summary = ", ".join(f"{measured['seen']:.0f}" for measured in some.values()) + " queries a gate"
+                summary += f", {some[kinds[0]]['others']:.0f}% of the CPU used by other programs"
+            print(f"  {measure}, {text}: {summary}", file=sys.stderr, flush=True)
     yield from rows(measure, found, failed, few, many, seconds, goals=not quick)
 
 
@@ -141,7 +141,7 @@ def waited(
                     raise Failed(f"{' '.join(run.argv)[:80]} ended too early: {launcher.tail()}")
             known = published(namespace, network, list(runs))
             for run in runs.values():
-                launcher.good(run, PATIENCE)
+                launcher.good(run, TIMEOUT_SECONDS)
             lost = capture.lost()
         took = ended - began
         whole = {
@@ -156,7 +156,7 @@ def waited(
         for kind, rival in enumerate(kinds):
             mine = [label for label in runs if label.startswith(f"gate-{kind}-")]
             times = [capture.times.get(label, ()) for label in mine]
-            found[rival] = whole | figures(times, [runs[each] for each in mine], ended, known)
+            found[rival] = whole | figures(times, [runs[index] for index in mine], ended, known)
         return found
     finally:
         namespace.delete()
@@ -175,7 +175,7 @@ def figures(
     return {
         "seen": len(waiting) / len(runs),
         "busiest": max(Counter(waiting).values(), default=0),
-        "together": max((most_within(sent, WINDOW) for sent in times), default=0),
+        "together": max((max_within(sent, WINDOW_SECONDS) for sent in times), default=0),
         "last": max(late),
         "half": median(late),
         "cpu": sum(run.cpu for run in runs),
@@ -249,7 +249,7 @@ class Probe:
 
     def known(self) -> float:
         """Return the `monotonic()` time at which the first successful query was sent."""
-        self._thread.join(PATIENCE)
+        self._thread.join(TIMEOUT_SECONDS)
         if not self._at:
             raise Failed("CoreDNS does not know the names")
         return self._at
@@ -280,19 +280,19 @@ def rows(
     Then yield rows for a thousand gates, which are computed from these results.
     """
     period = f"{seconds / 60:g} min" if seconds >= 60 else f"{seconds:g} s"
-    notes = [f"{each.rstrip('.')}." for each in failed]
+    notes = [f"{failure.rstrip('.')}." for failure in failed]
     notes += [
-        f"{rival}: the capture missed {one['lost']:.0f} packets."
+        f"{rival}: the capture missed {measured['lost']:.0f} packets."
         for some in found.values()
-        for rival, one in some.items()
-        if one["lost"]
+        for rival, measured in some.items()
+        if measured["lost"]
     ]
     aims = [Goal(0.85, NSLOOKUP), Goal(0.22, GETADDRINFO)] if goals else []
     apart = Goal(1, subject=GATE, figure="max")
     rate, share = "queries per second", "percent of a CPU"
 
     def row(size: str, key: str, title: str, unit: str, *aims: Goal, note: str = "") -> Row:
-        samples = {rival: [one[key]] for rival, one in found[size].items()}
+        samples = {rival: [measured[key]] for rival, measured in found[size].items()}
         return Row(f"{measure}/{size}-{key}", title, unit, samples, *aims, note=note)
 
     asked = f"DNS queries per gate in {period}"
@@ -319,7 +319,7 @@ def rows(
     yield row("many", "peak", f"peak memory of the largest gate, {kind}", "MiB")
     yield row("many", "busy", f"share of the CPU that all programs used, {kind}", "%")
     yield row("many", "others", f"share of the CPU that other programs used, {kind}", "%")
-    more = THOUSAND / many
+    more = PROJECTED_GATES / many
     for key, title, unit in (
         ("rate", "load on CoreDNS", rate),
         ("busiest", "load on CoreDNS in the busiest second", rate),
@@ -329,6 +329,6 @@ def rows(
             f"{measure}/computed-{key}",
             f"{title}, computed for 1,000 gates of the same kind",
             unit,
-            {rival: [one[key] * more] for rival, one in found["many"].items()},
+            {rival: [measured[key] * more] for rival, measured in found["many"].items()},
             note=f"We computed the figures for 1,000 gates: {more:g} times the figures for {many} gates.",
         )

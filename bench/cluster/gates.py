@@ -21,7 +21,7 @@ from tools.cluster import CONTROL_GROUPS, NODES, control_group
 if TYPE_CHECKING:
     from types import TracebackType
 
-EVERY = 0.025
+INTERVAL_SECONDS = 0.025
 # The folders in which the kubelet creates the pods' control groups, one for each quality-of-service class.
 KINDS = ("", "besteffort", "burstable")
 
@@ -60,7 +60,7 @@ class Sampler:
 
     def used(self, containers: Iterable[str]) -> list[Used]:
         """Return the figures of these containers, except those that the thread missed."""
-        return [self._seen[each] for each in containers if each in self._seen]
+        return [self._seen[container] for container in containers if container in self._seen]
 
     def look(self) -> None:
         """Read all groups once."""
@@ -80,7 +80,7 @@ class Sampler:
             return
 
     def _run(self) -> None:
-        while not self._stop.wait(EVERY):
+        while not self._stop.wait(INTERVAL_SECONDS):
             self.look()
 
 
@@ -89,9 +89,9 @@ def folders(place: Path, prefix: str = "") -> list[Path]:
     try:
         with os.scandir(place) as entries:
             return [
-                place / each.name
-                for each in entries
-                if each.name.startswith(prefix) and each.is_dir()
+                place / entry.name
+                for entry in entries
+                if entry.name.startswith(prefix) and entry.is_dir()
             ]
     except OSError:
         return []

@@ -18,7 +18,7 @@ NO_LISTS = "rm -rf /var/cache/apt /var/lib/apt/lists"
 
 def loop() -> Path:
     """Return the image of the nslookup loop. If it is missing, build it, which takes a minute."""
-    made_of = repr((PACKAGES, SCRIPT, NO_LISTS, images.SUITE, images.LEFT_OUT))
+    made_of = repr((PACKAGES, SCRIPT, NO_LISTS, images.SUITE, images.EXCLUDED_PATHS))
     stamp = hashlib.sha256(made_of.encode()).hexdigest()[:16]
     made = images.FOLDER / f"nslookup-loop-{stamp}.tar"
     if not made.exists():

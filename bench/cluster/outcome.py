@@ -10,8 +10,8 @@ from bench.results import Goal, Row, number
 from bench.rivals import GATE
 
 PATH = "critical path"
-# The goal: a story takes at most SHARE times its critical path, plus SPARE seconds.
-SHARE, SPARE = 1.05, 1.0
+# The goal: a story takes at most MAX_RATIO times its critical path, plus SPARE_SECONDS seconds.
+MAX_RATIO, SPARE_SECONDS = 1.05, 1.0
 # The figures of one run. `writes` is the sum of `writes/kubelet` and the like.
 Figures = dict[str, float]
 
@@ -21,7 +21,7 @@ def rows(
 ) -> Iterator[Row]:
     """Yield the rows for the figures of all rounds."""
     paired = not failed
-    note = "\n\n".join(f"{each.rstrip('.')}." for each in failed)
+    note = "\n\n".join(f"{failure.rstrip('.')}." for failure in failed)
     order = [GATE, PATH, *(way for way in WAYS if way != GATE)]
 
     def samples(key: str, ways: Sequence[str] = WAYS) -> dict[str, list[float]]:
@@ -44,7 +44,7 @@ def rows(
     )
     beyond = {
         way: [
-            figures[way]["time"] - SHARE * figures[PATH]["time"]
+            figures[way]["time"] - MAX_RATIO * figures[PATH]["time"]
             for figures in found
             if way in figures and PATH in figures
         ]
@@ -53,10 +53,10 @@ def rows(
     }
     yield Row(
         f"{story}/beyond",
-        f"time until all pods are Ready, minus {SHARE} times the critical path",
+        f"time until all pods are Ready, minus {MAX_RATIO} times the critical path",
         "s",
         beyond,
-        Goal(SPARE, subject=GATE),
+        Goal(SPARE_SECONDS, subject=GATE),
         paired=paired,
     )
     yield Row(
@@ -70,8 +70,8 @@ def rows(
     agents = {
         key.partition("/")[2]: 0.0
         for figures in found
-        for one in figures.values()
-        for key in one
+        for measured in figures.values()
+        for key in measured
         if key.startswith("writes/")
     }
     titles = {

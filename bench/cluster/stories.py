@@ -38,7 +38,7 @@ from tests.cluster.bed import EXAMPLES, Cluster, Namespace, until
 from tools.cluster import CONTROL_GROUPS, NODES, control_group
 
 # A story is over when all pods have been Ready for this many seconds.
-SETTLE = 3.0
+SETTLE_SECONDS = 3.0
 # A layer lists the workloads to apply together. It also contains how many pods of each workload must be Ready
 # before we apply the next layer.
 Layer = tuple[tuple[str, ...], dict[str, int]]
@@ -56,13 +56,13 @@ class Story:
         layers: tuple[Layer, ...],
         images: tuple[Path, ...],
         *,
-        patience: float,
+        timeout: float,
         named: str = "",
     ) -> None:
         self.name = name
         self.layers = layers
         self.images = images
-        self.patience = patience
+        self.timeout = timeout
         self.named = named
 
 
@@ -70,7 +70,7 @@ MYSQL = Story(
     "mysql",
     ((("mysql",), {}),),
     (tools.cluster.services.archive(),),
-    patience=300,
+    timeout=300,
 )
 # A name node needs a majority of ZooKeeper, and all journal nodes because it formats them. A data node
 # needs one name node. The Job needs a data node.
@@ -83,7 +83,7 @@ HDFS = Story(
         (("copy",), {}),
     ),
     (tools.cluster.services.archive(), tools.cluster.hadoop.archive()),
-    patience=1200,
+    timeout=1200,
     named="zookeeper",
 )
 
@@ -122,7 +122,7 @@ def measured(story: Story, field: Field, rounds: int) -> Iterator[Row]:
         for turn, way in turns:
             try:
                 figures = undisturbed(
-                    partial(played, cluster, story, way, gauge), lambda one: one["others"]
+                    partial(played, cluster, story, way, gauge), lambda measured: measured["others"]
                 )
             except (Failed, AssertionError, OSError, subprocess.SubprocessError) as error:
                 result = f"not measured: {' '.join(str(error).split())[:400]}"
@@ -168,17 +168,17 @@ def layers(story: Story, objects: list[Object]) -> list[tuple[list[Object], Coun
     Objects that are not workloads belong to the first layer. Workloads without a layer are left out,
     because they are not on the critical path. After the last layer, all pods must be Ready.
     """
-    for each in objects:
-        if pod_spec(each) and each["metadata"]["name"] == story.named:
-            by_its_name(each)
+    for resource in objects:
+        if pod_spec(resource) and resource["metadata"]["name"] == story.named:
+            by_its_name(resource)
     made: list[tuple[list[Object], Counter[str]]] = []
-    plain = [each for each in objects if pod_spec(each) is None]
+    plain = [resource for resource in objects if pod_spec(resource) is None]
     for names, then in story.layers:
-        chosen = [each for each in objects if pod_spec(each) and each["metadata"]["name"] in names]
+        chosen = [resource for resource in objects if pod_spec(resource) and resource["metadata"]["name"] in names]
         made.append(([*plain, *chosen], Counter(then)))
         plain = []
     last, _ = made[-1]
-    made[-1] = (last, wanted([each for layer, _ in made for each in layer]))
+    made[-1] = (last, wanted([resource for layer, _ in made for resource in layer]))
     return made
 
 
@@ -193,9 +193,9 @@ def wanted(objects: list[Object]) -> Counter[str]:
     """Return the number of pods of each `app` in these workloads."""
     return Counter(
         {
-            each["spec"]["template"]["metadata"]["labels"]["app"]: each["spec"].get("replicas", 1)
-            for each in objects
-            if pod_spec(each) is not None
+            resource["spec"]["template"]["metadata"]["labels"]["app"]: resource["spec"].get("replicas", 1)
+            for resource in objects
+            if pod_spec(resource) is not None
         }
     )
 
@@ -210,7 +210,7 @@ def played(cluster: Cluster, story: Story, way: str, gauge: Meters) -> Figures:
             objects = rewritten(objects, way)
             steps = [(objects, wanted(objects))]
         quiet()
-        return _play(cluster, namespace, steps, story.patience, gauge)
+        return _play(cluster, namespace, steps, story.timeout, gauge)
 
 
 @contextlib.contextmanager
@@ -237,7 +237,7 @@ def _play(
     cluster: Cluster,
     namespace: Namespace,
     steps: list[tuple[list[Object], Counter[str]]],
-    patience: float,
+    timeout: float,
     gauge: Meters,
 ) -> Figures:
     took = 0.0
@@ -248,7 +248,7 @@ def _play(
         for left, (objects, then) in enumerate(steps, 1 - len(steps)):
             namespace.apply(*objects)
             began, new = _began(audit, namespace.name)
-            took += watch.until(then, patience, 0.0 if left else SETTLE) - began
+            took += watch.until(then, timeout, 0.0 if left else SETTLE_SECONDS) - began
             events += new
         others = spent.others()
         used = gauge.read().since(before)
@@ -267,15 +267,15 @@ def _play(
         "nodes": meters.of_nodes(events),
         "others": others,
     }
-    for agent, one in meters.written(events, namespace.name).items():
-        figures[f"writes/{agent}"] = one.requests
-        figures[f"bytes/{agent}"] = one.bytes / 1024
+    for agent, writes in meters.written(events, namespace.name).items():
+        figures[f"writes/{agent}"] = writes.requests
+        figures[f"bytes/{agent}"] = writes.bytes / 1024
     for kind in ("writes", "bytes"):
         parts = (value for key, value in figures.items() if key.startswith(f"{kind}/"))
         figures[kind] = sum(parts)
     if gates:
-        figures["gates-cpu"] = sum(each.cpu for each in gates) * MILLI
-        figures["gates-peak"] = max(each.peak for each in gates) * MEBI
+        figures["gates-cpu"] = sum(usage.cpu for usage in gates) * MILLI
+        figures["gates-peak"] = max(usage.peak for usage in gates) * MEBI
     return figures
 
 
@@ -298,8 +298,8 @@ def _began(audit: Audit, namespace: str) -> tuple[float, list[meters.Event]]:
 def happened(namespace: Namespace) -> int:
     """Return the number of Kubernetes events in the namespace, counting each repetition."""
     return sum(
-        each.get("count") or (each.get("series") or {}).get("count") or 1
-        for each in namespace.get("events")["items"]
+        event.get("count") or (event.get("series") or {}).get("count") or 1
+        for event in namespace.get("events")["items"]
     )
 
 

@@ -79,7 +79,7 @@ def _good(pod: Object) -> bool:
         return False
     conditions = pod["status"].get("conditions", ())
     return pod["status"]["phase"] == "Succeeded" or any(
-        each["type"] == "Ready" and each["status"] == "True" for each in conditions
+        condition["type"] == "Ready" and condition["status"] == "True" for condition in conditions
     )
 
 
@@ -90,7 +90,7 @@ def _statuses(pod: Object) -> list[Object]:
 
 def _identities(status: Object) -> list[str]:
     ended = status.get("lastState", {}).get("terminated", {}).get("containerID", "")
-    return [each.rpartition("/")[2] for each in (status.get("containerID", ""), ended)]
+    return [container_id.rpartition("/")[2] for container_id in (status.get("containerID", ""), ended)]
 
 
 class Watch:
@@ -125,12 +125,12 @@ class Watch:
         self._thread.join()
         self._popen.communicate()
 
-    def until(self, wanted: Counter[str], patience: float, settle: float = 0.0) -> float:
+    def until(self, wanted: Counter[str], timeout: float, settle: float = 0.0) -> float:
         """Wait until the wanted pods of each app are Ready, and stay so for `settle` seconds.
 
         Return the `time.time()` at which they first were Ready.
         """
-        end = time.monotonic() + patience
+        end = time.monotonic() + timeout
         with self._changed:
             while True:
                 if self._error:
@@ -142,7 +142,7 @@ class Watch:
                     ):
                         return at
                 elif not self._changed.wait(end - time.monotonic()):
-                    raise Failed(f"not Ready after {patience:.0f} s: {self.pods.not_ready()}")
+                    raise Failed(f"not Ready after {timeout:.0f} s: {self.pods.not_ready()}")
 
     def _read(self) -> None:
         assert self._popen.stdout is not None

@@ -42,32 +42,32 @@ Object = dict[str, Any]
 def rewritten(objects: list[Object], way: str) -> list[Object]:
     """Return the objects of a story with their gates replaced."""
     made = copy.deepcopy(objects)
-    for each in made:
-        spec = pod_spec(each)
+    for resource in made:
+        spec = pod_spec(resource)
         if spec is None or way == GATE:
             continue
         containers: list[Object] = []
         for container in spec.get("initContainers", ()):
             containers += instead(container, spec, way) if is_gate(container) else [container]
         spec["initContainers"] = containers
-        each["spec"].pop("backoffLimit", None)
+        resource["spec"].pop("backoffLimit", None)
     return made
 
 
 def ungated(objects: list[Object]) -> list[Object]:
     """Return the objects without their gates, but otherwise unchanged."""
     made = copy.deepcopy(objects)
-    for each in made:
-        spec = pod_spec(each)
+    for resource in made:
+        spec = pod_spec(resource)
         if spec is not None:
-            kept = [one for one in spec.get("initContainers", ()) if not is_gate(one)]
+            kept = [container for container in spec.get("initContainers", ()) if not is_gate(container)]
             spec["initContainers"] = kept
     return made
 
 
-def pod_spec(each: Object) -> Object | None:
+def pod_spec(resource: Object) -> Object | None:
     """Return the pod spec of a workload, or None if the object is not a workload."""
-    spec: Object | None = each.get("spec", {}).get("template", {}).get("spec")
+    spec: Object | None = resource.get("spec", {}).get("template", {}).get("spec")
     return spec
 
 
@@ -104,12 +104,12 @@ def given(objects: list[Object]) -> Iterator[tuple[str, list[str], list[str]]]:
 
     The items are the workload's name, the names that the loop waits for, and wait4x's command lines.
     """
-    for each in objects:
-        for container in (pod_spec(each) or {}).get("initContainers", ()):
+    for resource in objects:
+        for container in (pod_spec(resource) or {}).get("initContainers", ()):
             if is_gate(container):
                 targets = understand(container["args"], {}).root
                 lines = [" ".join(words) for words in commands(targets)]
-                yield each["metadata"]["name"], names(targets), lines
+                yield resource["metadata"]["name"], names(targets), lines
 
 
 def names(targets: Node) -> list[str]:

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 ETH_P_ALL = 3
 SOL_PACKET, PACKET_STATISTICS = 263, 6
 SO_RCVBUFFORCE, SO_TIMESTAMPNS = 33, 35
-BUFFER = 64 << 20
+BUFFER_BYTES = 64 << 20
 UDP, PORT = 17, 53
 
 
@@ -44,15 +44,15 @@ def question(frame: bytes, server: bytes) -> str:
     return ".".join(labels)
 
 
-def most_within(times: Iterable[float], seconds: float) -> int:
+def max_within(times: Iterable[float], seconds: float) -> int:
     """Return the largest number of these sorted times that lie within `seconds` of each other."""
     ordered = list(times)
-    most = first = 0
+    max_count = first = 0
     for last, time in enumerate(ordered):
         while time - ordered[first] >= seconds:
             first += 1
-        most = max(most, last - first + 1)
-    return most
+        max_count = max(max_count, last - first + 1)
+    return max_count
 
 
 class Capture:
@@ -75,7 +75,7 @@ class Capture:
             self._network,
             lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(ETH_P_ALL)),
         )
-        self._socket.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, BUFFER)
+        self._socket.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, BUFFER_BYTES)
         self._socket.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMPNS, 1)
         self._socket.bind((self._interface, ETH_P_ALL))
         self._socket.settimeout(0.2)

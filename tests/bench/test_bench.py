@@ -184,16 +184,16 @@ def test_rounding_does_not_hide_why_a_goal_is_missed() -> None:
 
 def test_rows_keep_their_samples_in_json() -> None:
     """A row of results does not change if you write it to JSON and read it back."""
-    most = Goal(3.0, subject="a", figure="max")
-    row = Row("k", "t", "ms", {"a": [1, 2.5, 3]}, most, paired=False, note="n")
+    goal = Goal(3.0, subject="a", figure="max")
+    row = Row("k", "t", "ms", {"a": [1, 2.5, 3]}, goal, paired=False, note="n")
     written = json.dumps(as_json(row))
     assert json.dumps(as_json(from_json(json.loads(written)))) == written
 
 
-@pytest.mark.parametrize("most", [3.0, 5000.0])
-def test_pictures_are_valid_and_complete(most: float) -> None:
+@pytest.mark.parametrize("maximum", [3.0, 5000.0])
+def test_pictures_are_valid_and_complete(maximum: float) -> None:
     """A chart names each program, has a dot for each sample, and supports dark mode."""
-    row = Row("k", "x < y", "ms", {"ours": [1.0, 2.0], "theirs": [1.0, most]}, Goal(2.0))
+    row = Row("k", "x < y", "ms", {"ours": [1.0, 2.0], "theirs": [1.0, maximum]}, Goal(2.0))
     (picture,) = draw.pictures("s", [row]).values()
     root = ElementTree.fromstring(picture)
     assert sum(element.tag.endswith("circle") for element in root.iter()) == 4

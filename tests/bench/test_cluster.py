@@ -24,7 +24,7 @@ from bench.cluster.gates import Sampler, Used
 from bench.cluster.meters import Audit, Written
 from bench.cluster.watch import Pods
 from bench.cluster.ways import WAYS, is_gate, pod_spec, rewritten, ungated
-from bench.cluster.wire import Capture, most_within, question, route
+from bench.cluster.wire import Capture, max_within, question, route
 from bench.launch import Failed, Run
 from bench.pages import OUTPUT, Pages
 from bench.rivals import GATE, GETADDRINFO, NSLOOKUP, WAIT4X
@@ -41,12 +41,12 @@ Object = dict[str, Any]
 def objects(story: str) -> list[Object]:
     """Return the objects in the manifests of an example, such as `mysql`."""
     files = sorted((EXAMPLES / story).glob("*.yaml"))
-    return [each for file in files for each in yaml.safe_load_all(file.read_text())]
+    return [resource for file in files for resource in yaml.safe_load_all(file.read_text())]
 
 
 def workload(found: list[Object], name: str) -> Object:
-    (one,) = [each for each in found if each["metadata"]["name"] == name and pod_spec(each)]
-    return one
+    (match,) = [resource for resource in found if resource["metadata"]["name"] == name and pod_spec(resource)]
+    return match
 
 
 def write(verb: str, agent: str, namespace: str = "shop", **more: object) -> Object:
@@ -147,14 +147,14 @@ def test_ready_pods_are_counted() -> None:
     pods = Pods()
     going = pod("shop", "shop", status=READY)
     going["metadata"]["deletionTimestamp"] = "now"
-    for one in (
+    for container in (
         pod("mysql-0", "mysql"),
         pod("mysql-0", "mysql", status=READY),
         pod("mysql-1", "mysql", status=READY),
         pod("copy", "copy", "Succeeded"),
         going,
     ):
-        pods.take({"type": "MODIFIED", "object": one})
+        pods.take({"type": "MODIFIED", "object": container})
     assert pods.ready() == Counter(mysql=2, copy=1)
     pods.take({"type": "MODIFIED", "object": pod("mysql-1", "mysql")})
     assert pods.ready() == Counter(mysql=1, copy=1)
@@ -185,25 +185,25 @@ def test_restarts_are_counted_and_gates_found() -> None:
 def test_every_gate_is_replaced(story: str) -> None:
     """Each way to run an example keeps, removes or replaces the gates, and changes nothing else."""
     given = objects(story)
-    gated = {each["metadata"]["name"] for each in given if any(map(is_gate, inits(each)))}
+    gated = {resource["metadata"]["name"] for resource in given if any(map(is_gate, inits(resource)))}
     assert gated
     for way in WAYS:
         for before, after in zip(given, rewritten(given, way), strict=True):
-            kept = [each for each in inits(before) if not is_gate(each)]
-            assert [each for each in inits(after) if not is_gate(each)] == kept
-            gates = [each for each in inits(after) if is_gate(each)]
+            kept = [container for container in inits(before) if not is_gate(container)]
+            assert [container for container in inits(after) if not is_gate(container)] == kept
+            gates = [container for container in inits(after) if is_gate(container)]
             if way == GATE:
                 assert after == before
             elif before["metadata"]["name"] in gated and pod_spec(before) and way != "no gates":
                 assert gates
-                assert all(way.split()[0] in each["image"] for each in gates)
+                assert all(way.split()[0] in gate["image"] for gate in gates)
             else:
                 assert gates == []
-    assert all(not any(map(is_gate, inits(each))) for each in ungated(given))
+    assert all(not any(map(is_gate, inits(resource))) for resource in ungated(given))
 
 
-def inits(each: Object) -> list[Object]:
-    return list((pod_spec(each) or {}).get("initContainers", ()))
+def inits(resource: Object) -> list[Object]:
+    return list((pod_spec(resource) or {}).get("initContainers", ()))
 
 
 def test_other_programs_get_similar_targets() -> None:
@@ -222,16 +222,16 @@ def test_other_programs_get_similar_targets() -> None:
     hosts = ("mysql-0.mysql", "mysql-1.mysql", "mysql-read")
     logins = [f"app:$(MYSQL_PWD)@tcp({host}.namespace.svc:3306)/shop" for host in hosts]
     assert first["args"] == ["mysql", *logins, "--timeout", "0"]
-    assert [each["name"] for each in first["env"]] == ["MYSQL_PWD"]
+    assert [variable["name"] for variable in first["env"]] == ["MYSQL_PWD"]
     hdfs = rewritten(objects("hdfs"), WAIT4X)
-    words = [" ".join(each["args"]) for each in inits(workload(hdfs, "namenode")) if is_gate(each)]
-    (ports,) = (each for each in words if each.startswith("tcp "))
+    words = [" ".join(container["args"]) for container in inits(workload(hdfs, "namenode")) if is_gate(container)]
+    (ports,) = (line for line in words if line.startswith("tcp "))
     assert (ports.count(" zookeeper-"), ports.count(" journal-")) == (3, 3)
-    assert sum(each.startswith("dns A journal-") for each in words) == 3
+    assert sum(line.startswith("dns A journal-") for line in words) == 3
     assert len(words) == 4
     copy = workload(hdfs, "copy")
     assert "backoffLimit" not in copy["spec"]
-    active, operational = (each["args"] for each in inits(copy))
+    active, operational = (container["args"] for container in inits(copy))
     page = "http://namenode-0.namenode.namespace.svc:9870/jmx?qry=Hadoop:service=NameNode,name="
     assert active[1:4] == [
         f"{page}NameNodeStatus",
@@ -249,18 +249,18 @@ def test_layers_of_the_critical_path() -> None:
     """
     given = ungated(objects("hdfs"))
     layers = stories.layers(stories.HDFS, given)
-    assert [each for objects, _ in layers for each in objects if each not in given] == []
+    assert [resource for objects, _ in layers for resource in objects if resource not in given] == []
     assert sum(len(objects) for objects, _ in layers) == len(given)
     needed = [dict(then) for _, then in layers]
     assert needed[0] == {"zookeeper": 2, "journal": 3}
     assert needed[-1] == {"zookeeper": 3, "journal": 3, "namenode": 2, "datanode": 1, "copy": 1}
     zookeeper = workload(layers[0][0], "zookeeper")["spec"]["template"]["spec"]
-    (command,) = [each["command"] for each in zookeeper["containers"]]
+    (command,) = [container["command"] for container in zookeeper["containers"]]
     assert command[2].startswith("until getent hosts $HOSTNAME.zookeeper-headless;")
     assert command[-2:] == ["bash", "/scripts/start.sh"]
     ((alone, then),) = stories.layers(stories.MYSQL, ungated(objects("mysql")))
     assert then == {"mysql": 3}
-    assert {each["kind"] for each in alone} == {"Service", "Secret", "ConfigMap", "StatefulSet"}
+    assert {resource["kind"] for resource in alone} == {"Service", "Secret", "ConfigMap", "StatefulSet"}
 
 
 def figures(time: float, **more: float) -> outcome.Figures:
@@ -311,8 +311,8 @@ def test_airflow_differs_only_in_its_init_containers() -> None:
     waiting = {}
     for our, their in zip(ours, theirs, strict=True):
         (pod_spec(our) or {}).pop("initContainers", None)
-        for one in (pod_spec(their) or {}).pop("initContainers", ()):
-            waiting[their["metadata"]["name"]] = tuple(one["args"])
+        for container in (pod_spec(their) or {}).pop("initContainers", ()):
+            waiting[their["metadata"]["name"]] = tuple(container["args"])
         assert our == their
     names = ("api-server", "dag-processor", "scheduler", "worker")
     assert waiting == dict.fromkeys(names, airflow.WAIT)
@@ -382,18 +382,18 @@ def test_interface_to_a_server_is_found(enter: Enter) -> None:
 
 
 @pytest.mark.parametrize(
-    ("times", "most"),
+    ("times", "max_count"),
     [([], 0), ([1.0], 1), ([1.0, 1.0251], 1), ([1.0, 1.024], 2), ([1.0, 1.02, 1.04, 1.044], 3)],
 )
-def test_queries_within_25_ms_are_counted(times: list[float], most: int) -> None:
-    """`most_within` returns the largest number of queries in any period of 25 ms."""
-    assert most_within(array("d", times), 0.025) == most
+def test_queries_within_25_ms_are_counted(times: list[float], max_count: int) -> None:
+    """`max_within` returns the largest number of queries in any period of 25 ms."""
+    assert max_within(array("d", times), 0.025) == max_count
 
 
 def run(ended: float, cpu: float = 0.5, peak: int = 8 << 20) -> Run:
-    one = Run(["gate"])
-    one.ended, one.cpu, one.peak = ended, cpu, peak
-    return one
+    finished = Run(["gate"])
+    finished.ended, finished.cpu, finished.peak = ended, cpu, peak
+    return finished
 
 
 def test_a_fleet_is_summed_up() -> None:

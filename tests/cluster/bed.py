@@ -41,7 +41,7 @@ IMAGES = {
     **dict.fromkeys(("apache/airflow", "postgres", "redis"), f"{images.REGISTRY}/airflow:3.3.2"),
     "busybox": f"{images.REGISTRY}/busybox:1",
 }
-PATIENCE = 120.0
+TIMEOUT_SECONDS = 120.0
 
 Object = dict[str, Any]
 
@@ -138,13 +138,13 @@ class Namespace:
                 [str(BIN / "kustomize"), "build", work], capture_output=True, text=True
             )
         assert made.returncode == 0, made.stderr
-        return [each for each in yaml.safe_load_all(made.stdout) if each]
+        return [resource for resource in yaml.safe_load_all(made.stdout) if resource]
 
-    def apply(self, *what: Path | Object) -> list[Object]:
+    def apply(self, *sources: Path | Object) -> list[Object]:
         """Apply manifests, folders and objects with one `kubectl apply`, and return all the objects."""
         objects: list[Object] = []
-        for each in what:
-            objects += self.rendered(each) if isinstance(each, Path) else [each]
+        for source in sources:
+            objects += self.rendered(source) if isinstance(source, Path) else [source]
         listed = {"apiVersion": "v1", "kind": "List", "items": objects}
         self.kubectl("apply", "-f", "-", stdin=json.dumps(listed))
         return objects
@@ -177,11 +177,11 @@ class Namespace:
         found = {}
         for pod in self.pods():
             status = pod["status"]
-            for each in (
+            for container in (
                 *status.get("initContainerStatuses", ()),
                 *status.get("containerStatuses", ()),
             ):
-                found[f"{pod['metadata']['name']}/{each['name']}"] = each["restartCount"]
+                found[f"{pod['metadata']['name']}/{container['name']}"] = container["restartCount"]
         return found
 
     def unready(self) -> list[str]:
@@ -208,11 +208,11 @@ class Namespace:
                 found.append(f"{kind}/{workload['metadata']['name']}")
         return found
 
-    def wait_ready(self, patience: float = PATIENCE) -> float:
+    def wait_ready(self, timeout: float = TIMEOUT_SECONDS) -> float:
         """Wait until all workloads are rolled out and all jobs are complete. Return how many seconds that
         took."""
         began = time.monotonic()
-        until(lambda: not self.unready(), self.problems, patience)
+        until(lambda: not self.unready(), self.problems, timeout)
         return time.monotonic() - began
 
     def problems(self) -> str:
@@ -220,10 +220,10 @@ class Namespace:
         parts = [", ".join(self.unready()), self.kubectl("get", "pods", "-o=wide", check=False)]
         parts.append(self.kubectl("get", "events", "--sort-by=.lastTimestamp", check=False)[-3000:])
         for pod in self.pods():
-            for each in pod["spec"].get("initContainers", ()):
+            for container in pod["spec"].get("initContainers", ()):
                 name = pod["metadata"]["name"]
-                log = self.kubectl("logs", name, "-c", each["name"], "--tail=5", check=False)
-                parts.append(f"{name}/{each['name']}: {log}")
+                log = self.kubectl("logs", name, "-c", container["name"], "--tail=5", check=False)
+                parts.append(f"{name}/{container['name']}: {log}")
         return "\n".join(parts)
 
 
@@ -258,7 +258,7 @@ def documented(story: str) -> list[str]:
 
 def ready_since(pod: Object, kind: str = "Ready") -> str:
     """Return the time at which a condition of the pod became true. The default is the condition `Ready`."""
-    (found,) = [each for each in pod["status"]["conditions"] if each["type"] == kind]
+    (found,) = [condition for condition in pod["status"]["conditions"] if condition["type"] == kind]
     assert found["status"] == "True", found
     return str(found["lastTransitionTime"])
 
@@ -287,16 +287,16 @@ def gate_result(pod: Object) -> Object:
 
 
 def until(
-    condition: Callable[[], bool], what: str | Callable[[], str], patience: float = PATIENCE
+    condition: Callable[[], bool], description: str | Callable[[], str], timeout: float = TIMEOUT_SECONDS
 ) -> None:
     """Wait until the condition is true.
 
-    If this takes more than `patience` seconds, fail with a message that contains `what`.
+    If this takes more than `timeout` seconds, fail with a message that contains `description`.
     """
-    end = time.monotonic() + patience
+    end = time.monotonic() + timeout
     while not condition():
         if time.monotonic() > end:
             raise AssertionError(
-                f"not within {patience:.0f} s: {what if isinstance(what, str) else what()}"
+                f"not within {timeout:.0f} s: {description if isinstance(description, str) else description()}"
             )
         time.sleep(0.1)

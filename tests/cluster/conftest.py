@@ -96,5 +96,5 @@ def custom(cluster: Cluster, namespace: Namespace) -> Iterator[Callable[[str, st
         return new(kind.title(), "one", f"{group}/{version}", spec={"size": 1})
 
     yield install
-    for each in installed:
-        cluster.kubectl("delete", "crd", each, "--wait=false", check=False)
+    for resource in installed:
+        cluster.kubectl("delete", "crd", resource, "--wait=false", check=False)

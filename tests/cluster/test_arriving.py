@@ -160,7 +160,7 @@ def test_jobs(lines: list[Line], sides: Sides) -> None:
         namespace.kubectl("wait", f"job/{name}", f"--for={state}", "--timeout=120s")
     sides.expect(NEITHER, *on["running"])
     sides.expect(BOTH, *on["complete"])
-    sides.expect(NEITHER, *(replace(one, new=f"{one.new}#failed=wait") for one in on["failed"]))
+    sides.expect(NEITHER, *(replace(case, new=f"{case.new}#failed=wait") for case in on["failed"]))
     with sides.gate.start(*GATE, on["failed"][0].new) as gate:
         assert gate.wait().status == 1
     for name, different, outcome, others in (
@@ -168,8 +168,8 @@ def test_jobs(lines: list[Line], sides: Sides) -> None:
         ("half", "DEPENDENCY_JOBS", ONLY_OLD, NEITHER),
         ("mixed", "job ", ONLY_GATE, BOTH),
     ):
-        sides.expect(outcome, *(one for one in on[name] if one.old.startswith(different)))
-        sides.expect(others, *(one for one in on[name] if not one.old.startswith(different)))
+        sides.expect(outcome, *(case for case in on[name] if case.old.startswith(different)))
+        sides.expect(others, *(case for case in on[name] if not case.old.startswith(different)))
 
 
 @each("pod ")
@@ -220,7 +220,7 @@ def test_daemonset(line: Line, sides: Sides) -> None:
     sides.expect(NEITHER, line)
     sides.expect(ONLY_OLD, without_pod)
     agents = namespace.get("pods", "--selector=app=agent")["items"]
-    (near,) = (one["metadata"]["name"] for one in agents if one["spec"]["nodeName"] == NODES[0])
+    (near,) = (agent["metadata"]["name"] for agent in agents if agent["spec"]["nodeName"] == NODES[0])
     become_ready(namespace, near)
     sides.expect(BOTH, line)
 

@@ -72,7 +72,7 @@ class Shop:
         """Return the Kustomization's `Ready` condition. Its status is an empty string until Flux sets
         it."""
         status = self.namespace.get("kustomization", "shop").get("status", {})
-        found = [each for each in status.get("conditions", ()) if each["type"] == "Ready"]
+        found = [condition for condition in status.get("conditions", ()) if condition["type"] == "Ready"]
         return found[0] if found else {"status": ""}
 
     def applied(self, revision: str) -> bool:
@@ -127,7 +127,7 @@ def test_revision_is_ready_with_all_its_workloads(shop: Shop) -> None:
     restarts = namespace.restarts()
     assert set(restarts.values()) == {0}, restarts
     assert len(restarts) == 7
-    pods = {each["metadata"]["name"]: each["metadata"]["uid"] for each in namespace.pods()}
+    pods = {pod["metadata"]["name"]: pod["metadata"]["uid"] for pod in namespace.pods()}
     assert shop.ready()["lastTransitionTime"] >= max(ready_since(p) for p in namespace.pods())
 
     cache = (EXAMPLES / "component" / "shop" / "cache.yaml").read_text()
@@ -150,7 +150,7 @@ def test_revision_is_ready_with_all_its_workloads(shop: Shop) -> None:
     until(lambda: len(namespace.get("pods", "--selector=app=shop")["items"]) == 1, shop.problems)
     restarts = namespace.restarts()
     assert set(restarts.values()) == {0}, restarts
-    after = {each["metadata"]["name"]: each["metadata"]["uid"] for each in namespace.pods()}
+    after = {pod["metadata"]["name"]: pod["metadata"]["uid"] for pod in namespace.pods()}
     kept = {name for name, uid in pods.items() if after.get(name) == uid}
     assert kept == {name for name in pods if not name.startswith("shop-")}
     log = namespace.gate_log(namespace.pod("shop"))

@@ -21,7 +21,7 @@ pytestmark = [pytest.mark.timeout(600), pytest.mark.usefixtures("services")]
 
 STORY = EXAMPLES / "hdfs"
 # Fifteen JVMs must start. This takes a long time on a machine with two cores.
-PATIENCE = 400
+TIMEOUT_SECONDS = 400
 CONTENT = "all is well\n"
 
 
@@ -35,7 +35,7 @@ def story(cluster: Cluster, services: None) -> Iterator[Namespace]:
     namespace = Namespace(cluster, "hdfs")
     namespace.create()
     namespace.apply(STORY)
-    print(f"all ready after {namespace.wait_ready(PATIENCE):.0f} s")
+    print(f"all ready after {namespace.wait_ready(TIMEOUT_SECONDS):.0f} s")
     yield namespace
     namespace.delete()
 
@@ -90,7 +90,7 @@ def test_failover(story: Namespace) -> None:
     story.kubectl("delete", "pod", "namenode-0")
     assert hdfs(story, "dfs", "-cat", "/told") == CONTENT
     assert hdfs(story, "haadmin", "-getServiceState", "nn1") == "active\n"
-    story.wait_ready(PATIENCE)
+    story.wait_ready(TIMEOUT_SECONDS)
     assert hdfs(story, "haadmin", "-getServiceState", "nn0") == "standby\n"
     assert set(story.restarts().values()) == {0}
 
@@ -110,7 +110,7 @@ def first_gate(pod: Object) -> Object:
 
 def container_started(pod: Object, container: str) -> str:
     """Return the time at which this container of the pod started."""
-    statuses = {each["name"]: each for each in pod["status"]["containerStatuses"]}
+    statuses = {status["name"]: status for status in pod["status"]["containerStatuses"]}
     return str(statuses[container]["state"]["running"]["startedAt"])
 
 

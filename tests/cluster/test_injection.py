@@ -24,22 +24,22 @@ ANNOTATIONS = yaml.safe_load(PAGE.split("```yaml")[1].split("```")[0])["metadata
 def pod(annotations: Object | None, *init: Object) -> Object:
     """Return a pod with these annotations and init containers."""
     spec = {
-        "initContainers": [{"image": BUSYBOX, **one} for one in init],
+        "initContainers": [{"image": BUSYBOX, **container} for container in init],
         "containers": [{"name": "shop", "image": BUSYBOX}],
     }
     return named("Pod", "shop", metadata={"name": "shop", "annotations": annotations}, spec=spec)
 
 
-def admitted(cluster: Cluster, thing: Object) -> Object:
+def admitted(cluster: Cluster, resource: Object) -> Object:
     """Return a pod as the API server would store it."""
     words = ("create", "--dry-run=server", "--output=json", "--filename=-")
-    stored: Object = json.loads(cluster.kubectl(*words, stdin=json.dumps(thing)))
+    stored: Object = json.loads(cluster.kubectl(*words, stdin=json.dumps(resource)))
     return stored
 
 
-def order(thing: Object) -> list[str]:
+def order(resource: Object) -> list[str]:
     """Return the names of a pod's init containers."""
-    return [one["name"] for one in thing["spec"].get("initContainers", ())]
+    return [container["name"] for container in resource["spec"].get("initContainers", ())]
 
 
 @pytest.fixture(scope="module")

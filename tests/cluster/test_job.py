@@ -72,10 +72,10 @@ def test_role_is_the_printed_one(story: Namespace) -> None:
         [*TOOLBOX, *words, "kube://job/migrate"], capture_output=True, text=True, check=True
     )
     kinds = ("Role", "RoleBinding")
-    in_example = {each["kind"]: each for each in story.rendered(STORY) if each["kind"] in kinds}
+    in_example = {resource["kind"]: resource for resource in story.rendered(STORY) if resource["kind"] in kinds}
     # The namespace of an account defaults to that of its RoleBinding.
     in_example["RoleBinding"]["subjects"][0].setdefault("namespace", story.name)
-    assert {each["kind"]: each for each in yaml.safe_load_all(printed.stdout)} == in_example
+    assert {resource["kind"]: resource for resource in yaml.safe_load_all(printed.stdout)} == in_example
 
 
 def test_deleted_job(story: Namespace) -> None:
@@ -86,7 +86,7 @@ def test_deleted_job(story: Namespace) -> None:
         lambda: "[missing-object]" in story.kubectl("logs", "-lapp=shop", "-cprecheck"),
         story.problems,
     )
-    (job,) = [each for each in story.rendered(STORY) if each["kind"] == "Job"]
+    (job,) = [resource for resource in story.rendered(STORY) if resource["kind"] == "Job"]
     (container,) = job["spec"]["template"]["spec"]["containers"]
     container["args"] = ["--execute=SELECT 1"]
     story.apply(job)

@@ -124,16 +124,16 @@ class Account:
         words = self.namespace.cluster.inside(*TOOLBOX, "check", "--output", "json", *texts)
         done = subprocess.run(words, capture_output=True, text=True)
         states = json.loads(done.stdout)["dependencies"]
-        return {name for name, each in zip(targets, states, strict=True) if each["cause"] == cause}
+        return {name for name, state in zip(targets, states, strict=True) if state["cause"] == cause}
 
     def requests(self) -> Counter[tuple[str, str, int]]:
         """Count the account's requests by verb, resource and status."""
         seen = {}
         for event in self.namespace.cluster.audit():
             if event["user"].get("username") == self.user:
-                what = event.get("objectRef", {}).get("resource") or event["requestURI"]
+                resource = event.get("objectRef", {}).get("resource") or event["requestURI"]
                 status = event.get("responseStatus", {}).get("code", 0)
-                seen[event["auditID"]] = (event["verb"], what, status)
+                seen[event["auditID"]] = (event["verb"], resource, status)
         return Counter(seen.values())
 
     def refused(self, since: str) -> int:
@@ -240,18 +240,18 @@ def unready_pods(namespace: Namespace) -> set[str]:
     }
 
 
-def rolled_out(namespace: Namespace, what: str) -> bool:
+def rolled_out(namespace: Namespace, resource: str) -> bool:
     """Return whether `kubectl rollout status` reports a complete rollout."""
-    output = namespace.kubectl("rollout", "status", what, "--watch=false")
+    output = namespace.kubectl("rollout", "status", resource, "--watch=false")
     return "successfully rolled out" in output or "roll out complete" in output
 
 
-def roll_out(namespace: Namespace, what: str) -> None:
+def roll_out(namespace: Namespace, resource: str) -> None:
     """Make each new pod ready, until the rollout is complete."""
 
     def is_done() -> bool:
         make_ready(namespace, *unready_pods(namespace))
-        return rolled_out(namespace, what)
+        return rolled_out(namespace, resource)
 
     until(is_done, namespace.problems)
 
@@ -265,7 +265,7 @@ def running(namespace: Namespace) -> int:
 def serving(namespace: Namespace, service: str) -> list[bool]:
     """Return the condition `serving` of each endpoint of a Service, sorted."""
     slices = namespace.get("endpointslices", f"--selector=kubernetes.io/service-name={service}")
-    ends = [end for each in slices["items"] for end in each.get("endpoints") or ()]
+    ends = [end for endpoint_slice in slices["items"] for end in endpoint_slice.get("endpoints") or ()]
     return sorted(end["conditions"]["serving"] for end in ends)
 
 
@@ -299,7 +299,7 @@ def test_gates_wait_for_each_kind(account: Account, tmp_path: Path) -> None:
             gate.__enter__()
         for gate in gates.values():
             gate.wait_output("[missing-object]")
-        namespace.apply(*[each for _, each, _ in OBJECTS.values()])
+        namespace.apply(*[resource for _, resource, _ in OBJECTS.values()])
         until(lambda: running(namespace) == 5 + len(NODES), namespace.problems)
         until(lambda: are_serving(0), namespace.problems)
         assert_all_wait()
@@ -430,31 +430,31 @@ def test_new_revision(account: Account, kind: str) -> None:
     The test first updates the workload, and then scales it down.
     """
     namespace = account.namespace
-    what = f"{kind.lower()}/web"
+    reference = f"{kind.lower()}/web"
     namespace.apply(workload(kind, "web", replicas=2))
-    roll_out(namespace, what)
+    roll_out(namespace, reference)
     done: set[str] = set()
 
     def new_pods() -> set[str]:
         return unready_pods(namespace) - done
 
-    namespace.kubectl("set", "env", what, "REVISION=2")
-    with account.gate(f"kube://{what}") as gate:
+    namespace.kubectl("set", "env", reference, "REVISION=2")
+    with account.gate(f"kube://{reference}") as gate:
         gate.wait_output("[not-ready]")
         while len(done) < 2:
             until(lambda: bool(new_pods()), namespace.problems)
-            assert not rolled_out(namespace, what)
+            assert not rolled_out(namespace, reference)
             assert gate.running()
             pods = new_pods()
             make_ready(namespace, *pods)
             done |= pods
         assert gate.wait(60).status == 0
-    assert rolled_out(namespace, what)
+    assert rolled_out(namespace, reference)
     assert "is rolled out, with 2 of 2 replicas" in gate.stderr
-    namespace.kubectl("scale", what, "--replicas=1")
-    with account.gate(f"kube://{what}") as gate:
+    namespace.kubectl("scale", reference, "--replicas=1")
+    with account.gate(f"kube://{reference}") as gate:
         assert gate.wait(60).status == 0
-    assert rolled_out(namespace, what)
+    assert rolled_out(namespace, reference)
     assert "is rolled out, with 1 of 1 replicas" in gate.stderr
 
 
@@ -464,19 +464,19 @@ def test_scaling_down_ends_with_the_last_pod(account: Account) -> None:
     `kubectl rollout status` does not wait for them, but Flux does.
     """
     namespace = account.namespace
-    what = "statefulset/web"
+    reference = "statefulset/web"
     namespace.apply(workload("StatefulSet", "web", replicas=2))
-    roll_out(namespace, what)
+    roll_out(namespace, reference)
     finalizers = '-p={"metadata":{"finalizers":%s}}'
     namespace.kubectl("patch", "pod", "web-1", finalizers % '["example.org/held"]')
-    namespace.kubectl("scale", what, "--replicas=1")
+    namespace.kubectl("scale", reference, "--replicas=1")
     until(lambda: "deletionTimestamp" in namespace.get("pod", "web-1")["metadata"], "deletion")
-    until(lambda: rolled_out(namespace, what), namespace.problems)
-    with account.gate(f"kube://{what}") as gate:
+    until(lambda: rolled_out(namespace, reference), namespace.problems)
+    with account.gate(f"kube://{reference}") as gate:
         gate.wait_output("2 replicas instead of 1")
         namespace.kubectl("patch", "pod", "web-1", finalizers % "null")
         assert gate.wait(60).status == 0
-    assert namespace.get(*what.split("/"))["status"]["replicas"] == 1
+    assert namespace.get(*reference.split("/"))["status"]["replicas"] == 1
 
 
 def test_gate_is_as_quick_as_kubectl(account: Account) -> None:
@@ -554,8 +554,8 @@ def test_hints_grant_the_missing_permissions(namespace: Namespace, tmp_path: Pat
             until(lambda: gate.stderr.count(" hint: ") == len(targets), lambda: gate.stderr)
             hints = [line for line in gate.stderr.splitlines() if " hint: " in line]
             for hint in hints:
-                for each in ("kubectl" + hint.partition("kubectl")[2]).split(" && "):
-                    program, *words = each.split()
+                for command in ("kubectl" + hint.partition("kubectl")[2]).split(" && "):
+                    program, *words = command.split()
                     assert program == "kubectl"
                     namespace.cluster.kubectl(*words)
             assert gate.wait(30).status == 0
@@ -604,7 +604,7 @@ def test_kind_without_the_preferred_version(
     def versions() -> list[str]:
         reply = json.loads(namespace.kubectl("get", "--raw", f"/apis/{group}"))
         assert reply["preferredVersion"]["version"] == "v1"
-        return [each["version"] for each in reply["versions"]]
+        return [entry["version"] for entry in reply["versions"]]
 
     until(lambda: versions() == ["v1", "v1alpha1"], "both versions")
     namespace.kubectl("get", f"valve.{group}", "one")
@@ -631,8 +631,8 @@ def test_kind_is_installed_later(
     group = f"{namespace.name}.example.org"
     with account.gate(f"kube://gadget.{group}/one", f"kube://gg.v1.{group}/one#exists") as gate:
         gate.wait_output("the API server has no kind ")
-        one = custom("gadget", "v1")
-        namespace.apply(one)
+        gadget = custom("gadget", "v1")
+        namespace.apply(gadget)
         gate.wait_output("has no status yet", timeout=20)
 
         def status(condition: str, generation: int) -> None:
@@ -657,9 +657,9 @@ def test_kind_is_installed_later(
         status("True", 1)
         assert gate.wait(20).status == 0
     lookups = Counter[str]()
-    for (_, what, status_code), count in account.requests().items():
-        if what.startswith("/apis/") and status_code == 200:
-            lookups[what] += count
+    for (_, resource, status_code), count in account.requests().items():
+        if resource.startswith("/apis/") and status_code == 200:
+            lookups[resource] += count
     # One lookup for each of the two targets.
     assert lookups[f"/apis/{group}/v1"] == 2
 
@@ -741,12 +741,12 @@ def test_printed_permissions_suffice_and_are_needed(namespace: Namespace, tmp_pa
         apply(objects)
         apply(others)
         assert forbidden() == other.forbidden(dict(zip(fewer, fewer, strict=True))) == set()
-        roles = [each for each in objects if each["kind"] in ("Role", "ClusterRole")]
+        roles = [resource for resource in objects if resource["kind"] in ("Role", "ClusterRole")]
         assert sorted(len(role["rules"]) for role in roles) == [1, 2, 4]
         needed = set()
         for role in roles:
             for rule in role["rules"]:
-                apply([role | {"rules": [each for each in role["rules"] if each is not rule]}])
+                apply([role | {"rules": [other_rule for other_rule in role["rules"] if other_rule is not rule]}])
                 lost = forbidden()
                 assert len(lost) == 1
                 needed |= lost
@@ -757,10 +757,10 @@ def test_printed_permissions_suffice_and_are_needed(namespace: Namespace, tmp_pa
         with account.gate("kube://job/migrate") as gate:
             gate.wait_output('cannot watch resource "jobs"')
     finally:
-        for each in (*objects, *others):
-            name = each["metadata"].get("namespace")
+        for resource in (*objects, *others):
+            name = resource["metadata"].get("namespace")
             option = () if name is None else ("-n", name)
-            words = ("delete", each["kind"], each["metadata"]["name"], *option)
+            words = ("delete", resource["kind"], resource["metadata"]["name"], *option)
             namespace.cluster.kubectl(*words, check=False)
 
 

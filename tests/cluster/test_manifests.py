@@ -96,7 +96,7 @@ def test_hardened_gates(posture: str, restricted: Namespace) -> None:
     """
     (block,) = blocks(f"posture:{posture}")
     spec = pod_of(block, restricted)
-    before = [each for text in blocks(f"objects:{posture}") for each in yaml.safe_load_all(text)]
+    before = [resource for text in blocks(f"objects:{posture}") for resource in yaml.safe_load_all(text)]
     (gate,) = spec["initContainers"]
     assert gate["resources"]["limits"] == {"cpu": "10m", "memory": "16Mi"}
     assert gate["imagePullPolicy"] == "IfNotPresent"
@@ -163,11 +163,11 @@ def test_kustomize_component(namespace: Namespace, tmp_path: Path) -> None:
         built = program("kustomize", "build", str(tmp_path / "overlay"))
         objects = list(yaml.safe_load_all(built))
         namespace.apply(*objects)
-        return {f"{each['kind']}/{each['metadata']['name']}": each for each in objects}
+        return {f"{resource['kind']}/{resource['metadata']['name']}": resource for resource in objects}
 
     made = apply()
     pods = {name: made[name]["spec"]["template"]["spec"] for name in made if "Deployment" in name}
-    gates = [each["name"] for each in pods["Deployment/shop"]["initContainers"]]
+    gates = [container["name"] for container in pods["Deployment/shop"]["initContainers"]]
     assert gates == ["precheck", "warm-up"]
     assert "initContainers" not in pods["Deployment/cache"]
     namespace.wait_ready()
@@ -176,7 +176,7 @@ def test_kustomize_component(namespace: Namespace, tmp_path: Path) -> None:
     assert ready in namespace.kubectl("logs", "deployment/shop", "-c", "precheck")
 
     targets.write_text(targets.read_text() + f"cache.{namespace.name}.svc:80\n")
-    before, after = (each["Deployment/shop"]["spec"]["template"] for each in (made, apply()))
+    before, after = (resource["Deployment/shop"]["spec"]["template"] for resource in (made, apply()))
     assert before != after
     namespace.kubectl("rollout", "status", "deployment/shop", "--timeout=60s")
     until(
@@ -220,7 +220,7 @@ def test_chart_renders(charts: Path) -> None:
     def gate(*values: str) -> Object:
         settings = [word for value in values for word in ("--set-json", value)]
         objects = list(yaml.safe_load_all(program("helm", *words, *settings)))
-        (shop,) = [each for each in objects if each["metadata"]["name"] == "shop"]
+        (shop,) = [resource for resource in objects if resource["metadata"]["name"] == "shop"]
         (found,) = shop["spec"]["template"]["spec"]["initContainers"]
         rendered: Object = found
         return rendered

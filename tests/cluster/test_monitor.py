@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.timeout(600)]
 STORY = EXAMPLES / "monitor"
 # After this many seconds, a replica whose monitor reports `fail` has left the Service: three readiness probes, one
 # every two seconds, and some time for the control plane.
-LEAVES = 12
+MAX_LEAVE_SECONDS = 12
 
 
 @contextmanager
@@ -103,7 +103,7 @@ def test_shared_outage_takes_no_replica_out_of_service(
         for pod in replicas:
             wait_for_loss(story, pod)
         # If a monitor reported `fail` now, its replica would leave within this time.
-        time.sleep(LEAVES)
+        time.sleep(MAX_LEAVE_SECONDS)
         assert history()[-1] == replicas
         assert all(ready == replicas for ready in history())
     alone = story.pod("monitor")
@@ -129,7 +129,7 @@ def test_restart_during_an_outage(story: Namespace, replicas: set[str]) -> None:
         )
         until(lambda: story.restarts()[f"{pod}/monitor"] == 1, story.problems)
         until(lambda: history()[-1] == replicas, story.problems)
-        time.sleep(LEAVES)
+        time.sleep(MAX_LEAVE_SECONDS)
         assert history()[-1] == replicas
         assert all(ready >= replicas - {pod} for ready in history())
     assert "down: cache: " in log(story, pod)

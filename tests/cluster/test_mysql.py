@@ -81,8 +81,8 @@ def test_app_needs_its_gate(namespace: Namespace) -> None:
     This proves that the gate prevents these restarts in the other tests.
     """
     objects = namespace.rendered(STORY)
-    (secret,) = [each for each in objects if each["kind"] == "Secret"]
-    (shop,) = [each for each in objects if each["metadata"]["name"] == "shop"]
+    (secret,) = [resource for resource in objects if resource["kind"] == "Secret"]
+    (shop,) = [resource for resource in objects if resource["metadata"]["name"] == "shop"]
     del shop["spec"]["template"]["spec"]["initContainers"]
     namespace.apply(secret, shop)
     until(lambda: sum(namespace.restarts().values()) > 0, namespace.problems)

@@ -20,7 +20,7 @@ pytestmark = [pytest.mark.timeout(600), pytest.mark.usefixtures("services")]
 STORY = EXAMPLES / "mysql"
 ORDERS = 10
 # Ten copies of the example start at once. This takes a long time on a machine with two cores.
-PATIENCE = 300
+TIMEOUT_SECONDS = 300
 
 
 @contextmanager
@@ -33,9 +33,9 @@ def order(cluster: Cluster, seed: int) -> Iterator[tuple[Namespace, list[Object]
     namespace.create()
     try:
         objects = namespace.rendered(STORY)
-        for each in objects:
-            if each["kind"] == "StatefulSet":
-                each["spec"]["replicas"] = 2
+        for resource in objects:
+            if resource["kind"] == "StatefulSet":
+                resource["spec"]["replicas"] = 2
         random.Random(seed).shuffle(objects)
         yield namespace, objects
     finally:
@@ -46,14 +46,14 @@ def wait_and_count_restarts(namespace: Namespace) -> dict[str, int]:
     """Wait until everything is ready, and return the number of restarts of each container."""
     # `rollout status` uses a watch. Ten polling loops would take CPU time from the pods.
     for workload in ("statefulset/mysql", "deployment/shop", "deployment/orders"):
-        namespace.kubectl("rollout", "status", workload, f"--timeout={PATIENCE}s")
+        namespace.kubectl("rollout", "status", workload, f"--timeout={TIMEOUT_SECONDS}s")
     assert namespace.unready() == []
     found = {}
     for pod in namespace.pods():
         status = pod["status"]
-        for each in (*status.get("initContainerStatuses", ()), *status["containerStatuses"]):
+        for container in (*status.get("initContainerStatuses", ()), *status["containerStatuses"]):
             name = pod["metadata"]["labels"].get("apps.kubernetes.io/pod-index", "")
-            found[f"{pod['metadata']['labels']['app']}{name}/{each['name']}"] = each["restartCount"]
+            found[f"{pod['metadata']['labels']['app']}{name}/{container['name']}"] = container["restartCount"]
     return found
 
 
@@ -72,8 +72,8 @@ def test_random_orders(cluster: Cluster) -> None:
 
     def apply_in_order(seed: int) -> dict[str, int]:
         with order(cluster, seed) as (namespace, objects):
-            for each in objects:
-                namespace.apply(each)
+            for resource in objects:
+                namespace.apply(resource)
             return wait_and_count_restarts(namespace)
 
     with ThreadPoolExecutor(ORDERS) as pool:
@@ -85,7 +85,7 @@ def test_random_orders(cluster: Cluster) -> None:
 def test_apps_long_before_their_database(cluster: Cluster) -> None:
     """If you apply the apps first, they wait without restarts until you apply the other objects."""
     with order(cluster, 0) as (namespace, objects):
-        apps = [each for each in objects if each["kind"] == "Deployment"]
+        apps = [resource for resource in objects if resource["kind"] == "Deployment"]
         namespace.apply(*apps)
         log = ("logs", "--selector=app=shop", "--container=precheck")
         until(
@@ -94,5 +94,5 @@ def test_apps_long_before_their_database(cluster: Cluster) -> None:
         )
         # The gate of `orders` has not even started, because its pod mounts a Secret that does not exist.
         assert {pod["status"]["phase"] for pod in namespace.pods()} == {"Pending"}
-        namespace.apply(*(each for each in objects if each not in apps))
+        namespace.apply(*(resource for resource in objects if resource not in apps))
         assert wait_and_count_restarts(namespace) == NO_RESTARTS

@@ -69,7 +69,7 @@ def traces(marks: set[str]) -> list[str]:
         with contextlib.suppress(OSError):
             command = (process / "cmdline").read_bytes().decode(errors="replace")
             found.append(" ".join([command.replace("\0", " "), *namespaces(process)]))
-    return [each for each in found if any(mark in each for mark in marks)]
+    return [trace for trace in found if any(mark in trace for mark in marks)]
 
 
 def namespaces(process: Path) -> list[str]:
@@ -90,8 +90,8 @@ def test_nothing_is_left_behind(
     state = Path(subprocess.check_output(where, cwd=checkout, text=True).strip())
     assert state != STATE
     before = machine()
-    one = "tests/cluster/test_basics.py"
-    words = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", one]
+    test_file = "tests/cluster/test_basics.py"
+    words = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", test_file]
     with subprocess.Popen(
         words, cwd=checkout, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
     ) as tests:

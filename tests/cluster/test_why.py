@@ -29,7 +29,7 @@ from tools.cluster import BIN, STATE, kubeconfig
 pytestmark = [pytest.mark.timeout(600)]
 
 # Even on a busy machine, all stacks show their problems within this many seconds.
-PATIENCE = 400
+TIMEOUT_SECONDS = 400
 SWAPS = {
     "busybox:1.37": IMAGES["busybox"],
     "registry.example/service-precheck:0.1.0": IMAGES["service-precheck"],
@@ -93,9 +93,9 @@ class Running:
         manifests = (self.stack.folder / "manifests.yaml").read_text()
         for written, instead in {**SWAPS, "elsewhere": self.elsewhere}.items():
             manifests = manifests.replace(written, instead)
-        objects = [one for one in yaml.safe_load_all(manifests) if one]
-        for one in objects:
-            one["metadata"].setdefault("namespace", self.namespace.name)
+        objects = [resource for resource in yaml.safe_load_all(manifests) if resource]
+        for resource in objects:
+            resource["metadata"].setdefault("namespace", self.namespace.name)
         return [
             {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": self.namespace.name}},
             *objects,
@@ -133,7 +133,7 @@ class Running:
                 kubectl("get", ",".join((*KINDS, "events", "ingresses")), "-n", name, "-o=json")
             )["items"]
         now = round(time.time())
-        for pod in (one for one in objects if one["kind"] == "Pod"):
+        for pod in (resource for resource in objects if resource["kind"] == "Pod"):
             where, name = pod["metadata"]["namespace"], pod["metadata"]["name"]
             for status in (
                 *pod["status"].get("initContainerStatuses", ()),
@@ -157,11 +157,11 @@ class Running:
                     ]
                     logs[f"{where}/{name}/{status['name']}{option}"] = kubectl(*words, check=False)
         objects = [
-            one
-            for one in objects
-            if one["kind"] != "Event"
-            or one["involvedObject"]["kind"] != "Pod"
-            or one["type"] == "Warning"
+            resource
+            for resource in objects
+            if resource["kind"] != "Event"
+            or resource["involvedObject"]["kind"] != "Pod"
+            or resource["type"] == "Warning"
         ]
         text = Snapshot(now, objects, logs).lines()
         # The address of this machine's DNS server does not belong in the project.
@@ -182,30 +182,30 @@ def stacks(cluster: Cluster, viewer: User) -> Iterator[dict[str, Running]]:
     """Start all stacks, and ask about each until the answer is right. The keys are the stacks' numbers."""
     # The stack that takes longest comes first.
     slowest_first = sorted(IN_CLUSTER, key=lambda stack: -int(stack.line("after")))
-    every = [Running(one, Namespace(cluster, f"why-{str(one)[:2]}")) for one in slowest_first]
+    every = [Running(stack, Namespace(cluster, f"why-{str(stack)[:2]}")) for stack in slowest_first]
     back_off = every[0]
     back_off.is_held = True
     try:
-        for one in every:
-            objects = {"apiVersion": "v1", "kind": "List", "items": one.objects()}
+        for trial in every:
+            objects = {"apiVersion": "v1", "kind": "List", "items": trial.objects()}
             cluster.kubectl("apply", "-f", "-", stdin=json.dumps(objects))
-            one.due = time.monotonic() + int(one.stack.line("after"))
-        back_off.due, end = 0, time.monotonic() + PATIENCE
-        while (left := [one for one in every if one.problems]) and time.monotonic() < end:
+            trial.due = time.monotonic() + int(trial.stack.line("after"))
+        back_off.due, end = 0, time.monotonic() + TIMEOUT_SECONDS
+        while (left := [trial for trial in every if trial.problems]) and time.monotonic() < end:
             if back_off.is_held:
                 back_off.release()
-            one = min(left, key=lambda one: float("inf") if one.is_held else one.due)
-            if one.is_held or one.due > time.monotonic():
+            trial = min(left, key=lambda trial: float("inf") if trial.is_held else trial.due)
+            if trial.is_held or trial.due > time.monotonic():
                 time.sleep(1)
                 continue
-            one.ask(viewer)
+            trial.ask(viewer)
             # The back-off lasts only for a while, so it keeps its place at the front.
-            one.due = 0 if one is back_off and one.asked < 5 else time.monotonic() + 5
-            if not one.problems and os.environ.get("PRECHECK_SNAPSHOTS") == "write":
-                (one.stack.folder / "snapshot.jsonl").write_text(one.snapshot())
-        yield {str(one.stack)[:2]: one for one in every}
+            trial.due = 0 if trial is back_off and trial.asked < 5 else time.monotonic() + 5
+            if not trial.problems and os.environ.get("PRECHECK_SNAPSHOTS") == "write":
+                (trial.stack.folder / "snapshot.jsonl").write_text(trial.snapshot())
+        yield {str(trial.stack)[:2]: trial for trial in every}
     finally:
-        names = [name for one in every for name in (one.namespace.name, one.elsewhere)]
+        names = [name for trial in every for name in (trial.namespace.name, trial.elsewhere)]
         cluster.kubectl(
             "delete", "namespace", *names, "--ignore-not-found", "--timeout=120s", check=False
         )

@@ -84,7 +84,7 @@ def test_logs_are_documented(story: Namespace) -> None:
 def test_pods_that_wait_for_their_own_names(namespace: Namespace) -> None:
     """Without `publishNotReadyAddresses`, a server never starts if its gate waits for the server's own
     name."""
-    objects = [each for each in namespace.rendered(STORY) if each["kind"] != "Deployment"]
+    objects = [resource for resource in namespace.rendered(STORY) if resource["kind"] != "Deployment"]
     (headless,) = [e for e in objects if e["metadata"]["name"] == "zookeeper-headless"]
     headless["spec"]["publishNotReadyAddresses"] = False
     namespace.apply(*objects)
@@ -107,13 +107,13 @@ def test_pods_that_wait_for_their_own_names(namespace: Namespace) -> None:
 
 def test_server_needs_its_own_name(namespace: Namespace) -> None:
     """Without a gate, ZooKeeper exits with status 14 if its own name does not resolve yet."""
-    objects = [each for each in namespace.rendered(STORY) if each["kind"] != "Deployment"]
-    for each in objects:
-        if each["kind"] == "Service":
-            each["spec"]["publishNotReadyAddresses"] = False
-        if each["kind"] == "StatefulSet":
-            each["spec"]["replicas"] = 1
-            del each["spec"]["template"]["spec"]["initContainers"]
+    objects = [resource for resource in namespace.rendered(STORY) if resource["kind"] != "Deployment"]
+    for resource in objects:
+        if resource["kind"] == "Service":
+            resource["spec"]["publishNotReadyAddresses"] = False
+        if resource["kind"] == "StatefulSet":
+            resource["spec"]["replicas"] = 1
+            del resource["spec"]["template"]["spec"]["initContainers"]
     namespace.apply(*objects)
     until(lambda: sum(namespace.restarts().values()) > 0, namespace.problems)
     ends: set[int] = set()
@@ -135,8 +135,8 @@ def unready_addresses(namespace: Namespace) -> list[str]:
     slices = namespace.get("endpointslices", "-l=kubernetes.io/service-name=zookeeper-headless")
     return [
         endpoint["addresses"][0]
-        for each in slices["items"]
-        for endpoint in each["endpoints"] or ()
+        for endpoint_slice in slices["items"]
+        for endpoint in endpoint_slice["endpoints"] or ()
         if not endpoint["conditions"]["ready"]
     ]
 

@@ -123,7 +123,7 @@ def test_every_file_comes_from_a_listed_package(image: Image, dist: Path) -> Non
         elif entry.name.endswith("/copyright"):
             assert entry.name.split("/")[-2] in packages
         else:
-            sums = {hashlib.sha256(each).hexdigest() for each in packaged[without_usr(entry.name)]}
+            sums = {hashlib.sha256(copy).hexdigest() for copy in packaged[without_usr(entry.name)]}
             assert hashlib.sha256(data).hexdigest() in sums, entry.name
 
 

@@ -27,7 +27,7 @@ ROOT = Path(__file__).resolve().parents[2]
 # must not be longer than 107 characters.
 STATE = cache() / f"cluster-{hashlib.sha256(str(ROOT).encode()).hexdigest()[:8]}"
 # A file with one line: `ready SECONDS` or `failed REASON`.
-STATUS = STATE / "told"
+STATUS = STATE / "status"
 # A file with a number that no other cluster on this machine has.
 NUMBER = STATE / "number"
 BIN = cache() / "bin"

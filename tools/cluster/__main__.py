@@ -176,9 +176,9 @@ def down() -> int:
 def sweep() -> None:
     """Remove the control groups and files that this checkout's cluster left when it ended."""
     groups = (
-        [each / control_group() for each in CONTROL_GROUPS.iterdir()] if NUMBER.exists() else []
+        [hierarchy / control_group() for hierarchy in CONTROL_GROUPS.iterdir()] if NUMBER.exists() else []
     )
-    for folder in (each for group in groups for each, _, _ in os.walk(group, topdown=False)):
+    for folder in (folder for group in groups for folder, _, _ in os.walk(group, topdown=False)):
         for _ in range(50):
             try:
                 os.rmdir(folder)

@@ -78,7 +78,7 @@ def image() -> Path:
 
 def _base() -> Path:
     """Return the image with Debian's packages. If it is missing, build it."""
-    made = _path("airflow-base", PACKAGES, COMMANDS, images.SUITE, images.LEFT_OUT)
+    made = _path("airflow-base", PACKAGES, COMMANDS, images.SUITE, images.EXCLUDED_PATHS)
     if not made.exists():
         print("building the base of Airflow's image (once, takes two minutes)", flush=True)
         images.write(made, "airflow-base:1", images.bootstrap(PACKAGES, COMMANDS), ["/bin/sh"])

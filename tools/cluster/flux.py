@@ -52,7 +52,7 @@ class Flux:
         for kind in FLUX_KINDS:
             self._kubectl("apply", "--server-side", "--filename", str(kind))
         # `kubectl wait` fails at once if a new definition has no conditions yet.
-        targets = (f"kube://crd/{one.stem}#kubeconfig={kubeconfig('admin')}" for one in FLUX_KINDS)
+        targets = (f"kube://crd/{kind.stem}#kubeconfig={kubeconfig('admin')}" for kind in FLUX_KINDS)
         gate = (str(Path(sys.executable).with_name("service-precheck")), "--timeout=60s")
         subprocess.run([*self._inside, *gate, *targets], check=True)
         self._folder = tempfile.TemporaryDirectory(prefix="flux-")
@@ -79,8 +79,8 @@ class Flux:
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()
-        for each in FLUX_KINDS:
-            self._kubectl("delete", "crd", each.stem, "--wait=false", "--ignore-not-found")
+        for flux_kind in FLUX_KINDS:
+            self._kubectl("delete", "crd", flux_kind.stem, "--wait=false", "--ignore-not-found")
         self._folder.cleanup()
 
     @property

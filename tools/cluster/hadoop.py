@@ -46,7 +46,7 @@ PAGES = ("hdfs", "datanode", "journal")
 def archive() -> Path:
     """Return the path of the image's archive. Its name contains a hash of everything that goes into the
     image."""
-    jars = [each for each in maven.JARS if each[0] == "hadoop"]
+    jars = [jar for jar in maven.JARS if jar[0] == "hadoop"]
     made_of = repr((jars, services.archive().name, HDFS, USERS, PAGES))
     return images.FOLDER / f"hadoop-{hashlib.sha256(made_of.encode()).hexdigest()[:16]}.tar"
 

@@ -30,8 +30,8 @@ BUSYBOX = Path("/bin/busybox")
 PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
 SUITE = "bookworm"
 # No program reads these files.
-LEFT_OUT = ("/usr/share/doc/*", "/usr/share/locale/*")
-WEEK = 7 * 24 * 3600
+EXCLUDED_PATHS = ("/usr/share/doc/*", "/usr/share/locale/*")
+MAX_UNUSED_SECONDS = 7 * 24 * 3600
 
 
 def load(node: Node) -> None:
@@ -122,8 +122,8 @@ def bootstrap(packages: Sequence[str], commands: Sequence[str] = ()) -> bytes:
                 # A local mirror may be out of date. Without this option, apt would refuse its expired package
                 # list.
                 '--aptopt=Acquire::Check-Valid-Until "false"',
-                *(f"--dpkgopt=path-exclude={pattern}" for pattern in LEFT_OUT),
-                *(f'--customize-hook=chroot "$1" sh -c {shlex.quote(each)}' for each in commands),
+                *(f"--dpkgopt=path-exclude={pattern}" for pattern in EXCLUDED_PATHS),
+                *(f'--customize-hook=chroot "$1" sh -c {shlex.quote(command)}' for command in commands),
                 *(SUITE, str(root), str(apt.sources_file())),
             ],
             stdin=subprocess.DEVNULL,
@@ -153,7 +153,7 @@ def write(
             "architecture": "amd64",
             "os": "linux",
             "config": {"Entrypoint": list(command), "Env": [f"PATH={search}"]},
-            "rootfs": {"type": "layers", "diff_ids": [*(each for each, _ in below), digest(layer)]},
+            "rootfs": {"type": "layers", "diff_ids": [*(diff_id for diff_id, _ in below), digest(layer)]},
         }
     ).encode()
     kinds = "application/vnd.oci.image"
@@ -163,8 +163,8 @@ def write(
             "mediaType": f"{kinds}.manifest.v1+json",
             "config": descriptor(f"{kinds}.config.v1+json", config),
             "layers": [
-                descriptor(f"{kinds}.layer.v1.tar+gzip", each)
-                for each in (*(each for _, each in below), packed)
+                descriptor(f"{kinds}.layer.v1.tar+gzip", blob)
+                for blob in (*(blob for _, blob in below), packed)
             ],
         }
     ).encode()
@@ -178,7 +178,7 @@ def write(
             ("index.json", index),
             *(
                 (f"blobs/sha256/{digest(x)[7:]}", x)
-                for x in (config, *(each for _, each in below), packed, manifest)
+                for x in (config, *(blob for _, blob in below), packed, manifest)
             ),
         ):
             entry = tarfile.TarInfo(path)
@@ -194,7 +194,7 @@ def finish(part: Path, made: Path) -> None:
     """
     part.rename(made)
     for other in FOLDER.glob("*.tar"):
-        if other.stat().st_mtime < time.time() - WEEK:
+        if other.stat().st_mtime < time.time() - MAX_UNUSED_SECONDS:
             other.unlink(missing_ok=True)
 
 

@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 # Seconds that each step of the start may take.
-PATIENCE = 120.0
+TIMEOUT_SECONDS = 120.0
 # Container runtimes always write to these folders, and no option changes that.
 FOLDERS = ("/var/lib/cni", "/var/lib/kubelet", "/var/log/containers", "/var/log/pods")
 # The kubelet sets these parameters of the whole machine, unless they already have these values.
@@ -106,12 +106,12 @@ def report(word: str, text: str) -> None:
 
 def until(condition: Callable[[], bool], daemons: Daemons) -> None:
     """Wait for a condition. Raise Failed if a program ends, or if this takes too long."""
-    end = time.monotonic() + PATIENCE
+    end = time.monotonic() + TIMEOUT_SECONDS
     while not condition():
         if name := daemons.ended():
             raise Failed(f"{name} ended; see the logs in {STATE}/logs")
         if time.monotonic() > end:
-            raise Failed(f"the cluster is not ready after {PATIENCE:.0f} s; see {STATE}/logs")
+            raise Failed(f"the cluster is not ready after {TIMEOUT_SECONDS:.0f} s; see {STATE}/logs")
         time.sleep(0.05)
 
 
@@ -166,21 +166,21 @@ def connect_nodes() -> int:
             raise Failed("cannot create a network namespace for the second node")
         time.sleep(0.01)
     other = ["nsenter", f"--net=/proc/{holder.pid}/ns/net"]
-    one, two = NODES
+    first_node, second_node = NODES
     run("ip", "link", "set", "lo", "up")
     run("ip", "link", "add", "nodes", "type", "bridge")
-    run("ip", "address", "add", f"{ADDRESSES[one]}/24", "dev", "nodes")
+    run("ip", "address", "add", f"{ADDRESSES[first_node]}/24", "dev", "nodes")
     run("ip", "link", "set", "nodes", "up")
     run("ip", "link", "add", "cable", "type", "veth", "peer", "eth0", "netns", str(holder.pid))
     run("ip", "link", "set", "cable", "master", "nodes", "up")
     run(*other, "ip", "link", "set", "lo", "up")
-    run(*other, "ip", "address", "add", f"{ADDRESSES[two]}/24", "dev", "eth0")
+    run(*other, "ip", "address", "add", f"{ADDRESSES[second_node]}/24", "dev", "eth0")
     run(*other, "ip", "link", "set", "eth0", "up")
     # Programs use the default route to find their own address.
     run("ip", "route", "add", "default", "via", "10.77.0.254")
     run(*other, "ip", "route", "add", "default", "via", "10.77.0.254")
-    run("ip", "route", "add", PODS[two], "via", ADDRESSES[two])
-    run(*other, "ip", "route", "add", PODS[one], "via", ADDRESSES[one])
+    run("ip", "route", "add", PODS[second_node], "via", ADDRESSES[two])
+    run(*other, "ip", "route", "add", PODS[first_node], "via", ADDRESSES[first_node])
     for inside in ([], other):
         run(*inside, "sysctl", "-qw", "net.ipv4.ip_forward=1")
     return holder.pid

@@ -10,7 +10,7 @@ import hashlib
 from pathlib import Path
 
 from tools.cluster import images
-from tools.cluster.images import LEFT_OUT, SUITE
+from tools.cluster.images import EXCLUDED_PATHS, SUITE
 
 PACKAGES = ("mariadb-server", "zookeeper", "default-jre-headless", "etcd-server", "etcd-client")
 PATH = "/usr/share/zookeeper/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -27,7 +27,7 @@ LOG_TO_STANDARD_ERROR = (
 def archive() -> Path:
     """Return the path of the image's archive. Its name contains a hash of everything that goes into the
     image."""
-    made_of = repr((PACKAGES, SUITE, PATH, LEFT_OUT, NO_DATABASE, LOG_TO_STANDARD_ERROR))
+    made_of = repr((PACKAGES, SUITE, PATH, EXCLUDED_PATHS, NO_DATABASE, LOG_TO_STANDARD_ERROR))
     return images.FOLDER / f"services-{hashlib.sha256(made_of.encode()).hexdigest()[:16]}.tar"
 
 

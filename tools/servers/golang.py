@@ -81,8 +81,8 @@ def _kustomize_controller(go: str, work: Path, name: str) -> None:
     source = json.loads(_run(go, work, "mod", "download", "-json", f"{module}@{version}"))["Dir"]
     theirs = json.loads(_run(go, work, "mod", "edit", "-json", str(Path(source, "go.mod"))))
     replaced = [f"replace {module}/api => {module}/api {version}"]
-    for each in theirs["Replace"]:
-        old, new = each["Old"], each["New"]
+    for replacement in theirs["Replace"]:
+        old, new = replacement["Old"], replacement["New"]
         if not new["Path"].startswith("."):
             given = f"{old['Path']} {old.get('Version', '')}".strip()
             replaced.append(f"replace {given} => {new['Path']} {new['Version']}")
