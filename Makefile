@@ -203,7 +203,7 @@ python:
 
 .venv/newest/bin/python: | .venv/dev.stamp
 	@$(BIN)/python -m tools.servers python
-	"$$($(BIN)/python -c 'from tools.servers import cache; print(cache())')/bin/python3.15" -m venv .venv/newest
+	"$$($(BIN)/python -c 'from tools.servers.paths import cache; print(cache())')/bin/python3.15" -m venv .venv/newest
 
 .venv/%/stamp: requirements/%.txt pyproject.toml | .venv/%/bin/python
 	$(@D)/bin/python -m pip install --quiet --no-deps --require-hashes -r $<

@@ -20,11 +20,11 @@ from pathlib import Path
 
 import pytest
 
-from bench import cost, lateness, many, monitor, pages, services, signals
-from bench.launch import Failed
-from bench.pages import OUTPUT, Pages, Section
-from bench.results import Row
-from bench.rivals import ALL, Field, checkers
+from . import cost, lateness, many, monitor, pages, services, signals
+from .launch import Failed
+from .pages import OUTPUT, Pages, Section
+from .results import Row
+from .rivals import ALL, Field, checkers
 
 Measure = Callable[..., Iterator[Row]]
 

@@ -8,9 +8,13 @@ import tempfile
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
-from bench.launch import FLOOR, Launcher
-from bench.results import MEBI, MILLI, Goal, Row
-from bench.rivals import (
+from tests.bed.limits import Cgroup
+from tests.bed.tls import Authority
+from tests.bed.webservers import Nginx
+
+from .launch import FLOOR, Launcher
+from .results import MEBI, MILLI, Goal, Row
+from .rivals import (
     BARE,
     DEBIAN,
     GATE,
@@ -24,10 +28,7 @@ from bench.rivals import (
     WAIT_FOR_IT,
     Field,
 )
-from bench.scene import HOST, Pod, Ports, pod
-from tests.bed.limits import Cgroup
-from tests.bed.tls import Authority
-from tests.bed.webservers import Nginx
+from .scene import HOST, Pod, Ports, pod
 
 SYSTEM_ROOTS = Path("/etc/ssl/certs")
 BUNDLE = "ca-certificates.crt"

@@ -20,12 +20,13 @@ from typing import TYPE_CHECKING
 
 import yaml
 
-from bench.__main__ import PAGES as RESULTS
 from bench.cluster import PAGES, outcome, stories, ways
-from bench.results import Row, number
-from bench.rivals import GATE, WAIT4X
 from tools import docs_tables
 from tools.docs_tables import DOCS, code, table
+
+from .__main__ import PAGES as RESULTS
+from .results import Row, number
+from .rivals import GATE, WAIT4X
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from html import escape
 from math import ceil, floor, log10
 
-from bench.results import Row, number
+from .results import Row, number
 
 WIDTH, LEFT, RIGHT, LINE, HEAD = 860, 200, 70, 18, 26
 STYLE = """

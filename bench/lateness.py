@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import functools
 import heapq
 import random
@@ -10,9 +11,11 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 
-from bench.launch import Failed, Launcher, Run
-from bench.results import MILLI, Goal, Row
-from bench.rivals import (
+from tests.bed.nameservers import Unbound
+
+from .launch import Failed, Launcher, Run
+from .results import MILLI, Goal, Row
+from .rivals import (
     DEBIAN,
     GATE,
     GETADDRINFO,
@@ -23,8 +26,7 @@ from bench.rivals import (
     WAIT_FOR_IT,
     Field,
 )
-from bench.scene import DEAD, RESOLVER, SEARCH, UPSTREAM, ZONE, Pod, Ports, pod
-from tests.bed.nameservers import Unbound
+from .scene import DEAD, RESOLVER, SEARCH, UPSTREAM, ZONE, Pod, Ports, pod
 
 NAMED = (GATE, WAIT4X, DEBIAN, NSLOOKUP, GETADDRINFO)
 PORTED = (GATE, WAIT4X, DEBIAN, WAIT_FOR_IT)
@@ -46,15 +48,13 @@ def play(steps: Steps) -> None:
         step()
 
 
+@dataclasses.dataclass(eq=False)
 class Moment:
     """A target that becomes ready after `after` seconds, and the runs of the programs that wait for it."""
 
-    __slots__ = ("after", "at", "runs")
-
-    def __init__(self, after: float) -> None:
-        self.after = after
-        self.at = 0.0
-        self.runs: dict[str, Run] = {}
+    after: float
+    at: float = 0.0
+    runs: dict[str, Run] = dataclasses.field(default_factory=dict)
 
     def was_waited_for(self) -> bool:
         """Return whether all programs started roughly on time, and before the target was ready."""

@@ -21,6 +21,7 @@ import tempfile
 import threading
 import time
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
@@ -118,19 +119,17 @@ class Failed(Exception):
     """Raised if a measurement fails. The message says why."""
 
 
+@dataclass(eq=False)
 class Run:
     """A started program: `cpu` in seconds, `peak` in bytes, `began` and `ended` by the monotonic clock."""
 
-    __slots__ = ("argv", "began", "cpu", "ended", "peak", "pid", "status")
-
-    def __init__(self, argv: Sequence[str]) -> None:
-        self.argv = argv
-        self.pid = 0
-        self.began = 0.0
-        self.status: int | None = None
-        self.cpu = 0.0
-        self.peak = 0
-        self.ended = 0.0
+    argv: Sequence[str]
+    pid: int = 0
+    began: float = 0.0
+    status: int | None = None
+    cpu: float = 0.0
+    peak: int = 0
+    ended: float = 0.0
 
 
 class Launcher:

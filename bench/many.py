@@ -7,11 +7,11 @@ import random
 import time
 from collections.abc import Iterator
 
-from bench.lateness import Steps, play
-from bench.launch import Run
-from bench.results import MEBI, MILLI, Goal, Row
-from bench.rivals import DEBIAN, GATE, PORT, WAIT4X, Field
-from bench.scene import SILENT, Pod, Ports, pod
+from .lateness import Steps, play
+from .launch import Run
+from .results import MEBI, MILLI, Goal, Row
+from .rivals import DEBIAN, GATE, PORT, WAIT4X, Field
+from .scene import SILENT, Pod, Ports, pod
 
 FIRST_OPENING_SECONDS, LAST_OPENING_SECONDS = 1.0, 4.0
 

@@ -13,8 +13,8 @@ import platform
 import subprocess
 from pathlib import Path
 
-from bench import draw
-from bench.results import Row, as_json, from_json, table
+from . import draw
+from .results import Row, as_json, from_json, table
 
 ROOT = Path(__file__).resolve().parents[1]
 OUTPUT = ROOT / "docs" / "benchmarks"

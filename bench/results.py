@@ -6,23 +6,20 @@ minute, it slows down both sides of a pair, so the ratio stays the same.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from statistics import median
 
 MILLI, MEBI = 1000.0, 1.0 / (1 << 20)
 
 
+@dataclass(frozen=True)
 class Goal:
     """An upper limit for the subject's figure, or for its ratio to the figure of `against`."""
 
-    __slots__ = ("against", "figure", "limit", "subject")
-
-    def __init__(
-        self, limit: float, against: str = "", *, subject: str = "", figure: str = "median"
-    ) -> None:
-        self.limit = limit
-        self.against = against
-        self.subject = subject
-        self.figure = figure
+    limit: float
+    against: str = ""
+    subject: str = ""
+    figure: str = "median"
 
 
 class Row:
@@ -30,8 +27,6 @@ class Row:
 
     The samples are in the unit shown.
     """
-
-    __slots__ = ("goals", "key", "note", "paired", "samples", "title", "unit")
 
     def __init__(
         self,

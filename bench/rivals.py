@@ -14,12 +14,14 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 from typing import Self
 
-from bench.launch import PYTHON, Failed
-from tools.servers import cache
+from tools.servers.paths import cache
+
+from .launch import PYTHON, Failed
 
 ROOT = Path(__file__).resolve().parents[1]
 
@@ -51,6 +53,7 @@ while True:
 """
 
 
+@dataclass(frozen=True)
 class Rival:
     """A program that waits for a target.
 
@@ -58,12 +61,9 @@ class Rival:
     gate and wait4x accept more targets after the first.
     """
 
-    __slots__ = ("command", "name", "version")
-
-    def __init__(self, name: str, version: str, command: Callable[..., list[str] | None]) -> None:
-        self.name = name
-        self.version = version
-        self.command = command
+    name: str
+    version: str
+    command: Callable[..., list[str] | None]
 
 
 class Field:

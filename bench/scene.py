@@ -9,9 +9,10 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import Self
 
-from bench.launch import Failed, Launcher
 from tests.bed.names import ScriptedDNS
 from tests.bed.world import Etc, World, resolv_conf
+
+from .launch import Failed, Launcher
 
 RESOLVER, DEAD, UPSTREAM = "10.53.0.2", "10.53.0.9", "10.53.0.3"
 HOST, SILENT = "10.9.0.1", "10.9.0.2"

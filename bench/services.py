@@ -17,10 +17,6 @@ from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Any
 
-from bench.cost import measured
-from bench.launch import FLOOR, Failed, Launcher
-from bench.results import MEBI, MILLI, Goal, Row
-from bench.rivals import DEBIAN, GATE, WAIT4X, Field
 from tests.bed.tls import Authority
 from tests.protocols.amqp.server import RabbitMQ
 from tests.protocols.kafka.server import Kafka
@@ -30,6 +26,11 @@ from tests.protocols.mysql.mysql import MySQL
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
 from tests.protocols.stack import Stack
+
+from .cost import measured
+from .launch import FLOOR, Failed, Launcher
+from .results import MEBI, MILLI, Goal, Row
+from .rivals import DEBIAN, GATE, WAIT4X, Field
 
 DRIVER = "Python driver"
 PASSWORD = "bench-pass-word"
@@ -341,7 +342,9 @@ def stack(field: Field, *, quick: bool) -> Iterator[Row]:
             for name, attempts in seen.items():
                 if attempts.failed > run.ended:
                     raise Failed(f"the gate opened before {name} was ready for its driver")
-            late.append(max(0.0, run.ended - max(attempts.begun for attempts in seen.values())) * MILLI)
+            late.append(
+                max(0.0, run.ended - max(attempts.begun for attempts in seen.values())) * MILLI
+            )
             peaks.append(run.peak * MEBI)
     note = "The time starts when a Python driver can use the last server for the first time."
     goal = Goal(500, figure="max")

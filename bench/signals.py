@@ -11,13 +11,14 @@ import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from bench.launch import ENTER, PYTHON, Failed
-from bench.results import MILLI, Goal, Row
-from bench.rivals import DEBIAN, GATE, NAME, PAGE, PORT, WAIT4X, Field
-from bench.scene import HOST, RESOLVER, SILENT, Pod, Ports, pod
 from tests.bed.recording import Recording, all_recordings, at, replay, shown
 from tests.bed.sockets import Behaviour, Connection, Server, hang
 from tests.bed.tls import TLS, Authority
+
+from .launch import ENTER, PYTHON, Failed
+from .results import MILLI, Goal, Row
+from .rivals import DEBIAN, GATE, NAME, PAGE, PORT, WAIT4X, Field
+from .scene import HOST, RESOLVER, SILENT, Pod, Ports, pod
 
 RIVALS = (GATE, WAIT4X, DEBIAN)
 MAX_EXIT_MS = 200.0

@@ -12,7 +12,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-from tools.servers import apt, cache
+from tools.servers import apt
+from tools.servers.paths import cache
 
 
 def fetch(folder: Path) -> Path:

@@ -18,13 +18,14 @@ from pathlib import Path
 import pytest
 
 from bench import docs_tables, pages
-from bench.cluster import PAGES, TITLES, airflow, fleet, stories, why
 from bench.launch import Failed
 from bench.pages import OUTPUT, Section
 from bench.results import Row
 from bench.rivals import DEBIAN, GATE, GETADDRINFO, NSLOOKUP, Field
-from tools.cluster import BIN
 from tools.cluster import __main__ as run
+from tools.cluster.settings import BIN
+
+from . import PAGES, TITLES, airflow, fleet, stories, why
 
 Measure = Callable[..., Iterator[Row]]
 

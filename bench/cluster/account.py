@@ -16,7 +16,7 @@ from typing import NamedTuple, TypeVar
 
 from bench import pages
 from tests.cluster.bed import Cluster
-from tools.cluster import CONTROL_GROUPS, control_group
+from tools.cluster.settings import CONTROL_GROUPS, control_group
 
 CPU = CONTROL_GROUPS / "cpuacct"
 # The machine is quiet if other programs use at most MAX_BUSY_PERCENT percent of its CPU time during QUIET_SECONDS seconds. We

@@ -21,18 +21,19 @@ from datetime import datetime
 from typing import NamedTuple
 
 import tools.cluster.airflow
-from bench.cluster import why
-from bench.cluster.account import account, quiet
-from bench.cluster.gates import Sampler
-from bench.cluster.place import running_cluster
-from bench.cluster.stories import new_namespace, wanted
-from bench.cluster.watch import Watch
-from bench.cluster.ways import Object, is_gate, pod_spec
 from bench.launch import Failed
 from bench.results import MEBI, Goal, Row
 from bench.rivals import GATE, Field
 from tests.cluster.bed import EXAMPLES, Cluster, Namespace
-from tools.cluster import STATE
+from tools.cluster.settings import STATE
+
+from . import why
+from .account import account, quiet
+from .gates import Sampler
+from .place import running_cluster
+from .stories import new_namespace, wanted
+from .watch import Watch
+from .ways import Object, is_gate, pod_spec
 
 STORY = EXAMPLES / "airflow"
 CHART = "Airflow's chart"
@@ -122,7 +123,11 @@ def prepared(cluster: Cluster, way: str) -> Iterator[tuple[Namespace, list[Objec
     with (
         tempfile.TemporaryDirectory(dir=STATE) as folder,
         new_namespace(cluster, "airflow") as namespace,
-        Watch(cluster, namespace.name, lambda container: is_gate(container) or container["name"] == WAITER) as watch,
+        Watch(
+            cluster,
+            namespace.name,
+            lambda container: is_gate(container) or container["name"] == WAITER,
+        ) as watch,
     ):
         os.chown(folder, 999, 999)
         spec = {

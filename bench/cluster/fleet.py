@@ -24,17 +24,18 @@ import dns.query
 import dns.rcode
 
 from bench import pages
-from bench.cluster import meters
-from bench.cluster.account import account, quiet, undisturbed
-from bench.cluster.place import Network, answers, running_cluster
-from bench.cluster.wire import Capture, max_within, route
 from bench.launch import Failed, Launcher, Run
 from bench.results import MEBI, Goal, Row
 from bench.rivals import GATE, GETADDRINFO, NAME, NSLOOKUP, Field
 from tests.bed.world import Etc, inside, resolv_conf
 from tests.cluster.bed import Cluster, Namespace, until
-from tools.cluster import DNS_SERVICE
 from tools.cluster.addons import COREFILE
+from tools.cluster.settings import DNS_SERVICE
+
+from . import meters
+from .account import account, quiet, undisturbed
+from .place import Network, answers, running_cluster
+from .wire import Capture, max_within, route
 
 RIVALS = (GATE, NSLOOKUP, GETADDRINFO)
 ZONE = "svc.cluster.local"
@@ -87,7 +88,10 @@ def measured(measure: str, corefile: str, field: Field, quick: bool) -> Iterator
                 failed.append(f"{text}, {summary}")
             else:
                 found[size] |= some
-                summary = ", ".join(f"{measured['seen']:.0f}" for measured in some.values()) + " queries a gate"
+                summary = (
+                    ", ".join(f"{measured['seen']:.0f}" for measured in some.values())
+                    + " queries a gate"
+                )
                 summary += f", {some[kinds[0]]['others']:.0f}% of the CPU used by other programs"
             print(f"  {measure}, {text}: {summary}", file=sys.stderr, flush=True)
     yield from rows(measure, found, failed, few, many, seconds, goals=not quick)

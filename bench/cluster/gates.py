@@ -16,7 +16,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple, Self
 
-from tools.cluster import CONTROL_GROUPS, NODES, control_group
+from tools.cluster.settings import CONTROL_GROUPS, NODES, control_group
 
 if TYPE_CHECKING:
     from types import TracebackType

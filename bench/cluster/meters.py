@@ -19,11 +19,12 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from bench.cluster.account import CPU, move
 from bench.launch import Failed
 from tests.cluster.bed import Cluster
-from tools.cluster import control_group
 from tools.cluster.daemons import AUDIT, WRITES, nodes
+from tools.cluster.settings import control_group
+
+from .account import CPU, move
 
 Event = dict[str, Any]
 SYSTEM = "kube-system"

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from statistics import median
 
-from bench.cluster.ways import WAYS
 from bench.results import Goal, Row, number
 from bench.rivals import GATE
+
+from .ways import WAYS
 
 PATH = "critical path"
 # The goal: a story takes at most MAX_RATIO times its critical path, plus SPARE_SECONDS seconds.

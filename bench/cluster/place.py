@@ -18,13 +18,14 @@ import dns.exception
 import dns.message
 import dns.query
 
-from bench.cluster import account
 from bench.launch import Failed
 from tests.bed.daemon import Daemon
 from tests.bed.world import inside
 from tests.cluster.bed import ROOT, Cluster
-from tools.cluster import BIN
 from tools.cluster import __main__ as run
+from tools.cluster.settings import BIN
+
+from . import account
 
 # The DNS server in the nodes' resolv.conf.
 RESOLVER = "10.77.0.53"

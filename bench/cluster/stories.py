@@ -23,19 +23,20 @@ from pathlib import Path
 
 import tools.cluster.hadoop
 import tools.cluster.services
-from bench.cluster import images, meters
-from bench.cluster.account import account, quiet, undisturbed
-from bench.cluster.gates import Sampler, folders
-from bench.cluster.meters import Audit, Meters
-from bench.cluster.outcome import PATH, Figures, rows
-from bench.cluster.place import running_cluster
-from bench.cluster.watch import Watch
-from bench.cluster.ways import WAYS, Object, pod_spec, rewritten, ungated
 from bench.launch import Failed
 from bench.results import MEBI, MILLI, Row
 from bench.rivals import DEBIAN, GATE, PORT, Field
 from tests.cluster.bed import EXAMPLES, Cluster, Namespace, until
-from tools.cluster import CONTROL_GROUPS, NODES, control_group
+from tools.cluster.settings import CONTROL_GROUPS, NODES, control_group
+
+from . import images, meters
+from .account import account, quiet, undisturbed
+from .gates import Sampler, folders
+from .meters import Audit, Meters
+from .outcome import PATH, Figures, rows
+from .place import running_cluster
+from .watch import Watch
+from .ways import WAYS, Object, pod_spec, rewritten, ungated
 
 # A story is over when all pods have been Ready for this many seconds.
 SETTLE_SECONDS = 3.0
@@ -174,7 +175,11 @@ def layers(story: Story, objects: list[Object]) -> list[tuple[list[Object], Coun
     made: list[tuple[list[Object], Counter[str]]] = []
     plain = [resource for resource in objects if pod_spec(resource) is None]
     for names, then in story.layers:
-        chosen = [resource for resource in objects if pod_spec(resource) and resource["metadata"]["name"] in names]
+        chosen = [
+            resource
+            for resource in objects
+            if pod_spec(resource) and resource["metadata"]["name"] in names
+        ]
         made.append(([*plain, *chosen], Counter(then)))
         plain = []
     last, _ = made[-1]
@@ -193,7 +198,9 @@ def wanted(objects: list[Object]) -> Counter[str]:
     """Return the number of pods of each `app` in these workloads."""
     return Counter(
         {
-            resource["spec"]["template"]["metadata"]["labels"]["app"]: resource["spec"].get("replicas", 1)
+            resource["spec"]["template"]["metadata"]["labels"]["app"]: resource["spec"].get(
+                "replicas", 1
+            )
             for resource in objects
             if pod_spec(resource) is not None
         }

@@ -9,10 +9,11 @@ import time
 from collections import Counter
 from typing import TYPE_CHECKING, Any, Self
 
-from bench.cluster.ways import is_gate
 from bench.launch import Failed
 from tests.cluster.bed import Cluster
 from tools.cluster.addons import KUBECTL
+
+from .ways import is_gate
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -90,7 +91,9 @@ def _statuses(pod: Object) -> list[Object]:
 
 def _identities(status: Object) -> list[str]:
     ended = status.get("lastState", {}).get("terminated", {}).get("containerID", "")
-    return [container_id.rpartition("/")[2] for container_id in (status.get("containerID", ""), ended)]
+    return [
+        container_id.rpartition("/")[2] for container_id in (status.get("containerID", ""), ended)
+    ]
 
 
 class Watch:

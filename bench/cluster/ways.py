@@ -23,13 +23,14 @@ import copy
 from collections.abc import Iterator
 from typing import Any
 
-from bench.cluster import images
 from bench.launch import Failed
 from bench.rivals import GATE, NSLOOKUP, WAIT4X
 from service_precheck.cli.gate import understand
 from service_precheck.targets.groups import Group, Node, leaves
 from service_precheck.targets.target import Target
 from tools.cluster.images import REGISTRY
+
+from . import images
 
 NOTHING = "no gates"
 WAYS = (GATE, NOTHING, NSLOOKUP, WAIT4X)
@@ -60,7 +61,9 @@ def ungated(objects: list[Object]) -> list[Object]:
     for resource in made:
         spec = pod_spec(resource)
         if spec is not None:
-            kept = [container for container in spec.get("initContainers", ()) if not is_gate(container)]
+            kept = [
+                container for container in spec.get("initContainers", ()) if not is_gate(container)
+            ]
             spec["initContainers"] = kept
     return made
 

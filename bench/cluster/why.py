@@ -13,13 +13,14 @@ import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from bench.cluster.place import running_cluster
 from bench.launch import Failed
 from bench.results import Goal, Row
 from bench.rivals import Field
 from service_precheck.stack.why.requests import KINDS
 from tests.cluster.bed import IMAGES, Namespace, Object, until
-from tools.cluster import BIN, STATE, kubeconfig
+from tools.cluster.settings import BIN, STATE, kubeconfig
+
+from .place import running_cluster
 
 WORKLOADS = 100
 WHY = "precheck why"

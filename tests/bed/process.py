@@ -50,7 +50,8 @@ from typing import IO, TYPE_CHECKING, Protocol, Self
 
 import pytest
 
-from tools.servers import cache, debian
+from tools.servers import debian
+from tools.servers.paths import cache
 
 if TYPE_CHECKING:
     from types import TracebackType

@@ -17,7 +17,7 @@ import pytest
 from tests.bed.daemon import Daemon
 from tests.bed.limits import PID1, Cgroup
 from tests.bed.process import Gate, need, need_cached
-from tools.servers import link
+from tools.servers.paths import link
 
 PYTHON = [sys.executable, "-I", "-S", "-c"]
 WAITER = ["/bin/sh", "-c", 'trap "exit 7" TERM; echo up; while :; do sleep 0.01; done']

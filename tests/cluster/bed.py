@@ -22,10 +22,11 @@ from typing import Any
 
 import yaml
 
-from tools.cluster import BIN, STATE, images
 from tools.cluster import __main__ as run
+from tools.cluster import images
 from tools.cluster.addons import KUBECTL
 from tools.cluster.daemons import AUDIT, nodes
+from tools.cluster.settings import BIN, STATE
 
 ROOT = Path(__file__).parents[2]
 EXAMPLES = ROOT / "examples" / "kubernetes"
@@ -287,7 +288,9 @@ def gate_result(pod: Object) -> Object:
 
 
 def until(
-    condition: Callable[[], bool], description: str | Callable[[], str], timeout: float = TIMEOUT_SECONDS
+    condition: Callable[[], bool],
+    description: str | Callable[[], str],
+    timeout: float = TIMEOUT_SECONDS,
 ) -> None:
     """Wait until the condition is true.
 

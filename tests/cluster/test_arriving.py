@@ -42,8 +42,8 @@ from tests.cluster.test_kube import (
     template,
     workload,
 )
-from tools.cluster import API, BIN, NODES
 from tools.cluster.pki import PKI
+from tools.cluster.settings import API, BIN, NODES
 
 pytestmark = [pytest.mark.timeout(600)]
 
@@ -220,7 +220,9 @@ def test_daemonset(line: Line, sides: Sides) -> None:
     sides.expect(NEITHER, line)
     sides.expect(ONLY_OLD, without_pod)
     agents = namespace.get("pods", "--selector=app=agent")["items"]
-    (near,) = (agent["metadata"]["name"] for agent in agents if agent["spec"]["nodeName"] == NODES[0])
+    (near,) = (
+        agent["metadata"]["name"] for agent in agents if agent["spec"]["nodeName"] == NODES[0]
+    )
     become_ready(namespace, near)
     sides.expect(BOTH, line)
 

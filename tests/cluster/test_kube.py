@@ -28,9 +28,9 @@ from tests.cluster.bed import Cluster, Namespace, Object, new, until
 from tests.cluster.test_basics import BUSYBOX, OURS
 from tests.kubernetes.test_selector import INVALID_SELECTORS, SELECTORS
 from tests.protocols.kube.documented import TRANSLATIONS
-from tools.cluster import API, NODES
 from tools.cluster.addons import KUBECTL
 from tools.cluster.pki import PKI
+from tools.cluster.settings import API, NODES
 
 pytestmark = [pytest.mark.timeout(600)]
 
@@ -124,7 +124,9 @@ class Account:
         words = self.namespace.cluster.inside(*TOOLBOX, "check", "--output", "json", *texts)
         done = subprocess.run(words, capture_output=True, text=True)
         states = json.loads(done.stdout)["dependencies"]
-        return {name for name, state in zip(targets, states, strict=True) if state["cause"] == cause}
+        return {
+            name for name, state in zip(targets, states, strict=True) if state["cause"] == cause
+        }
 
     def requests(self) -> Counter[tuple[str, str, int]]:
         """Count the account's requests by verb, resource and status."""
@@ -265,7 +267,9 @@ def running(namespace: Namespace) -> int:
 def serving(namespace: Namespace, service: str) -> list[bool]:
     """Return the condition `serving` of each endpoint of a Service, sorted."""
     slices = namespace.get("endpointslices", f"--selector=kubernetes.io/service-name={service}")
-    ends = [end for endpoint_slice in slices["items"] for end in endpoint_slice.get("endpoints") or ()]
+    ends = [
+        end for endpoint_slice in slices["items"] for end in endpoint_slice.get("endpoints") or ()
+    ]
     return sorted(end["conditions"]["serving"] for end in ends)
 
 
@@ -746,7 +750,16 @@ def test_printed_permissions_suffice_and_are_needed(namespace: Namespace, tmp_pa
         needed = set()
         for role in roles:
             for rule in role["rules"]:
-                apply([role | {"rules": [other_rule for other_rule in role["rules"] if other_rule is not rule]}])
+                apply(
+                    [
+                        role
+                        | {
+                            "rules": [
+                                other_rule for other_rule in role["rules"] if other_rule is not rule
+                            ]
+                        }
+                    ]
+                )
                 lost = forbidden()
                 assert len(lost) == 1
                 needed |= lost

@@ -17,7 +17,7 @@ import yaml
 
 from tests.cluster.bed import EXAMPLES, IMAGES, ROOT, Cluster, Namespace, Object, gate_result, until
 from tests.cluster.test_basics import BUSYBOX, OURS
-from tools.cluster import BIN, kubeconfig
+from tools.cluster.settings import BIN, kubeconfig
 
 pytestmark = [pytest.mark.timeout(600)]
 
@@ -96,7 +96,9 @@ def test_hardened_gates(posture: str, restricted: Namespace) -> None:
     """
     (block,) = blocks(f"posture:{posture}")
     spec = pod_of(block, restricted)
-    before = [resource for text in blocks(f"objects:{posture}") for resource in yaml.safe_load_all(text)]
+    before = [
+        resource for text in blocks(f"objects:{posture}") for resource in yaml.safe_load_all(text)
+    ]
     (gate,) = spec["initContainers"]
     assert gate["resources"]["limits"] == {"cpu": "10m", "memory": "16Mi"}
     assert gate["imagePullPolicy"] == "IfNotPresent"
@@ -163,7 +165,9 @@ def test_kustomize_component(namespace: Namespace, tmp_path: Path) -> None:
         built = program("kustomize", "build", str(tmp_path / "overlay"))
         objects = list(yaml.safe_load_all(built))
         namespace.apply(*objects)
-        return {f"{resource['kind']}/{resource['metadata']['name']}": resource for resource in objects}
+        return {
+            f"{resource['kind']}/{resource['metadata']['name']}": resource for resource in objects
+        }
 
     made = apply()
     pods = {name: made[name]["spec"]["template"]["spec"] for name in made if "Deployment" in name}
@@ -176,7 +180,9 @@ def test_kustomize_component(namespace: Namespace, tmp_path: Path) -> None:
     assert ready in namespace.kubectl("logs", "deployment/shop", "-c", "precheck")
 
     targets.write_text(targets.read_text() + f"cache.{namespace.name}.svc:80\n")
-    before, after = (resource["Deployment/shop"]["spec"]["template"] for resource in (made, apply()))
+    before, after = (
+        resource["Deployment/shop"]["spec"]["template"] for resource in (made, apply())
+    )
     assert before != after
     namespace.kubectl("rollout", "status", "deployment/shop", "--timeout=60s")
     until(

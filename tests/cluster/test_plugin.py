@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.bed.process import run
-from tools.cluster import BIN, ROOT
+from tools.cluster.settings import BIN, ROOT
 
 KUBECTL = BIN / "kubectl"
 CYCLE = ROOT / "tests/stack/stacks/33-two-wait-for-each-other"

@@ -17,9 +17,9 @@ from pathlib import Path
 import pytest
 
 from tests.cluster.bed import ROOT, Cluster, Namespace, until
-from tools.cluster import CONTROL_GROUPS, STATE, STATUS
 from tools.cluster.images import REGISTRY
 from tools.cluster.inside import FOLDERS, KERNEL
+from tools.cluster.settings import CONTROL_GROUPS, STATE, STATUS
 
 pytestmark = [pytest.mark.timeout(300)]
 

@@ -24,7 +24,7 @@ from tests.cluster.bed import IMAGES, Cluster, Namespace, Object
 from tests.cluster.test_describe import shown, wait_for_documented
 from tests.stack.broken import IN_CLUSTER, Broken
 from tests.stack.snapshot import HOME, Snapshot
-from tools.cluster import BIN, STATE, kubeconfig
+from tools.cluster.settings import BIN, STATE, kubeconfig
 
 pytestmark = [pytest.mark.timeout(600)]
 

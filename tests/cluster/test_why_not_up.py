@@ -11,7 +11,7 @@ from tests.cluster.bed import Namespace, Object, new, until
 from tests.cluster.test_basics import BUSYBOX, OURS
 from tests.cluster.test_kube import job, workload
 from tests.cluster.test_why import User
-from tools.cluster import kubeconfig
+from tools.cluster.settings import kubeconfig
 
 pytestmark = [pytest.mark.timeout(400)]
 

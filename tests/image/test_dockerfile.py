@@ -17,7 +17,7 @@ import pytest
 from image import packages, wheels
 from tests.bed.process import need, need_root
 from tests.image.containers import Container, Image
-from tools.servers import cache
+from tools.servers.paths import cache
 
 pytestmark = pytest.mark.timeout(600)
 

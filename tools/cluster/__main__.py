@@ -12,18 +12,9 @@ import sys
 import time
 from pathlib import Path
 
-from tools.cluster import (
-    BIN,
-    CONTROL_GROUPS,
-    NUMBER,
-    ROOT,
-    STATE,
-    STATUS,
-    control_group,
-    images,
-    kubeconfig,
-)
-from tools.cluster.daemons import nodes
+from . import images
+from .daemons import nodes
+from .settings import BIN, CONTROL_GROUPS, NUMBER, ROOT, STATE, STATUS, control_group, kubeconfig
 
 # The full name of the image that the manifests under `examples/` call `service-precheck`.
 IMAGE = "docker.io/library/service-precheck:latest"
@@ -176,7 +167,9 @@ def down() -> int:
 def sweep() -> None:
     """Remove the control groups and files that this checkout's cluster left when it ended."""
     groups = (
-        [hierarchy / control_group() for hierarchy in CONTROL_GROUPS.iterdir()] if NUMBER.exists() else []
+        [hierarchy / control_group() for hierarchy in CONTROL_GROUPS.iterdir()]
+        if NUMBER.exists()
+        else []
     )
     for folder in (folder for group in groups for folder, _, _ in os.walk(group, topdown=False)):
         for _ in range(50):

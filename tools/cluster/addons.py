@@ -6,8 +6,8 @@ import json
 import subprocess
 from typing import Any
 
-from tools.cluster import BIN, DNS_SERVICE, NODES, STATE, kubeconfig
-from tools.cluster.images import REGISTRY
+from .images import REGISTRY
+from .settings import BIN, DNS_SERVICE, NODES, STATE, kubeconfig
 
 # The command line of kubectl as the cluster's administrator.
 KUBECTL = (

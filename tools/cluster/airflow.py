@@ -14,8 +14,10 @@ import tarfile
 import tempfile
 from pathlib import Path
 
-from tools.cluster import ROOT, images
 from tools.servers import debian
+
+from . import images
+from .settings import ROOT
 
 NAME = "airflow:3.3.2"
 PACKAGES = ("python-is-python3", "postgresql", "redis-server", "dumb-init")

@@ -6,17 +6,8 @@ import json
 import subprocess
 from typing import TYPE_CHECKING
 
-from tools.cluster import (
-    ADDRESSES,
-    BIN,
-    NODES,
-    PODS,
-    SERVICES,
-    STATE,
-    control_group,
-    kubeconfig,
-)
-from tools.cluster.pki import PKI
+from .pki import PKI
+from .settings import ADDRESSES, BIN, NODES, PODS, SERVICES, STATE, control_group, kubeconfig
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -18,9 +18,10 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
-from tools.cluster import BIN, kubeconfig
-from tools.cluster.addons import KUBECTL
 from tools.servers.golang import FLUX_KINDS
+
+from .addons import KUBECTL
+from .settings import BIN, kubeconfig
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -52,7 +53,9 @@ class Flux:
         for kind in FLUX_KINDS:
             self._kubectl("apply", "--server-side", "--filename", str(kind))
         # `kubectl wait` fails at once if a new definition has no conditions yet.
-        targets = (f"kube://crd/{kind.stem}#kubeconfig={kubeconfig('admin')}" for kind in FLUX_KINDS)
+        targets = (
+            f"kube://crd/{kind.stem}#kubeconfig={kubeconfig('admin')}" for kind in FLUX_KINDS
+        )
         gate = (str(Path(sys.executable).with_name("service-precheck")), "--timeout=60s")
         subprocess.run([*self._inside, *gate, *targets], check=True)
         self._folder = tempfile.TemporaryDirectory(prefix="flux-")

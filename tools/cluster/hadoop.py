@@ -12,8 +12,9 @@ import io
 import tarfile
 from pathlib import Path
 
-from tools.cluster import images, services
 from tools.servers import maven
+
+from . import images, services
 
 ROOT = "opt/hadoop"
 # These programs run for only a minute, so Java uses only its quick compiler.

@@ -16,13 +16,15 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from tools.cluster import BIN
-from tools.servers import apt, cache
+from tools.servers import apt
+from tools.servers.paths import cache
+
+from .settings import BIN
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from tools.cluster.daemons import Node
+    from .daemons import Node
 
 REGISTRY = "service-precheck.test"
 FOLDER = cache() / "cluster-images"
@@ -123,7 +125,10 @@ def bootstrap(packages: Sequence[str], commands: Sequence[str] = ()) -> bytes:
                 # list.
                 '--aptopt=Acquire::Check-Valid-Until "false"',
                 *(f"--dpkgopt=path-exclude={pattern}" for pattern in EXCLUDED_PATHS),
-                *(f'--customize-hook=chroot "$1" sh -c {shlex.quote(command)}' for command in commands),
+                *(
+                    f'--customize-hook=chroot "$1" sh -c {shlex.quote(command)}'
+                    for command in commands
+                ),
                 *(SUITE, str(root), str(apt.sources_file())),
             ],
             stdin=subprocess.DEVNULL,
@@ -153,7 +158,10 @@ def write(
             "architecture": "amd64",
             "os": "linux",
             "config": {"Entrypoint": list(command), "Env": [f"PATH={search}"]},
-            "rootfs": {"type": "layers", "diff_ids": [*(diff_id for diff_id, _ in below), digest(layer)]},
+            "rootfs": {
+                "type": "layers",
+                "diff_ids": [*(diff_id for diff_id, _ in below), digest(layer)],
+            },
         }
     ).encode()
     kinds = "application/vnd.oci.image"

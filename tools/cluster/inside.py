@@ -15,20 +15,8 @@ import urllib.request
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from tools.cluster import (
-    ADDRESSES,
-    API,
-    CONTROL_GROUPS,
-    NODES,
-    PODS,
-    STATE,
-    STATUS,
-    addons,
-    control_group,
-    images,
-    pki,
-)
-from tools.cluster.daemons import (
+from . import addons, images, pki
+from .daemons import (
     Daemons,
     api_server,
     controller_manager,
@@ -36,6 +24,7 @@ from tools.cluster.daemons import (
     nodes,
     scheduler,
 )
+from .settings import ADDRESSES, API, CONTROL_GROUPS, NODES, PODS, STATE, STATUS, control_group
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -111,7 +100,9 @@ def until(condition: Callable[[], bool], daemons: Daemons) -> None:
         if name := daemons.ended():
             raise Failed(f"{name} ended; see the logs in {STATE}/logs")
         if time.monotonic() > end:
-            raise Failed(f"the cluster is not ready after {TIMEOUT_SECONDS:.0f} s; see {STATE}/logs")
+            raise Failed(
+                f"the cluster is not ready after {TIMEOUT_SECONDS:.0f} s; see {STATE}/logs"
+            )
         time.sleep(0.05)
 
 

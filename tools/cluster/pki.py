@@ -13,7 +13,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
-from tools.cluster import ADDRESSES, API, API_SERVICE, NODES, STATE, kubeconfig
+from .settings import ADDRESSES, API, API_SERVICE, NODES, STATE, kubeconfig
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -9,8 +9,8 @@ from __future__ import annotations
 import hashlib
 from pathlib import Path
 
-from tools.cluster import images
-from tools.cluster.images import EXCLUDED_PATHS, SUITE
+from . import images
+from .images import EXCLUDED_PATHS, SUITE
 
 PACKAGES = ("mariadb-server", "zookeeper", "default-jre-headless", "etcd-server", "etcd-client")
 PATH = "/usr/share/zookeeper/bin:/usr/sbin:/usr/bin:/sbin:/bin"

@@ -8,7 +8,8 @@ import sys
 
 from tools.cluster import hadoop
 from tools.cluster import services as cluster_services
-from tools.servers import chroot, conda, debian, golang, maven
+
+from . import chroot, conda, debian, golang, maven
 
 
 def base() -> None:

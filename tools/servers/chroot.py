@@ -8,7 +8,8 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from tools.servers import apt, cache
+from . import apt
+from .paths import cache
 
 PACKAGES = ("mysql-server", "valkey-server")
 

@@ -10,7 +10,7 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from tools.servers import cache, link
+from .paths import cache, link
 
 if TYPE_CHECKING:
     from collections.abc import Callable

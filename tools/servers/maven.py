@@ -8,7 +8,7 @@ import tempfile
 import zipfile
 from pathlib import Path
 
-from tools.servers import cache
+from .paths import cache
 
 # A server, its version, and its artifacts. Maven also downloads the artifacts that they depend on.
 JARS = (

@@ -28,7 +28,8 @@ import pytest
 from tests.bed.daemon import Daemon
 from tests.bed.ports import free_port
 from tests.bed.process import need
-from tools.servers import cache, maven
+from tools.servers import maven
+from tools.servers.paths import cache
 
 if TYPE_CHECKING:
     from types import TracebackType
