@@ -31,6 +31,7 @@ Measure = Callable[..., Iterator[Row]]
 # The measures in ALONE need the whole machine. Those in TOGETHER mostly wait, so they run at the same time.
 ALONE: dict[str, Measure] = {
     "cost": cost.cost,
+    "tls-login": services.tls_cost,
     "limits": cost.limits,
     "many": many.many,
     "blind": signals.blind_window,
@@ -48,6 +49,7 @@ TOGETHER: dict[str, Measure] = {
 }
 TITLES = {
     "cost": "CPU time and memory to check one ready target",
+    "tls-login": "CPU time and memory to log in over TLS",
     "limits": "Time to check a ready port under a CPU limit",
     "many": "A hundred and a thousand targets",
     "blind": "Time until process 1 reacts to SIGTERM",
@@ -95,7 +97,7 @@ def main() -> int:
     began = time.monotonic()
     sections: dict[str, Section] = {}
     failures: dict[str, str] = {}
-    with Field(options.rival or (), options.wait4x) as field:
+    with Field(options.rival or ALL, options.wait4x) as field:
         machine = pages.machine({rival.name: rival.version for rival in field.rivals.values()})
         print(pages.header(machine))
         failures |= field.missing

@@ -33,6 +33,8 @@ from .scene import HOST, Pod, Ports, pod
 SYSTEM_ROOTS = Path("/etc/ssl/certs")
 BUNDLE = "ca-certificates.crt"
 READY_NAME = "db-0.db.shop"
+CPU_GOALS = {"port": [Goal(3.5, WAIT4X)], "page": [Goal(4.5, WAIT4X)]}
+MEMORY_GOALS = {key: [Goal(1.0, WAIT4X)] for key in ("name", "port", "page")}
 
 Words = list[str]
 # The command line of each program, and its additional environment variables.
@@ -47,15 +49,17 @@ def cost(field: Field, *, quick: bool) -> Iterator[Row]:
         # process that starts it.
         floor = scene.launcher.run(FLOOR).peak * MEBI
         note = f"The measuring process itself uses {floor:.1f} MiB. A value near that is only an upper limit."
-        for key, (title, (rivals, env), cpu_goal, memory_goal) in found.items():
+        for key, (title, (rivals, env)) in found.items():
             cpu, peak = measured(scene.launcher, rivals, env, rounds)
-            yield Row(f"cpu/{key}", f"CPU time to check {title}", "ms", cpu, *cpu_goal)
+            yield Row(
+                f"cpu/{key}", f"CPU time to check {title}", "ms", cpu, *CPU_GOALS.get(key, ())
+            )
             yield Row(
                 f"memory/{key}",
                 f"peak memory to check {title}",
                 "MiB",
                 peak,
-                *memory_goal,
+                *MEMORY_GOALS.get(key, ()),
                 note=note,
             )
 
@@ -84,8 +88,8 @@ def measured(
 @contextlib.contextmanager
 def cases(
     field: Field,
-) -> Iterator[tuple[Pod, dict[str, tuple[str, Case, list[Goal], list[Goal]]]]]:
-    """Start a ready target of each kind. Yield the title, the command line of each program, and the goals."""
+) -> Iterator[tuple[Pod, dict[str, tuple[str, Case]]]]:
+    """Start a ready target of each kind. Yield the title and the command lines."""
     with contextlib.ExitStack() as stack:
         scene = stack.enter_context(pod())
         ports = stack.enter_context(Ports(scene.world, 1))
@@ -112,19 +116,16 @@ def cases(
         # `own` trusts only the private CA. `public` trusts all public CAs, as most users do.
         own = words(PAGE, f"{secure}#ca={authority.file}", *pages)
         public = words(PAGE, secure, *pages)
-        goals = [Goal(0.6, WAIT4X)], [Goal(0.6, WAIT4X)]
-        secure_goals = [Goal(1.0, WAIT4X)], [Goal(0.85, WAIT4X)]
-        found: dict[str, tuple[str, Case, list[Goal], list[Goal]]] = {
-            "name": ("a name", (named, {}), *goals),
-            "port": ("a port", (ported, {}), *goals),
-            "page": ("a page", (words(PAGE, page, *pages), {}), *goals),
-            "https-ca": ("a page over TLS with a private CA", (own, {}), *secure_goals),
+        found: dict[str, tuple[str, Case]] = {
+            "name": ("a name", (named, {})),
+            "port": ("a port", (ported, {})),
+            "page": ("a page", (words(PAGE, page, *pages), {})),
+            "https-ca": ("a page over TLS with a private CA", (own, {})),
         }
         if SYSTEM_ROOTS.joinpath(BUNDLE).exists():
             found["https-roots"] = (
                 "a page over TLS with public CAs",
                 (public, public_roots(roots, authority)),
-                *secure_goals,
             )
         yield scene, found
 

@@ -34,8 +34,8 @@ if TYPE_CHECKING:
 
 # The rows of the table `compared`. They include those in which wait4x is better.
 COMPARED = (
-    *("memory/port", "memory/https-roots", "many/100/memory"),
-    *("cpu/port", "cpu/https-roots", "services-cpu/postgresql", "services-cpu/postgresql-tls"),
+    *("memory/port", "memory/https-roots", "services-memory/postgresql-tls"),
+    *("cpu/port", "cpu/page", "cpu/https-roots", "services-cpu/postgresql-tls"),
     *("waiting-cpu", "many/closed"),
     *("services-lateness/postgresql", "lateness/name/2", "lateness/port/2", "lateness/name/60"),
     *("many/1000/late", "dead/first", "queries/a.b", "connects"),

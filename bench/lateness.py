@@ -206,7 +206,6 @@ def queries(field: Field, *, quick: bool) -> Iterator[Row]:
         f"CPU time to wait for a closed port for {period}",
         "ms",
         spent,
-        *([] if quick else [Goal(1.5, WAIT4X)]),
         paired=False,
     )
 

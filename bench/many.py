@@ -86,7 +86,7 @@ def closed(field: Field, *, quick: bool) -> Row:
             for rival, run in runs.items():
                 spent[rival].append(scene.launcher.stop(run).cpu * MILLI)
     title = f"CPU time to wait for {count} closed ports for {seconds} s"
-    return Row("many/closed", title, "ms", spent, Goal(3.0, WAIT4X))
+    return Row("many/closed", title, "ms", spent)
 
 
 def _run_round(

@@ -12,6 +12,7 @@ import os
 import platform
 import subprocess
 from pathlib import Path
+from typing import Any
 
 from . import draw
 from .results import Row, as_json, from_json, table
@@ -19,7 +20,7 @@ from .results import Row, as_json, from_json, table
 ROOT = Path(__file__).resolve().parents[1]
 OUTPUT = ROOT / "docs" / "benchmarks"
 
-Machine = dict[str, object]
+Machine = dict[str, Any]
 
 
 class Section:
@@ -73,9 +74,10 @@ class Pages:
         return data["machine"], sections
 
     def write(self, folder: Path, machine: Machine, sections: dict[str, Section]) -> None:
-        """Write these sections, and keep the stored sections of other measures."""
+        """Write these sections, and keep the stored sections and versions of others."""
         folder.mkdir(parents=True, exist_ok=True)
-        _, known = self.read(folder)
+        earlier, known = self.read(folder)
+        machine = machine | {"rivals": earlier.get("rivals", {}) | machine["rivals"]}
         known |= sections
         ordered = {name: known[name] for name in self.titles if name in known}
         written = {
@@ -135,7 +137,6 @@ def commit() -> str:
 def header(machine: Machine) -> str:
     """Return the first lines of a page, about the machine."""
     rivals = machine["rivals"]
-    assert isinstance(rivals, dict)
     lines = [
         f"Latest run: {machine['date']}, {machine['cpu']}, {machine['memory']}, Linux {machine['kernel']},"
     ]

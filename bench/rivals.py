@@ -72,7 +72,7 @@ class Field:
     `wait4x` is the path of the full build of wait4x, if there is one.
     """
 
-    def __init__(self, wanted: Sequence[str] = (), wait4x: str = "") -> None:
+    def __init__(self, wanted: Sequence[str] = ALL, wait4x: str = "") -> None:
         self.rivals: dict[str, Rival] = {}
         self.missing: dict[str, str] = {}
         # Measures that run together call this function when they are ready to start. It returns when all of
@@ -94,7 +94,7 @@ class Field:
         if not wait4x:
             del makers[WAIT4X]
         for name, make in makers.items():
-            if wanted and name not in wanted:
+            if name not in wanted:
                 continue
             try:
                 self.rivals[name] = make()
@@ -150,7 +150,7 @@ class Field:
         make = [PYTHON, "-m", "venv", "--without-pip", str(venv)]
         subprocess.run(make, check=True, capture_output=True, timeout=120)
         pip = [sys.executable, "-m", "pip", "--python", str(venv / "bin/python"), "install"]
-        pip += ["--quiet", "--no-index", "--no-deps", str(wheel)]
+        pip += ["--quiet", str(wheel)]
         subprocess.run(pip, check=True, capture_output=True, timeout=300)
         program = str(venv / "bin/service-precheck")
         return _ours(PIP, _output(program, "--version"), program)

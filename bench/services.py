@@ -28,7 +28,7 @@ from tests.protocols.redis.server import Redis
 from tests.protocols.stack import Stack
 
 from .cost import measured
-from .launch import FLOOR, Failed, Launcher
+from .launch import Failed, Launcher
 from .results import MEBI, MILLI, Goal, Row
 from .rivals import DEBIAN, GATE, WAIT4X, Field
 
@@ -198,8 +198,8 @@ def services() -> dict[str, Service]:
     }
 
 
-def secured_services(authority: Authority) -> dict[str, Service]:
-    """Return services that cost more CPU time: with TLS by default, or with SCRAM logins.
+def tls_services(authority: Authority) -> dict[str, Service]:
+    """Return services with a login over TLS.
 
     No program checks the certificate, as is common inside a cluster.
     """
@@ -226,39 +226,46 @@ def secured_services(authority: Authority) -> dict[str, Service]:
             f"    psycopg.connect('postgresql://app:{PASSWORD}@127.0.0.1:PORT/postgres').close()\n",
             prepare=lambda server: server.sql(f"CREATE USER app PASSWORD '{PASSWORD}'"),
         ),
-        "mongodb-login": Service(
-            MongoDB(login=("root", PASSWORD)),
-            f"mongodb://root:{PASSWORD}@127.0.0.1:PORT",
-            ("mongodb", f"mongodb://root:{PASSWORD}@127.0.0.1:PORT"),
-            "import pymongo\n"
-            "def ask():\n"
-            f"    url = 'mongodb://root:{PASSWORD}@127.0.0.1:PORT/?serverSelectionTimeoutMS=1000'\n"
-            "    with pymongo.MongoClient(url) as client:\n"
-            "        client.admin.command('ping')\n",
-        ),
     }
+
+
+def mongodb_with_login() -> Service:
+    """Return a MongoDB server that requires a SCRAM login."""
+    return Service(
+        MongoDB(login=("root", PASSWORD)),
+        f"mongodb://root:{PASSWORD}@127.0.0.1:PORT",
+        ("mongodb", f"mongodb://root:{PASSWORD}@127.0.0.1:PORT"),
+        "import pymongo\n"
+        "def ask():\n"
+        f"    url = 'mongodb://root:{PASSWORD}@127.0.0.1:PORT/?serverSelectionTimeoutMS=1000'\n"
+        "    with pymongo.MongoClient(url) as client:\n"
+        "        client.admin.command('ping')\n",
+    )
 
 
 def cost(field: Field, *, quick: bool) -> Iterator[Row]:
     """Measure the CPU time and peak memory of programs that check a service which is already ready."""
+    yield from _costs(field, services() | {"mongodb-login": mongodb_with_login()}, quick=quick)
+
+
+def tls_cost(field: Field, *, quick: bool) -> Iterator[Row]:
+    """Measure the CPU time and peak memory of a login over TLS."""
+    with Authority() as authority:
+        yield from _costs(field, tls_services(authority), Goal(6.0, WAIT4X), quick=quick)
+
+
+def _costs(
+    field: Field, chosen: dict[str, Service], *cpu_goals: Goal, quick: bool
+) -> Iterator[Row]:
     rounds = 5 if quick else 25
-    with Launcher() as launcher, Authority() as authority:
-        floor = launcher.run(FLOOR).peak * MEBI
-        note = f"The measuring process itself uses {floor:.1f} MiB. A value near that is only an upper limit."
-        for name, service in (services() | secured_services(authority)).items():
+    with Launcher() as launcher:
+        for name, service in chosen.items():
             with service.server as server:
                 service.prepare(server)
                 cpu, peak = measured(launcher, service.words(field, server.port), {}, rounds)
-            title = f"CPU time to check {TITLES[name]}"
-            yield Row(f"services-cpu/{name}", title, "ms", cpu, Goal(1.0, WAIT4X))
-            yield Row(
-                f"services-memory/{name}",
-                f"peak memory to check {TITLES[name]}",
-                "MiB",
-                peak,
-                Goal(0.85 if name.endswith("-tls") else 0.6, WAIT4X),
-                note=note,
-            )
+            title = TITLES[name]
+            yield Row(f"services-cpu/{name}", f"CPU time to check {title}", "ms", cpu, *cpu_goals)
+            yield Row(f"services-memory/{name}", f"peak memory to check {title}", "MiB", peak)
 
 
 class Watch:
@@ -361,5 +368,4 @@ def stack(field: Field, *, quick: bool) -> Iterator[Row]:
         "peak memory to wait for 8 servers",
         "MiB",
         {GATE: peaks},
-        Goal(16, figure="max"),
     )

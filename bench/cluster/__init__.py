@@ -1,6 +1,6 @@
 """The benchmark on a Kubernetes cluster, which `make bench-cluster` runs.
 
-It has four parts. Stories apply an example with and without its gates. Airflow runs with our gates, and with
+Single pods show how long a start takes. Stories apply an example with and without its gates. Airflow runs with our gates, and with
 the init containers of its chart. A fleet of 200 gates shows the load on CoreDNS.
 A namespace of a hundred workloads shows how long `precheck why` takes.
 """
@@ -10,6 +10,7 @@ from __future__ import annotations
 from bench.pages import Pages
 
 TITLES = {
+    "start": "The start of a pod with a gate",
     "mysql": "MySQL: two apps wait for a primary and its replicas",
     "hdfs": "HDFS with automatic failover: every daemon waits",
     "airflow": "Apache Airflow: our gates, and the init containers of its chart",

@@ -13,6 +13,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -25,11 +26,12 @@ from bench.rivals import DEBIAN, GATE, GETADDRINFO, NSLOOKUP, Field
 from tools.cluster import __main__ as run
 from tools.cluster.settings import BIN
 
-from . import PAGES, TITLES, airflow, fleet, stories, why
+from . import PAGES, TITLES, airflow, fleet, start, stories, why
 
 Measure = Callable[..., Iterator[Row]]
 
 MEASURES: dict[str, Measure] = {
+    "start": start.measure,
     "mysql": stories.mysql,
     "hdfs": stories.hdfs,
     "airflow": airflow.measure,
@@ -55,7 +57,14 @@ def main() -> int:
         type=lambda text: Path(text).resolve(),
         help="write the results to this folder (a full run writes them to docs/benchmarks)",
     )
+    parser.add_argument(
+        "--baseline",
+        type=Path,
+        metavar="DIR",
+        help="an earlier dist/image, for the measure `start`",
+    )
     options = parser.parse_args()
+    measures = MEASURES | {"start": partial(start.measure, baseline=options.baseline)}
     if reason := run.missing():
         print(f"bench.cluster: this machine cannot run a cluster: {reason}", file=sys.stderr)
         return 2
@@ -71,12 +80,14 @@ def main() -> int:
 
     began = time.monotonic()
     failures: dict[str, str] = {}
-    with Field((GATE, DEBIAN, NSLOOKUP, GETADDRINFO)) as field:
+    # The measure `start` uses only images.
+    rivals = () if options.only == ["start"] else (GATE, DEBIAN, NSLOOKUP, GETADDRINFO)
+    with Field(rivals) as field:
         versions = {rival.name: rival.version for rival in field.rivals.values()}
         machine = pages.machine(versions | parts())
         print(pages.header(machine))
         failures |= field.missing
-        for name, measure in MEASURES.items():
+        for name, measure in measures.items():
             if options.only and name not in options.only:
                 continue
             rows: list[Row] = []

@@ -236,16 +236,16 @@ def descriptor(kind: str, data: bytes) -> dict[str, object]:
     return {"mediaType": kind, "digest": digest(data), "size": len(data)}
 
 
-def ours(layout: Path) -> Path:
+def ours(layout: Path, name: str = "service-precheck") -> Path:
     """Return an archive of the image that `make image` built, with the name that the tests use."""
     index = json.loads((layout / "index.json").read_text())
     stamp = hashlib.sha256(json.dumps(index).encode()).hexdigest()[:16]
-    made = FOLDER / f"service-precheck-{stamp}.tar"
+    made = FOLDER / f"{name}-{stamp}.tar"
     if made.exists():
         return made
     FOLDER.mkdir(parents=True, exist_ok=True)
     (image,) = index["manifests"]
-    image["annotations"] = {"io.containerd.image.name": f"{REGISTRY}/service-precheck:1"}
+    image["annotations"] = {"io.containerd.image.name": f"{REGISTRY}/{name}:1"}
     part = made.with_suffix(".part")
     with tarfile.open(part, "w") as tar:
         data = json.dumps(index).encode()
