@@ -36,8 +36,8 @@ spec:
           imagePullPolicy: IfNotPresent
           args: [--from, /needs/targets]
           resources:
-            requests: {cpu: 10m, memory: 16Mi}
-            limits: {memory: 16Mi}
+            requests: {cpu: 10m, memory: 48Mi}
+            limits: {memory: 48Mi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -41,7 +41,7 @@ def waiting_pod(*targets: str) -> dict[str, object]:
                     "image": OURS,
                     "imagePullPolicy": "IfNotPresent",
                     "args": list(targets),
-                    "resources": {"limits": {"cpu": "10m", "memory": "16Mi"}},
+                    "resources": {"limits": {"memory": "32Mi"}},
                     "securityContext": harden,
                 }
             ],

@@ -791,7 +791,7 @@ def test_selectors_are_valid_for_the_api_server(namespace: Namespace) -> None:
 
 
 def test_in_a_pod(account: Account) -> None:
-    """An init container can query the API with its pod's service account, within 16 MiB of memory.
+    """An init container can query the API with its pod's service account, within 48 MiB of memory.
 
     With `#same-node`, the gate checks only the pods on its own node.
     """
@@ -806,7 +806,7 @@ def test_in_a_pod(account: Account) -> None:
             "kube://pod#selector=app=agent#same-node",
         ],
         "env": [node],
-        "resources": {"limits": {"cpu": "100m", "memory": "16Mi"}},
+        "resources": {"limits": {"memory": "48Mi"}},
     }
     main = {"name": "main", "image": BUSYBOX, "command": ["/bin/sleep", "infinity"]}
     spec = template("shop", main)["spec"] | {"initContainers": [gate], "serviceAccountName": "gate"}

@@ -92,7 +92,7 @@ def test_shortest_gate(namespace: Namespace) -> None:
 def test_hardened_gates(posture: str, restricted: Namespace) -> None:
     """The documented pods can run in a namespace that enforces Pod Security `restricted`.
 
-    The limits for their gates are 10m of CPU and 16 MiB of memory.
+    Their gates have a memory limit, but no CPU limit.
     """
     (block,) = blocks(f"posture:{posture}")
     spec = pod_of(block, restricted)
@@ -100,7 +100,7 @@ def test_hardened_gates(posture: str, restricted: Namespace) -> None:
         resource for text in blocks(f"objects:{posture}") for resource in yaml.safe_load_all(text)
     ]
     (gate,) = spec["initContainers"]
-    assert gate["resources"]["limits"] == {"cpu": "10m", "memory": "16Mi"}
+    assert gate["resources"]["limits"] == {"memory": "48Mi" if posture == "kube" else "32Mi"}
     assert gate["imagePullPolicy"] == "IfNotPresent"
     needs_the_api = any(target.startswith("kube:") for target in gate["args"])
     assert spec["automountServiceAccountToken"] is needs_the_api

@@ -102,7 +102,7 @@ def test_a_wait_for_an_operator(namespace: Namespace, custom: Callable[[str, str
     members["metadata"]["ownerReferences"] = [owner]
     shop = workload("Deployment", "shop", server())
     gate: Object = {"name": "precheck", "image": OURS, "args": [f"kube://{kind}/one"]}
-    gate |= {"resources": {"limits": {"memory": "16Mi"}}}
+    gate |= {"resources": {"limits": {"memory": "48Mi"}}}
     shop["spec"]["template"]["spec"]["initContainers"] = [gate]
     account = f"--serviceaccount={namespace.name}:default"
     namespace.kubectl("create", "rolebinding", "gate", "--clusterrole=cluster-admin", account)

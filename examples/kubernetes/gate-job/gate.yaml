@@ -21,8 +21,8 @@ spec:
           imagePullPolicy: IfNotPresent
           args: ["http://cache/ready"]
           resources:
-            requests: {cpu: 10m, memory: 16Mi}
-            limits: {memory: 16Mi}
+            requests: {cpu: 10m, memory: 48Mi}
+            limits: {memory: 48Mi}
           securityContext:
             runAsNonRoot: true
             runAsUser: 65532

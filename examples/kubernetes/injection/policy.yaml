@@ -34,8 +34,8 @@ spec:
               imagePullPolicy: "IfNotPresent",
               env: [Object.spec.initContainers.env{name: "PRECHECK_TARGETS", value: variables.targets}],
               resources: Object.spec.initContainers.resources{
-                requests: {"cpu": "10m", "memory": "16Mi"},
-                limits: {"memory": "16Mi"}
+                requests: {"cpu": "10m", "memory": "48Mi"},
+                limits: {"memory": "48Mi"}
               },
               securityContext: Object.spec.initContainers.securityContext{
                 runAsNonRoot: true,

@@ -30,8 +30,8 @@ spec:
           readinessProbe:
             httpGet: {path: /livez, port: monitor}
           resources:
-            requests: {cpu: 10m, memory: 16Mi}
-            limits: {memory: 16Mi}
+            requests: {cpu: 10m, memory: 48Mi}
+            limits: {memory: 48Mi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

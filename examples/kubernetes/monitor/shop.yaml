@@ -34,8 +34,8 @@ spec:
           envFrom:
             - configMapRef: {name: shop-needs}
           resources:
-            requests: {cpu: 10m, memory: 16Mi}
-            limits: {memory: 16Mi}
+            requests: {cpu: 10m, memory: 48Mi}
+            limits: {memory: 48Mi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -55,8 +55,8 @@ spec:
             httpGet: {path: /readyz, port: monitor}
             periodSeconds: 2
           resources:
-            requests: {cpu: 10m, memory: 16Mi}
-            limits: {memory: 16Mi}
+            requests: {cpu: 10m, memory: 48Mi}
+            limits: {memory: 48Mi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

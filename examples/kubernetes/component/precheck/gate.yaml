@@ -13,8 +13,8 @@ spec:
             - name: PRECHECK_TARGETS
               valueFrom: {configMapKeyRef: {name: precheck, key: targets}}
           resources:
-            requests: {cpu: 10m, memory: 16Mi}
-            limits: {memory: 16Mi}
+            requests: {cpu: 10m, memory: 48Mi}
+            limits: {memory: 48Mi}
           securityContext:
             runAsNonRoot: true
             runAsUser: 65532

@@ -73,8 +73,8 @@ quotes. Takes a list of two: the chart's scope, and the value.
 {{- end }}
 
 {{- define "precheck.resources" -}}
-requests: {cpu: 10m, memory: 16Mi}
-limits: {memory: 16Mi}
+requests: {cpu: 10m, memory: 48Mi}
+limits: {memory: 48Mi}
 {{- end }}
 
 {{- define "precheck.securityContext" -}}
