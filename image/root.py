@@ -184,7 +184,7 @@ def _needed_libraries(file: File) -> list[str]:
     if not file.data.startswith(b"\x7fELF"):
         return []
     return [
-        tag.needed
+        tag.needed  # type: ignore[attr-defined]
         for segment in ELFFile(io.BytesIO(file.data)).iter_segments()
         if isinstance(segment, DynamicSegment)
         for tag in segment.iter_tags("DT_NEEDED")

@@ -86,7 +86,7 @@ def test_nothing_is_left_behind(
 ) -> None:
     """If you interrupt or kill the tests, nothing of their cluster remains on the machine. The other cluster
     keeps its mounts, and can still start pods."""
-    where = [sys.executable, "-c", "import tools.cluster; print(tools.cluster.STATE)"]
+    where = [sys.executable, "-c", "from tools.cluster.settings import STATE; print(STATE)"]
     state = Path(subprocess.check_output(where, cwd=checkout, text=True).strip())
     assert state != STATE
     before = machine()

@@ -170,7 +170,7 @@ def connect_nodes() -> int:
     # Programs use the default route to find their own address.
     run("ip", "route", "add", "default", "via", "10.77.0.254")
     run(*other, "ip", "route", "add", "default", "via", "10.77.0.254")
-    run("ip", "route", "add", PODS[second_node], "via", ADDRESSES[two])
+    run("ip", "route", "add", PODS[second_node], "via", ADDRESSES[second_node])
     run(*other, "ip", "route", "add", PODS[first_node], "via", ADDRESSES[first_node])
     for inside in ([], other):
         run(*inside, "sysctl", "-qw", "net.ipv4.ip_forward=1")
