@@ -1,1 +1,2 @@
-"""The benchmark, which `make bench` runs: it compares the gate with other programs on one machine."""
+"""The benchmark, which `make bench` runs: it compares the gate with other programs on one
+machine."""

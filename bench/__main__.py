@@ -1,4 +1,5 @@
-"""`python -m bench [--quick] [--only NAME]...`: measure, print the results, and write them after a full run.
+"""`python -m bench [--quick] [--only NAME]...`: measure, print the results, and write them after a
+full run.
 
 A full run takes about 25 minutes. It writes every sample to `docs/benchmarks/results.json`,
 the tables to `results.md`, and pictures. It needs root to create network namespaces.
@@ -28,7 +29,8 @@ from .rivals import ALL, Field, checkers
 
 Measure = Callable[..., Iterator[Row]]
 
-# The measures in ALONE need the whole machine. Those in TOGETHER mostly wait, so they run at the same time.
+# The measures in ALONE need the whole machine. Those in TOGETHER mostly wait, so they run at the
+# same time.
 ALONE: dict[str, Measure] = {
     "cost": cost.cost,
     "tls-login": services.tls_cost,
@@ -118,8 +120,8 @@ def main() -> int:
                 for row in (ALONE | TOGETHER)[name](field, quick=options.quick):
                     rows.append(row)
                     print(f"  {row.title}: done", file=sys.stderr, flush=True)
-            # If a test server is not installed, the code that starts it raises pytest's exception for skipped
-            # tests. For the benchmark, that is a failure.
+            # If a test server is not installed, the code that starts it raises pytest's exception
+            # for skipped tests. For the benchmark, that is a failure.
             except (Failed, AssertionError, OSError, pytest.skip.Exception) as error:
                 failures[name] = f"{error.__class__.__name__}: {error}"
                 if name in TOGETHER:
@@ -142,7 +144,10 @@ def main() -> int:
 
 
 def wait4x(path: str) -> str:
-    """Return the absolute path of this build of wait4x. If it is something else, argparse shows an error."""
+    """Return the absolute path of this build of wait4x.
+
+    If it is something else, argparse shows an error.
+    """
     program = str(Path(path).resolve())
     try:
         checkers(program)

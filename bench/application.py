@@ -1,6 +1,9 @@
-"""A small Django application that uses PostgreSQL and Redis. The monitor's benchmark runs it with gunicorn.
+"""A small Django application that uses PostgreSQL and Redis.
 
-The variable `WATCHED_BY` decides who watches the two servers: our monitor, django-health-check, or nobody.
+The monitor's benchmark runs it with gunicorn.
+
+The variable `WATCHED_BY` decides who watches the two servers: our monitor, django-health-check, or
+nobody.
 """
 
 from __future__ import annotations

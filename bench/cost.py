@@ -45,10 +45,13 @@ def cost(field: Field, *, quick: bool) -> Iterator[Row]:
     """Measure the CPU time and peak memory of each program, for each kind of target."""
     rounds = 9 if quick else 41
     with cases(field) as (scene, found):
-        # Even a program that needs no memory seems to use this much, because it inherits the peak of the
-        # process that starts it.
+        # Even a program that needs no memory seems to use this much, because it inherits the peak
+        # of the process that starts it.
         floor = scene.launcher.run(FLOOR).peak * MEBI
-        note = f"The measuring process itself uses {floor:.1f} MiB. A value near that is only an upper limit."
+        note = (
+            f"The measuring process itself uses {floor:.1f} MiB. A value near that is only an "
+            "upper limit."
+        )
         for key, (title, (rivals, env)) in found.items():
             cpu, peak = measured(scene.launcher, rivals, env, rounds)
             yield Row(
@@ -70,7 +73,8 @@ def measured(
     env: Mapping[str, Mapping[str, str]],
     rounds: int,
 ) -> tuple[dict[str, list[float]], dict[str, list[float]]]:
-    """Return each program's CPU time (ms) and peak memory (MiB). The programs take turns to run first."""
+    """Return each program's CPU time (ms) and peak memory (MiB). The programs take turns to run
+    first."""
     cpu: dict[str, list[float]] = {name: [] for name in rivals}
     peak: dict[str, list[float]] = {name: [] for name in rivals}
     names = list(rivals)
@@ -131,10 +135,11 @@ def cases(
 
 
 def public_roots(folder: Path, authority: Authority) -> dict[str, dict[str, str]]:
-    """Return the environment variables that make each program trust the public CAs and the test's own CA.
+    """Return the environment variables that make each program trust the public CAs and the test's
+    own CA.
 
-    Each program reads the certificates in the same form as in its own image. The gate reads a folder with a
-    file for each certificate. wait4x reads a single file with all of them.
+    Each program reads the certificates in the same form as in its own image. The gate reads a
+    folder with a file for each certificate. wait4x reads a single file with all of them.
     """
     hashed, bundle = folder / "hashed", folder / "bundle.pem"
     shutil.copytree(
@@ -150,7 +155,8 @@ def public_roots(folder: Path, authority: Authority) -> dict[str, dict[str, str]
 
 
 def limits(field: Field, *, quick: bool) -> Iterator[Row]:
-    """Measure how long programs take to find an open port and exit, under a pod's usual CPU limits."""
+    """Measure how long programs take to find an open port and exit, under a pod's usual CPU
+    limits."""
     rounds = 3 if quick else 9
     with pod() as scene, Ports(scene.world, 1) as ports:
         ports.open(0)
@@ -159,8 +165,8 @@ def limits(field: Field, *, quick: bool) -> Iterator[Row]:
             times: dict[str, list[float]] = {name: [] for name in rivals}
 
             def elapsed_ms(command: Callable[[str], Words], share: float = share) -> float:
-                # Start each program in a new control group. In a shared group, the CPU time of one program
-                # would count towards the limit of the next.
+                # Start each program in a new control group. In a shared group, the CPU time of one
+                # program would count towards the limit of the next.
                 with Cgroup(cpu=share) as group:
                     groups = list(group.folders.values())
                     run = scene.launcher.run(command(ports.address(0)), groups=groups)

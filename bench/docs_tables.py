@@ -1,7 +1,8 @@
-"""`python -m bench.docs_tables [--check]`, which `make docs` runs: fill all tables of the documentation.
+"""`python -m bench.docs_tables [--check]`, which `make docs` runs: fill all tables of the
+documentation.
 
-`tools.docs_tables` describes how this works, and fills most of the tables. The following tables contain
-results of the benchmark:
+`tools.docs_tables` describes how this works, and fills most of the tables. The following tables
+contain results of the benchmark:
 
 | mark            | table                                                                       |
 |-----------------|-----------------------------------------------------------------------------|

@@ -1,7 +1,7 @@
 """Charts of the results as SVG, for light and dark pages.
 
-A bar shows the median, and each dot a sample. On a logarithmic scale, only the end of the bar is drawn.
-Every bar has a label, so readers do not need to distinguish colours.
+A bar shows the median, and each dot a sample. On a logarithmic scale, only the end of the bar is
+drawn. Every bar has a label, so readers do not need to distinguish colours.
 """
 
 from __future__ import annotations

@@ -1,4 +1,5 @@
-"""Measures how soon programs notice that a target is ready, and how much load they cause until then."""
+"""Measures how soon programs notice that a target is ready, and how much load they cause until
+then."""
 
 from __future__ import annotations
 
@@ -50,7 +51,8 @@ def play(steps: Steps) -> None:
 
 @dataclasses.dataclass(eq=False)
 class Moment:
-    """A target that becomes ready after `after` seconds, and the runs of the programs that wait for it."""
+    """A target that becomes ready after `after` seconds, and the runs of the programs that wait for
+    it."""
 
     after: float
     at: float = 0.0
@@ -62,7 +64,8 @@ class Moment:
 
 
 def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
-    """Measure how long programs take to exit after a name or port is ready, for waits of 2 s to 5 minutes."""
+    """Measure how long programs take to exit after a name or port is ready, for waits of 2 s to 5
+    minutes."""
     draw = random.Random()
     short = [draw.uniform(2, 8) for _ in range(10 if quick else 40)]
     middle = [] if quick else [draw.uniform(8, 60) for _ in range(16)]
@@ -74,8 +77,8 @@ def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
         count = len(short) + len(middle) + len(long)
         ports = stack.enter_context(Ports(scene.world, count))
         steps: Steps = []
-        # The launcher notices no exit while it starts programs, so few programs must start at once. Start the
-        # longer waits one after another, and then the short ones in groups of eight.
+        # The launcher notices no exit while it starts programs, so few programs must start at once.
+        # Start the longer waits one after another, and then the short ones in groups of eight.
         for place, after in enumerate([*long, *middle, *short]):
             wave, turn = divmod(place - len(long) - len(middle), 8)
             begins = 0.3 * place if wave < 0 else 10.0 * (wave + bool(long)) + 0.2 * turn
@@ -103,8 +106,8 @@ def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
             chosen = [moment for moment in drawn if moment.was_waited_for()]
             late = len(drawn) - len(chosen)
             note = (
-                f"In the row for a {kind} and a wait of {text}, {late} of {len(drawn)} runs do not count: "
-                "the machine was too busy to start them on time."
+                f"In the row for a {kind} and a wait of {text}, {late} of {len(drawn)} runs do not "
+                "count: the machine was too busy to start them on time."
             )
             if chosen:
                 goals = [early] if low == 2 else []
@@ -251,7 +254,8 @@ class Watch:
 
 
 def negative_cache(field: Field, *, quick: bool) -> Iterator[Row]:
-    """Measure how soon each program notices a new name, if a real DNS cache remembers that it was missing."""
+    """Measure how soon each program notices a new name, if a real DNS cache remembers that it was
+    missing."""
     keeps = 6 if quick else 30
     rounds = 2 if quick else 4
     draw = random.Random()
@@ -298,8 +302,8 @@ def negative_cache(field: Field, *, quick: bool) -> Iterator[Row]:
         ]
         for watch, rival, scene, cache, name, moment in watches:
             run = scene.launcher.good(moment.runs[rival], 4 * keeps + 60)
-            # The watch queries the cache every 10 ms, so a program can find the name before the watch does.
-            # Then the program's delay counts as zero.
+            # The watch queries the cache every 10 ms, so a program can find the name before the
+            # watch does. Then the program's delay counts as zero.
             late[rival].append(max(0.0, run.ended - watch.seen()) * MILLI)
             # Count the queries with each suffix of the search list, too.
             full_names = [f"{name}.{suffix}" for suffix in SEARCH]
@@ -311,8 +315,11 @@ def negative_cache(field: Field, *, quick: bool) -> Iterator[Row]:
         "ms",
         late,
         paired=False,
-        note=f"The cache remembers for {keeps} s that a name is missing. The time starts when the cache first "
-        "returns the name's address to another client. A program that exits before that has the time 0.",
+        note=(
+            f"The cache remembers for {keeps} s that a name is missing. The time starts when the "
+            "cache first returns the name's address to another client. A program that exits "
+            "before that has the time 0."
+        ),
     )
     yield Row("cached/queries", "DNS queries from start to exit", "queries", sent, paired=False)
 
@@ -320,8 +327,8 @@ def negative_cache(field: Field, *, quick: bool) -> Iterator[Row]:
 def dead_resolver(field: Field, *, quick: bool) -> Iterator[Row]:
     """Measure how a dead DNS server delays programs.
 
-    In one case, the first of two servers is dead. In the other case, the only server is dead at first, and
-    works again later.
+    In one case, the first of two servers is dead. In the other case, the only server is dead at
+    first, and works again later.
     """
     rounds = 3 if quick else 7
     rivals = field.of(NAME, *NAMED)

@@ -1,11 +1,13 @@
-"""Starts programs from a small parent process, and measures their CPU time, peak memory and end time.
+"""Starts programs from a small parent process, and measures their CPU time, peak memory and end
+time.
 
-A child inherits the peak memory of its parent, and the benchmark itself is large. So a small process
-inside the network namespace starts the programs. It uses `fork`, because a child of `vfork` or
-`posix_spawn` would inherit the whole peak. Running `FLOOR` shows how much memory is still inherited.
+A child inherits the peak memory of its parent, and the benchmark itself is large. So a small
+process inside the network namespace starts the programs. It uses `fork`, because a child of `vfork`
+or `posix_spawn` would inherit the whole peak. Running `FLOOR` shows how much memory is still
+inherited.
 
-If the path of a program contains `/./`, as in `/tmp/image/./usr/bin/service-precheck`, the part before it is
-the program's root folder. The program then runs as in a container of this image.
+If the path of a program contains `/./`, as in `/tmp/image/./usr/bin/service-precheck`, the part
+before it is the program's root folder. The program then runs as in a container of this image.
 
 All times come from the monotonic clock, which is the same for all processes of a machine.
 """
@@ -34,8 +36,8 @@ if TYPE_CHECKING:
 FLOOR = ["/bin/true"]
 PYTHON = "/usr/bin/python3"
 
-# The function that replaces a process with a program, in its root folder if it has one. The image sets only
-# this PATH.
+# The function that replaces a process with a program, in its root folder if it has one. The image
+# sets only this PATH.
 ENTER = """
 import os
 
@@ -107,8 +109,8 @@ while True:
             start(*eval(line))
 """
 
-# Mounts the files that a container runtime adds to a root folder. Temporary files, such as certificates, have
-# the same path there.
+# Mounts the files that a container runtime adds to a root folder. Temporary files, such as
+# certificates, have the same path there.
 MOUNT = """
 cd "$1" && mkdir -p proc dev etc "./$2" && touch etc/hosts etc/resolv.conf || exit
 for path in /proc /dev /dev/shm /etc/hosts /etc/resolv.conf "$2"; do mount --bind "$path" "./$path" || exit; done
@@ -121,7 +123,8 @@ class Failed(Exception):
 
 @dataclass(eq=False)
 class Run:
-    """A started program: `cpu` in seconds, `peak` in bytes, `began` and `ended` by the monotonic clock."""
+    """A started program: `cpu` in seconds, `peak` in bytes, `began` and `ended` by the monotonic
+    clock."""
 
     argv: Sequence[str]
     pid: int = 0
@@ -133,7 +136,10 @@ class Run:
 
 
 class Launcher:
-    """The small parent process, inside the given namespaces. All programs that it started end with it."""
+    """The small parent process, inside the given namespaces.
+
+    All programs that it started end with it.
+    """
 
     def __init__(self, *inside: Wrapper) -> None:
         self._inside = sorted(inside, key=lambda wrapper: wrapper.rank)
@@ -145,7 +151,8 @@ class Launcher:
         self._log = tempfile.NamedTemporaryFile(prefix="bench-log-")
         words = [word for wrapper in self._inside for word in wrapper.prefix]
         if os.geteuid() == 0:
-            # Nobody else sees the mounts in the roots of the programs. They end with the parent process.
+            # Nobody else sees the mounts in the roots of the programs. They end with the parent
+            # process.
             words += ["unshare", "--mount", "--propagation", "private"]
         self._popen = subprocess.Popen(
             [*words, PYTHON, "-I", "-S", "-c", ENTER + PARENT],
@@ -156,8 +163,8 @@ class Launcher:
             start_new_session=True,
         )
         assert self._popen.stdout is not None
-        # Creating namespaces and mounts can take a long time on a busy machine. Wait for it here, so that
-        # programs start without delay later.
+        # Creating namespaces and mounts can take a long time on a busy machine. Wait for it here,
+        # so that programs start without delay later.
         if not self._popen.stdout.readline():
             raise Failed(f"the parent process did not start: {self.tail()}")
         self._reader = threading.Thread(target=self._read, daemon=True)
@@ -182,7 +189,8 @@ class Launcher:
 
     @property
     def prefix(self) -> list[str]:
-        """The first part of a command line that runs a program in the namespaces of this launcher."""
+        """The first part of a command line that runs a program in the namespaces of this
+        launcher."""
         return ["nsenter", f"--target={self._popen.pid}", "--net", "--mount", "--"]
 
     def start(

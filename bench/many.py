@@ -53,7 +53,8 @@ def many(field: Field, *, quick: bool) -> Iterator[Row]:
             late,
         )
         if not silent:
-            # The gate watches the last connection for 100 ms, and then checks the other ports again.
+            # The gate watches the last connection for 100 ms, and then checks the other ports
+            # again.
             goals = [Goal(300.0, subject=GATE)] if count == 100 else []
             title = f"time to exit after the first connection to the last port, with {text}"
             yield Row(f"{key}/exit", title, "ms", after, *goals)
@@ -64,15 +65,18 @@ def many(field: Field, *, quick: bool) -> Iterator[Row]:
 def opening_times(count: int, turn: int, rounds: int) -> list[float]:
     """Return the seconds after which the ports of one round open.
 
-    wait4x checks its targets once a second. So its delay depends on the moment within this second at which the
-    last port opens. This moment is random, but spread evenly over all rounds.
+    wait4x checks its targets once a second. So its delay depends on the moment within this second
+    at which the last port opens. This moment is random, but spread evenly over all rounds.
     """
     last = LAST_OPENING_SECONDS + (turn + random.random()) / rounds
     return [*sorted(random.uniform(FIRST_OPENING_SECONDS, last) for _ in range(count - 1)), last]
 
 
 def closed(field: Field, *, quick: bool) -> Row:
-    """Measure the CPU time to wait for ports that never open. All programs wait at the same time."""
+    """Measure the CPU time to wait for ports that never open.
+
+    All programs wait at the same time.
+    """
     rounds, seconds, count = 1 if quick else 5, 10, 100
     rivals = field.of(PORT, GATE, WAIT4X, DEBIAN)
     spent: dict[str, list[float]] = {rival: [] for rival in rivals}
@@ -94,7 +98,8 @@ def _run_round(
 ) -> tuple[float, float, Run]:
     """Run the command line `words`, and open each port after its time.
 
-    Return the time at which the last port opened, the time of the first connection to it, and the run.
+    Return the time at which the last port opened, the time of the first connection to it, and the
+    run.
     """
     last = [0.0]
 

@@ -44,8 +44,9 @@ class Section:
 class Pages:
     """`STEM.json`, `STEM.md` and the pictures of one benchmark, in one folder.
 
-    `titles` lists the measures in their order. `drawn` lists the rows that get pictures. It contains the part
-    of each row's key that follows the measure's name. If `drawn` is empty, all rows get pictures.
+    `titles` lists the measures in their order. `drawn` lists the rows that get pictures. It
+    contains the part of each row's key that follows the measure's name. If `drawn` is empty, all
+    rows get pictures.
     """
 
     def __init__(
@@ -138,13 +139,22 @@ def header(machine: Machine) -> str:
     """Return the first lines of a page, about the machine."""
     rivals = machine["rivals"]
     lines = [
-        f"Latest run: {machine['date']}, {machine['cpu']}, {machine['memory']}, Linux {machine['kernel']},"
+        (
+            f"Latest run: {machine['date']}, {machine['cpu']}, {machine['memory']}, "
+            f"Linux {machine['kernel']},"
+        )
     ]
     lines += [
         f"{machine['system']}. [How we measure](README.md) explains the rows and columns.",
         "A table may come from an earlier run. Its commit and date follow it.\n",
-        "Each cell shows the median of all runs, with the minimum and the maximum in parentheses. The last",
-        "column shows the goal for service-precheck, and whether it is met. If there is no goal, the column",
+        (
+            "Each cell shows the median of all runs, with the minimum and the maximum in "
+            "parentheses. The last"
+        ),
+        (
+            "column shows the goal for service-precheck, and whether it is met. "
+            "If there is no goal, the column"
+        ),
         "compares service-precheck with wait4x, if that took part.\n",
     ]
     lines += [f"- {name}: {version}" for name, version in rivals.items()]
@@ -157,7 +167,8 @@ def jiffies() -> list[int]:
 
 
 def spent(before: list[int]) -> tuple[float, float]:
-    """Return the share of CPU time since `before` that was busy, and the share that the hypervisor took."""
+    """Return the share of CPU time since `before` that was busy, and the share that the hypervisor
+    took."""
     elapsed = [after - was for after, was in zip(jiffies(), before, strict=True)]
     total = sum(elapsed) or 1
     return 1 - (elapsed[3] + elapsed[4]) / total, elapsed[7] / total
@@ -168,6 +179,7 @@ def noise(before: list[int]) -> str:
     busy, stolen = spent(before)
     now = datetime.datetime.now(datetime.UTC)
     return (
-        f"We measured commit {commit()} and finished at {now:%Y-%m-%d %H:%M} UTC. The machine was {busy:.0%} busy, and the "
-        f"hypervisor took {stolen:.1%} of its CPU time. At the end, the load average was {os.getloadavg()[0]:.1f}."
+        f"We measured commit {commit()} and finished at {now:%Y-%m-%d %H:%M} UTC. The machine was "
+        f"{busy:.0%} busy, and the hypervisor took {stolen:.1%} of its CPU time. At the end, "
+        f"the load average was {os.getloadavg()[0]:.1f}."
     )

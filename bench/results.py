@@ -1,7 +1,7 @@
 """Samples, ratios, goals, and the tables that show them.
 
-The ratio of paired samples is the median of the ratios of all pairs. If the machine slows down for a
-minute, it slows down both sides of a pair, so the ratio stays the same.
+The ratio of paired samples is the median of the ratios of all pairs. If the machine slows down for
+a minute, it slows down both sides of a pair, so the ratio stays the same.
 """
 
 from __future__ import annotations
@@ -23,7 +23,9 @@ class Goal:
 
 
 class Row:
-    """One figure of several programs. If `paired`, samples with the same index come from the same round.
+    """One figure of several programs.
+
+    If `paired`, samples with the same index come from the same round.
 
     The samples are in the unit shown.
     """
@@ -53,8 +55,10 @@ class Row:
 
     @property
     def label(self) -> str:
-        """Return the title, followed by the unit. Omit a unit that the title already contains, such as
-        "queries"."""
+        """Return the title, followed by the unit.
+
+        Omit a unit that the title already contains, such as "queries".
+        """
         counted = len(self.unit) > 3 and self.unit in self.title
         return self.title if counted else f"{self.title} ({self.unit})"
 
@@ -96,7 +100,8 @@ class Row:
         return None if value is None else (value, value <= goal.limit)
 
     def verdicts(self) -> list[str]:
-        """Return a text for each goal: the goal, the measured figure, and whether the goal is met."""
+        """Return a text for each goal: the goal, the measured figure, and whether the goal is
+        met."""
         texts = []
         for goal in self.goals:
             if goal.against:
@@ -122,7 +127,10 @@ class Row:
 
 
 def number(value: float) -> str:
-    """Format a number with three significant digits and no exponent. A whole number has no decimals."""
+    """Format a number with three significant digits and no exponent.
+
+    A whole number has no decimals.
+    """
     if value >= 100 or value == int(value):
         return f"{value:.0f}"
     if value >= 10:
@@ -136,7 +144,8 @@ def shown_as(program: str) -> str:
 
 
 def table(rows: list[Row]) -> str:
-    """Return the rows of a section as a Markdown table: median (minimum to maximum), and the goals."""
+    """Return the rows of a section as a Markdown table: median (minimum to maximum), and the
+    goals."""
     names = list(dict.fromkeys(name for row in rows for name in row.samples))
     lines = ["| measure | " + " | ".join(names) + " | goal and result |"]
     lines.append("|---" * (len(names) + 2) + "|")

@@ -1,7 +1,7 @@
 """The measured programs: the gate in its image, the gate installed with pip, and its rivals.
 
-Some rivals are short loops, like those that people paste into manifests. All programs wait without a time
-limit.
+Some rivals are short loops, like those that people paste into manifests. All programs wait without
+a time limit.
 """
 
 from __future__ import annotations
@@ -26,13 +26,15 @@ from .launch import PYTHON, Failed
 ROOT = Path(__file__).resolve().parents[1]
 
 GATE, PIP = "service-precheck", "service-precheck (pip)"
-# Debian's build of wait4x lacks some checkers, so it starts faster than the full build, which most people use.
+# Debian's build of wait4x lacks some checkers, so it starts faster than the full build, which most
+# people use.
 WAIT4X, DEBIAN = "wait4x", "wait4x (Debian)"
 NSLOOKUP, GETADDRINFO, WAIT_FOR_IT = "nslookup loop", "getaddrinfo loop", "wait-for-it"
 BARE = "bare interpreter"
 BLACKBOX, HEALTH_CHECK = "blackbox_exporter", "django-health-check"
 NAME, PORT, PAGE = "name", "port", "page"
-# The kind of the programs that watch ports. The first argument of their command is the port of their own pages.
+# The kind of the programs that watch ports. The first argument of their command is the port of
+# their own pages.
 WATCH = "watch"
 # The kind of the packages for Django. The command only returns the folder with the package.
 PACKAGE = "package"
@@ -41,7 +43,8 @@ ALL = (
     *(BLACKBOX, HEALTH_CHECK),
 )
 
-# Most programs call `getaddrinfo` like this, without AI_ADDRCONFIG. So it queries both A and AAAA records.
+# Most programs call `getaddrinfo` like this, without AI_ADDRCONFIG. So it queries both A and AAAA
+# records.
 GETADDRINFO_LOOP = """
 import socket, sys, time
 while True:
@@ -57,8 +60,8 @@ while True:
 class Rival:
     """A program that waits for a target.
 
-    `command(kind, target)` returns its command line, or None if it cannot wait for this kind of target. The
-    gate and wait4x accept more targets after the first.
+    `command(kind, target)` returns its command line, or None if it cannot wait for this kind of
+    target. The gate and wait4x accept more targets after the first.
     """
 
     name: str
@@ -75,8 +78,8 @@ class Field:
     def __init__(self, wanted: Sequence[str] = ALL, wait4x: str = "") -> None:
         self.rivals: dict[str, Rival] = {}
         self.missing: dict[str, str] = {}
-        # Measures that run together call this function when they are ready to start. It returns when all of
-        # them are ready.
+        # Measures that run together call this function when they are ready to start. It returns
+        # when all of them are ready.
         self.set_up: Callable[[], object] = int
         self._folder = tempfile.TemporaryDirectory(prefix="bench-rivals-")
         makers: dict[str, Callable[[], Rival]] = {

@@ -17,8 +17,8 @@ from .launch import Failed, Launcher
 RESOLVER, DEAD, UPSTREAM = "10.53.0.2", "10.53.0.9", "10.53.0.3"
 HOST, SILENT = "10.9.0.1", "10.9.0.2"
 ZONE = "svc.cluster.local"
-# The search list that the kubelet writes for a pod in the namespace `shop`, on a node with its own search
-# domain.
+# The search list that the kubelet writes for a pod in the namespace `shop`, on a node with its own
+# search domain.
 SEARCH = [f"shop.{ZONE}", ZONE, "cluster.local", "example.internal"]
 OPTIONS = "ndots:5"
 ADDRESS = "10.96.0.7"
@@ -44,7 +44,10 @@ class Pod:
 
 @contextlib.contextmanager
 def pod(*, servers: Sequence[str] = (RESOLVER,), resolver: str = RESOLVER) -> Iterator[Pod]:
-    """Create a pod whose resolv.conf lists `servers`. The scripted DNS server has the address `resolver`."""
+    """Create a pod whose resolv.conf lists `servers`.
+
+    The scripted DNS server has the address `resolver`.
+    """
     with (
         World(RESOLVER, DEAD, UPSTREAM, HOST, SILENT) as world,
         ScriptedDNS(host=resolver, port=53, place=world) as dns,
@@ -55,7 +58,10 @@ def pod(*, servers: Sequence[str] = (RESOLVER,), resolver: str = RESOLVER) -> It
 
 
 class Ports:
-    """TCP ports that refuse connections until you open them. After that, the kernel accepts connections."""
+    """TCP ports that refuse connections until you open them.
+
+    After that, the kernel accepts connections.
+    """
 
     def __init__(self, world: World, count: int, host: str = HOST) -> None:
         self.host = host

@@ -1,7 +1,7 @@
 """Services with their own protocols: the cost of an attempt, and the delay after a service starts.
 
-The gate competes with each build of wait4x that supports the protocol, and with the usual Python driver.
-The driver retries every second, as in a typical home-made init container.
+The gate competes with each build of wait4x that supports the protocol, and with the usual Python
+driver. The driver retries every second, as in a typical home-made init container.
 """
 
 from __future__ import annotations
@@ -42,8 +42,8 @@ SHOP = (
     f"CREATE USER app@'%' IDENTIFIED BY '{PASSWORD}'",
     "GRANT SELECT ON shop.* TO app@'%'",
 )
-# This script calls `ask()` until it raises no exception. Another script, which defines `ask()` with a
-# driver, comes before it.
+# This script calls `ask()` until it raises no exception. Another script, which defines `ask()` with
+# a driver, comes before it.
 LOOP = """
 import time
 while True:
@@ -55,7 +55,8 @@ while True:
 """
 
 
-# Some drivers wait for a server themselves. This check fails immediately if nothing listens on the port.
+# Some drivers wait for a server themselves. This check fails immediately if nothing listens on the
+# port.
 PORT_CHECK = """
 import socket
 def listens():
@@ -106,7 +107,8 @@ class Service:
         return self._driver.replace("PORT", str(port))
 
     def watching(self, port: int) -> str:
-        """Return a script whose `ask()` fails immediately if the service is not ready, without retries."""
+        """Return a script whose `ask()` fails immediately if the service is not ready, without
+        retries."""
         return PORT_CHECK.replace("PORT", str(port)) + self._no_retries.replace("PORT", str(port))
 
     def words(self, field: Field, port: int) -> dict[str, list[str]]:
@@ -244,7 +246,8 @@ def mongodb_with_login() -> Service:
 
 
 def cost(field: Field, *, quick: bool) -> Iterator[Row]:
-    """Measure the CPU time and peak memory of programs that check a service which is already ready."""
+    """Measure the CPU time and peak memory of programs that check a service which is already
+    ready."""
     yield from _costs(field, services() | {"mongodb-login": mongodb_with_login()}, quick=quick)
 
 
@@ -285,8 +288,8 @@ class Watch:
             began = time.monotonic()
             with contextlib.suppress(Exception):
                 self._ask()
-                # The service became ready at the start of this attempt or soon after, because the driver
-                # itself takes time.
+                # The service became ready at the start of this attempt or soon after, because the
+                # driver itself takes time.
                 self._seen = began
                 return
             time.sleep(0.005)
@@ -329,12 +332,16 @@ def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
             late,
             Goal(0.15, WAIT4X),
             paired=False,
-            note="The time starts when a Python driver, which tries every few milliseconds, first succeeds.",
+            note=(
+                "The time starts when a Python driver, which tries every few milliseconds, "
+                "first succeeds."
+            ),
         )
 
 
 def stack(field: Field, *, quick: bool) -> Iterator[Row]:
-    """Measure the delay and the memory of one gate that waits for eight servers, started in random order."""
+    """Measure the delay and the memory of one gate that waits for eight servers, started in random
+    order."""
     rounds = 3 if quick else 20
     late: list[float] = []
     peaks: list[float] = []

@@ -22,7 +22,8 @@ from .scene import HOST, RESOLVER, SILENT, Pod, Ports, pod
 
 RIVALS = (GATE, WAIT4X, DEBIAN)
 MAX_EXIT_MS = 200.0
-# Seconds between two bytes of a reply. This is so slow that even the shortest reply outlasts an attempt.
+# Seconds between two bytes of a reply. This is so slow that even the shortest reply outlasts an
+# attempt.
 BYTE_DELAY_SECONDS = 0.3
 # Waits for a line, and then runs a program. So we know the moment at which the program starts.
 HELD = f"{ENTER}\nimport sys\nsys.stdin.readline()\nenter(sys.argv[1:], {{}})"
@@ -48,13 +49,16 @@ def blind_window(field: Field, *, quick: bool) -> Iterator[Row]:
         "time from start to exit, if SIGTERM arrives every 0.1 ms",
         "ms",
         took,
-        note="Process 1 ignores SIGTERM until it has installed a signal handler. The time shown is longer "
-        "than this phase, because it includes the exit.",
+        note=(
+            "Process 1 ignores SIGTERM until it has installed a signal handler. "
+            "The time shown is longer than this phase, because it includes the exit."
+        ),
     )
 
 
 def flooded(prefix: Sequence[str], words: Sequence[str]) -> float:
-    """Run a program as process 1 under constant SIGTERMs. Return the seconds from exec to its end."""
+    """Run a program as process 1 under constant SIGTERMs. Return the seconds from exec to its
+    end."""
     with subprocess.Popen(
         [
             *(*prefix, "/usr/bin/unshare", "--pid", "--fork", "--kill-child"),
@@ -96,7 +100,8 @@ def _child(pid: int) -> int:
 
 
 def sigterm(field: Field, *, quick: bool) -> Iterator[Row]:
-    """Send SIGTERM at random moments of each phase, and measure how long the process takes to end."""
+    """Send SIGTERM at random moments of each phase, and measure how long the process takes to
+    end."""
     rounds = 8 if quick else 40
     with (
         pod() as scene,
@@ -140,7 +145,8 @@ def sigterm(field: Field, *, quick: bool) -> Iterator[Row]:
 
 
 def _drawled(recording: Recording, tls: TLS) -> Behaviour:
-    """Return a server that sends the recorded replies so slowly that each client's attempt ends first."""
+    """Return a server that sends the recorded replies so slowly that each client's attempt ends
+    first."""
 
     def behave(connection: Connection) -> None:
         replay(recording, every=BYTE_DELAY_SECONDS, tls=tls)(connection)

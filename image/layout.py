@@ -1,7 +1,7 @@
 """Write the image as an OCI layout whose digest depends only on the contents.
 
-All entries are sorted, belong to root and have the same time. The layout follows version 1.1 of the OCI
-image specification. `index.json` refers to a single image index, which lists the images of all
+All entries are sorted, belong to root and have the same time. The layout follows version 1.1 of the
+OCI image specification. `index.json` refers to a single image index, which lists the images of all
 architectures. So a tool that reads only the first entry still finds all of them.
 """
 

@@ -1,7 +1,8 @@
 """Download and unpack packages from Debian, without changing the machine.
 
-This module uses the machine's package sources, proxies and keys, but keeps its own package lists. It checks
-each package against the hash in Debian's signed index. It does not install packages or run their scripts.
+This module uses the machine's package sources, proxies and keys, but keeps its own package lists.
+It checks each package against the hash in Debian's signed index. It does not install packages or
+run their scripts.
 """
 
 from __future__ import annotations
@@ -30,7 +31,10 @@ class Failed(Exception):
 
 
 class Package:
-    """An unpacked package. `folder` contains its files, and `fields` the fields of its control file."""
+    """An unpacked package.
+
+    `folder` contains its files, and `fields` the fields of its control file.
+    """
 
     def __init__(self, deb: Path, folder: Path) -> None:
         self.deb = deb
@@ -44,7 +48,10 @@ class Package:
         self.source_version = version.strip("()") or self.version
 
     def depends(self) -> list[str]:
-        """Return the packages that this package depends on. Among alternatives, choose the first."""
+        """Return the packages that this package depends on.
+
+        Among alternatives, choose the first.
+        """
         listed = ",".join(self.fields.get(name, "") for name in ("Pre-Depends", "Depends"))
         return [
             match.group()
@@ -152,7 +159,8 @@ class Archive:
 
     @contextlib.contextmanager
     def _locked(self) -> Iterator[None]:
-        """Wait until no other build uses the package lists, and keep them until the end of the block."""
+        """Wait until no other build uses the package lists, and keep them until the end of the
+        block."""
         with (self._state / "lock").open("w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             yield
@@ -184,7 +192,10 @@ def settings() -> list[str]:
 
 
 def sources() -> dict[str, str]:
-    """Return the machine's package sources for our suite, by file type. Raise Failed if there are none."""
+    """Return the machine's package sources for our suite, by file type.
+
+    Raise Failed if there are none.
+    """
     stanzas: list[str] = []
     for path in sorted(ETC_APT.glob("sources.list.d/*.sources")):
         for stanza in re.split(r"\n\s*\n", path.read_text()):
@@ -203,8 +214,8 @@ def sources() -> dict[str, str]:
     ]
     if not stanzas and not one_line:
         raise Failed(
-            f"this machine has no package sources for Debian 12 ({SUITE}); build on Debian 12, or use"
-            f" `docker build .`"
+            f"this machine has no package sources for Debian 12 ({SUITE}); build on Debian 12, "
+            "or use `docker build .`"
         )
     found = {"sources": "\n\n".join(stanzas), "list": "\n".join(one_line)}
     return {suffix: f"{text}\n" for suffix, text in found.items() if text}

@@ -4,8 +4,8 @@
     python -m image.release image     check, then push the image to $IMAGE_REPOSITORY and sign it
     python -m image.release dry-run   check, then push the image to a temporary local registry
 
-A dry run cannot sign or upload anything, because this needs the identity of the CI job. It prints the
-commands that a release would run. $RELEASE_TAG is the tag of the release, if there is one.
+A dry run cannot sign or upload anything, because this needs the identity of the CI job. It prints
+the commands that a release would run. $RELEASE_TAG is the tag of the release, if there is one.
 """
 
 from __future__ import annotations
@@ -59,7 +59,10 @@ def main() -> int:
 
 
 def check() -> None:
-    """Check that all versions agree, then write and print the checksums. Raise Failed if they differ."""
+    """Check that all versions agree, then write and print the checksums.
+
+    Raise Failed if they differ.
+    """
     version = _version()
     problems = []
     tag = os.environ.get("RELEASE_TAG", "")
@@ -173,7 +176,10 @@ def _push(target: str, *options: str) -> str:
 
 
 def _signing(image: str) -> list[list[str]]:
-    """Return the commands that sign an image. They need no key: CI confirms the identity of the job."""
+    """Return the commands that sign an image.
+
+    They need no key: CI confirms the identity of the job.
+    """
     predicate = ["--type", "spdxjson", "--predicate", str(DIST / BILL)]
     return [
         ["cosign", "sign", "--yes", "--recursive", image],

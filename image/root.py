@@ -194,8 +194,8 @@ def _needed_libraries(file: File) -> list[str]:
 def _add_certificates(layer: Layer, archive: Archive, toolchain: Toolchain) -> None:
     """Add Debian's public root certificates.
 
-    The name of each file is the hash that OpenSSL looks up. So OpenSSL reads only the certificate that it
-    needs. This takes a third as long as reading a single file with all certificates.
+    The name of each file is the hash that OpenSSL looks up. So OpenSSL reads only the certificate
+    that it needs. This takes a third as long as reading a single file with all certificates.
     """
     package = archive.need("ca-certificates")
     with tempfile.TemporaryDirectory() as scratch:

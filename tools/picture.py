@@ -1,8 +1,8 @@
 """Create `docs/live.svg`, the picture of the live table in the README: `make picture`.
 
 The picture replays a real run. The gate waits for real servers that start one after another, and we
-record what it writes to a terminal. The servers run in a network namespace, where they have the names
-and ports of a real stack. This needs root, MariaDB and Redis.
+record what it writes to a terminal. The servers run in a network namespace, where they have the
+names and ports of a real stack. This needs root, MariaDB and Redis.
 
 Two runs never take exactly the same time. The file stays as it is if only measured numbers changed.
 """
@@ -93,7 +93,10 @@ def main() -> int:
 
 @contextlib.contextmanager
 def stack() -> Iterator[tuple[tuple[World, Etc], Steps]]:
-    """Prepare the servers. Yield the gate's environment, and the steps that make the servers ready."""
+    """Prepare the servers.
+
+    Yield the gate's environment, and the steps that make the servers ready.
+    """
     with (
         World(DNS, DATABASE, CACHE, WEB) as world,
         ScriptedDNS(host=DNS, port=53, place=world) as names,
@@ -142,7 +145,8 @@ def record(inside: tuple[World, Etc], steps: Steps) -> Recording:
         os.close(theirs)
         reader = threading.Thread(target=read)
         reader.start()
-        # Start the servers in this thread, because each server ends when the thread that started it ends.
+        # Start the servers in this thread, because each server ends when the thread that started it
+        # ends.
         for at, step in steps:
             time.sleep(max(0.0, gate.started_at + at - time.monotonic()))
             step()
@@ -205,7 +209,10 @@ def draw(shown: list[tuple[float, Frame]]) -> str:
     rest = f"transform:translateY({(1 - len(shown)) * height}px)"
     box = f'width="{width + 2 * MARGIN - 1:g}" height="{height + 2 * MARGIN - 1}"'
     lines = [
-        f'<svg xmlns="{SVG}" role="img" viewBox="0 0 {width + 2 * MARGIN:g} {height + 2 * MARGIN}">',
+        (
+            f'<svg xmlns="{SVG}" role="img" viewBox="0 0 {width + 2 * MARGIN:g} '
+            f'{height + 2 * MARGIN}">'
+        ),
         "<title>service-precheck waits until all services are ready</title>",
         f"<style>\n{STYLE}",
         f".film{{{rest};animation:film {length:.2f}s step-end infinite}}",

@@ -1,8 +1,8 @@
 """The benchmark on a Kubernetes cluster, which `make bench-cluster` runs.
 
-Single pods show how long a start takes. Stories apply an example with and without its gates. Airflow runs with our gates, and with
-the init containers of its chart. A fleet of 200 gates shows the load on CoreDNS.
-A namespace of a hundred workloads shows how long `precheck why` takes.
+Single pods show how long a start takes. Stories apply an example with and without its gates.
+Airflow runs with our gates, and with the init containers of its chart. A fleet of 200 gates shows
+the load on CoreDNS. A namespace of a hundred workloads shows how long `precheck why` takes.
 """
 
 from __future__ import annotations

@@ -94,8 +94,8 @@ def main() -> int:
             before = pages.jiffies()
             try:
                 rows += measure(field, quick=options.quick)
-            # If a test server is not installed, the code that starts it raises pytest's exception for skipped
-            # tests. For the benchmark, that is a failure.
+            # If a test server is not installed, the code that starts it raises pytest's exception
+            # for skipped tests. For the benchmark, that is a failure.
             except (
                 *(Failed, AssertionError, OSError, subprocess.SubprocessError),
                 pytest.skip.Exception,

@@ -1,4 +1,5 @@
-"""Runs Apache Airflow from `examples/kubernetes/airflow` in two ways: with our gates, and as its chart does.
+"""Runs Apache Airflow from `examples/kubernetes/airflow` in two ways: with our gates, and as its
+chart does.
 
 The ways differ only in their init containers. Each way has three acts:
 
@@ -63,7 +64,10 @@ FIGURES = {
 
 
 class Outcome(NamedTuple):
-    """The figures of one way. `seen` contains the output of commands, for the notes of some figures."""
+    """The figures of one way.
+
+    `seen` contains the output of commands, for the notes of some figures.
+    """
 
     figures: dict[str, float]
     seen: dict[str, str]
@@ -95,7 +99,8 @@ def rows(outcomes: dict[str, Outcome]) -> Iterator[Row]:
         samples = {way: [outcome.figures[key]] for way, outcome in outcomes.items()}
         goals = [Goal(0, figure="max")] if key in ("restarts", "slow-restarts") else []
         note = "\n\n".join(
-            f"With {way}, at the end of the {title.partition(':')[0]}:\n\n```text\n{outcome.seen[key]}\n```"
+            f"With {way}, at the end of the {title.partition(':')[0]}:\n\n```text\n"
+            f"{outcome.seen[key]}\n```"
             for way, outcome in outcomes.items()
             if key in outcome.seen
         )
@@ -119,7 +124,8 @@ def as_in_the_chart(objects: list[Object]) -> list[Object]:
 
 @contextlib.contextmanager
 def prepared(cluster: Cluster, way: str) -> Iterator[tuple[Namespace, list[Object], Watch]]:
-    """Yield a new namespace with a volume for the database, the objects of a way, and a watch on the pods."""
+    """Yield a new namespace with a volume for the database, the objects of a way, and a watch on
+    the pods."""
     with (
         tempfile.TemporaryDirectory(dir=STATE) as folder,
         new_namespace(cluster, "airflow") as namespace,
@@ -187,7 +193,10 @@ def outage(namespace: Namespace, objects: list[Object], watch: Watch, outcome: O
 def slow_migration(
     namespace: Namespace, objects: list[Object], watch: Watch, outcome: Outcome
 ) -> None:
-    """Measure a migration that takes longer than the chart waits. Fail if a pod does not wait for it."""
+    """Measure a migration that takes longer than the chart waits.
+
+    Fail if a pod does not wait for it.
+    """
     (job,) = [resource for resource in objects if resource["kind"] == "Job"]
     words = job["spec"]["template"]["spec"]["containers"][0]["args"]
     words[-1] = f"until [ -e {RELEASE} ]; do sleep 1; done; {words[-1]}"
@@ -214,7 +223,10 @@ def slow_migration(
 
 
 def next_task(namespace: Namespace, since: float) -> float:
-    """Wait until a worker has finished a task that started after `since`. Return when it finished."""
+    """Wait until a worker has finished a task that started after `since`.
+
+    Return when it finished.
+    """
     query = (
         "SELECT extract(epoch FROM min(end_date)) FROM task_instance WHERE state = 'success'"
         f" AND hostname LIKE 'worker-%' AND start_date > to_timestamp({since})"

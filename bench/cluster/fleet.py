@@ -1,8 +1,8 @@
 """Measures the load on CoreDNS from a fleet of gates that wait five minutes for their names.
 
-Each gate is a process in the network of the first node, with a pod's `/etc/resolv.conf`. It waits for
-its own name in a headless Service of another namespace. One EndpointSlice publishes all names at once.
-CoreDNS restarts before each kind of gate, so that its cache is empty.
+Each gate is a process in the network of the first node, with a pod's `/etc/resolv.conf`. It waits
+for its own name in a headless Service of another namespace. One EndpointSlice publishes all names
+at once. CoreDNS restarts before each kind of gate, so that its cache is empty.
 """
 
 from __future__ import annotations
@@ -42,8 +42,8 @@ ZONE = "svc.cluster.local"
 # The resolv.conf that the kubelet writes for a pod in the namespace `shop`.
 POD = resolv_conf(DNS_SERVICE, search=[f"shop.{ZONE}", ZONE, "cluster.local"], options="ndots:5")
 SERVICE = "fleet"
-# The number of extra names that `Probe` queries. It uses each only once, because CoreDNS may remember that a
-# name was missing.
+# The number of extra names that `Probe` queries. It uses each only once, because CoreDNS may
+# remember that a name was missing.
 PROBES = 400
 WINDOW_SECONDS = 0.025
 TIMEOUT_SECONDS = 120.0
@@ -60,7 +60,8 @@ def uncached(field: Field, *, quick: bool) -> Iterator[Row]:
 
 
 def cached(field: Field, *, quick: bool) -> Iterator[Row]:
-    """Measure the load on a CoreDNS that remembers for 30 s which names of the cluster are missing."""
+    """Measure the load on a CoreDNS that remembers for 30 s which names of the cluster are
+    missing."""
     return measured("fleet-cached", CACHED, field, quick)
 
 
@@ -171,8 +172,8 @@ def figures(
 ) -> Figures:
     """Compute the figures of one kind of gate.
 
-    `times` contains the times of each gate's queries. Only queries before `until`, when the names were
-    published, count. `known` is the time at which CoreDNS first knew the names.
+    `times` contains the times of each gate's queries. Only queries before `until`, when the names
+    were published, count. `known` is the time at which CoreDNS first knew the names.
     """
     waiting = [int(at) for sent in times for at in sent if at < until]
     late = [run.ended - known for run in runs]
@@ -206,7 +207,10 @@ def renewed(cluster: Cluster, network: Network, corefile: str) -> str:
 
 
 def published(namespace: Namespace, network: Network, labels: Sequence[str]) -> float:
-    """Publish names with these labels. Return the `monotonic()` time at which CoreDNS first knew them."""
+    """Publish names with these labels.
+
+    Return the `monotonic()` time at which CoreDNS first knew them.
+    """
     names = [*labels, *(f"probe-{place}" for place in range(PROBES))]
     endpoints = [
         {
@@ -304,7 +308,10 @@ def rows(
     half = "delay until half of the gates have exited"
     last = "delay until the last gate has exited"
     kinds = f"with {few} gates of each kind at the same time"
-    meaning = f"Each column is a kind of gate. All names appear after {period}, and the delays start then."
+    meaning = (
+        f"Each column is a kind of gate. All names appear after {period}, and the delays start "
+        "then."
+    )
     note = "\n\n".join([meaning, *notes])
     yield row("few", "seen", f"{asked}, {kinds}", "queries", *aims, note=note)
     yield row("few", "together", f"{together}, {kinds}", "queries", apart)
@@ -334,5 +341,8 @@ def rows(
             f"{title}, computed for 1,000 gates of the same kind",
             unit,
             {rival: [measured[key] * more] for rival, measured in found["many"].items()},
-            note=f"We computed the figures for 1,000 gates: {more:g} times the figures for {many} gates.",
+            note=(
+                f"We computed the figures for 1,000 gates: {more:g} times the figures for {many} "
+                "gates."
+            ),
         )

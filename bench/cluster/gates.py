@@ -1,8 +1,8 @@
 """The CPU time and peak memory of the gates' containers, from their control groups.
 
-A control group disappears with its container, so a thread reads all groups again and again. It misses the
-CPU time that a container uses after the last reading. It also misses containers that end before the first
-reading.
+A control group disappears with its container, so a thread reads all groups again and again. It
+misses the CPU time that a container uses after the last reading. It also misses containers that end
+before the first reading.
 
 Both figures include what runc uses in the group before it starts the program. The peak memory also
 includes cached pages of the files that the container was the first to read.
@@ -22,7 +22,8 @@ if TYPE_CHECKING:
     from types import TracebackType
 
 INTERVAL_SECONDS = 0.025
-# The folders in which the kubelet creates the pods' control groups, one for each quality-of-service class.
+# The folders in which the kubelet creates the pods' control groups, one for each quality-of-service
+# class.
 KINDS = ("", "besteffort", "burstable")
 
 
@@ -85,7 +86,8 @@ class Sampler:
 
 
 def folders(place: Path, prefix: str = "") -> list[Path]:
-    """Return the folders in `place` whose names start with `prefix`, or none if `place` is missing."""
+    """Return the folders in `place` whose names start with `prefix`, or none if `place` is
+    missing."""
     try:
         with os.scandir(place) as entries:
             return [

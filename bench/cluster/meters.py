@@ -62,7 +62,8 @@ def of_nodes(events: Iterable[Event]) -> int:
 
 
 def applied(events: Iterable[Event], namespace: str) -> float:
-    """Return the `time.time()` at which the API server received kubectl's first object in a namespace.
+    """Return the `time.time()` at which the API server received kubectl's first object in a
+    namespace.
 
     Return 0 if there is no such object.
     """

@@ -26,7 +26,8 @@ def rows(
     order = [GATE, PATH, *(way for way in WAYS if way != GATE)]
 
     def samples(key: str, ways: Sequence[str] = WAYS) -> dict[str, list[float]]:
-        # A missing figure counts as zero. But runs without gates have no samples for the gates' figures.
+        # A missing figure counts as zero. But runs without gates have no samples for the gates'
+        # figures.
         return {
             way: [
                 figures[way].get(key, 0.0)

@@ -1,8 +1,8 @@
 """The environment of a measure: a new cluster, and a DNS server that its nodes use.
 
-CoreDNS forwards queries for names outside the cluster to that server. Without the server, the last query of
-each search list would time out. The programs that we compare with the gate would then retry less often than
-in a real cluster.
+CoreDNS forwards queries for names outside the cluster to that server. Without the server, the last
+query of each search list would time out. The programs that we compare with the gate would then
+retry less often than in a real cluster.
 """
 
 from __future__ import annotations
@@ -29,8 +29,8 @@ from . import account
 
 # The DNS server in the nodes' resolv.conf.
 RESOLVER = "10.77.0.53"
-# With this configuration, CoreDNS replies that names such as db-0.db.shop do not exist, as the DNS root
-# servers do.
+# With this configuration, CoreDNS replies that names such as db-0.db.shop do not exist, as the DNS
+# root servers do.
 UPSTREAM = """.:53 {
     bind %s
     template ANY ANY . {

@@ -1,13 +1,13 @@
 """Runs the stories of `examples/kubernetes` in four ways, and measures their critical path.
 
-The critical path is the time that the dependencies need on their own. For MySQL, this is the StatefulSet
-without the apps. For HDFS, we apply each layer as soon as the layers that it needs are Ready. The time
-starts with the first object of a layer at the API server, so pauses between layers do not count. It ends
-when all pods are Ready or complete, and stay so for three seconds.
+The critical path is the time that the dependencies need on their own. For MySQL, this is the
+StatefulSet without the apps. For HDFS, we apply each layer as soon as the layers that it needs are
+Ready. The time starts with the first object of a layer at the API server, so pauses between layers
+do not count. It ends when all pods are Ready or complete, and stay so for three seconds.
 
-A ZooKeeper server exits if it cannot resolve its own name, which exists only after its pod starts. These
-restarts would make the critical path longer and the goal too easy. So on the critical path, the
-container first waits for the name.
+A ZooKeeper server exits if it cannot resolve its own name, which exists only after its pod starts.
+These restarts would make the critical path longer and the goal too easy. So on the critical path,
+the container first waits for the name.
 """
 
 from __future__ import annotations
@@ -40,15 +40,18 @@ from .ways import WAYS, Object, pod_spec, rewritten, ungated
 
 # A story is over when all pods have been Ready for this many seconds.
 SETTLE_SECONDS = 3.0
-# A layer lists the workloads to apply together. It also contains how many pods of each workload must be Ready
-# before we apply the next layer.
+# A layer lists the workloads to apply together. It also contains how many pods of each workload
+# must be Ready before we apply the next layer.
 Layer = tuple[tuple[str, ...], dict[str, int]]
 
 
 class Story:
-    """A folder of manifests, and the layers of its dependencies. At the end, all pods must be Ready.
+    """A folder of manifests, and the layers of its dependencies.
 
-    On the critical path, the containers of the workload `named` wait until they can resolve their own name.
+    At the end, all pods must be Ready.
+
+    On the critical path, the containers of the workload `named` wait until they can resolve their
+    own name.
     """
 
     def __init__(
@@ -73,8 +76,8 @@ MYSQL = Story(
     (tools.cluster.services.archive(),),
     timeout=300,
 )
-# A name node needs a majority of ZooKeeper, and all journal nodes because it formats them. A data node
-# needs one name node. The Job needs a data node.
+# A name node needs a majority of ZooKeeper, and all journal nodes because it formats them. A data
+# node needs one name node. The Job needs a data node.
 HDFS = Story(
     "hdfs",
     (
@@ -158,16 +161,16 @@ def idling(gauge: Meters, seconds: float = 10.0) -> str:
     used = gauge.read().since(before)
     share = 60 / seconds
     return (
-        f"In an idle cluster, the kubelets use {used.kubelets * share:.1f} s of CPU time per minute, "
-        f"and containerd uses {used.runtimes * share:.1f} s."
+        f"In an idle cluster, the kubelets use {used.kubelets * share:.1f} s of CPU time per "
+        f"minute, and containerd uses {used.runtimes * share:.1f} s."
     )
 
 
 def layers(story: Story, objects: list[Object]) -> list[tuple[list[Object], Counter[str]]]:
     """Return the objects of each layer, and the pods that must be Ready before the next layer.
 
-    Objects that are not workloads belong to the first layer. Workloads without a layer are left out,
-    because they are not on the critical path. After the last layer, all pods must be Ready.
+    Objects that are not workloads belong to the first layer. Workloads without a layer are left
+    out, because they are not on the critical path. After the last layer, all pods must be Ready.
     """
     for resource in objects:
         if pod_spec(resource) and resource["metadata"]["name"] == story.named:
@@ -311,7 +314,8 @@ def happened(namespace: Namespace) -> int:
 
 
 def containers() -> int:
-    """Return the number of containers with a control group, including those that hold a pod's namespaces."""
+    """Return the number of containers with a control group, including those that hold a pod's
+    namespaces."""
     cpu = CONTROL_GROUPS / "cpuacct" / control_group()
     return sum(
         len(folders(pod))

@@ -23,7 +23,10 @@ Object = dict[str, Any]
 
 
 class Pods:
-    """The pods of a namespace, as a watch last reported them. `waits` recognises a gate by its status."""
+    """The pods of a namespace, as a watch last reported them.
+
+    `waits` recognises a gate by its status.
+    """
 
     def __init__(self, waits: Callable[[Object], bool] = is_gate) -> None:
         self._waits = waits

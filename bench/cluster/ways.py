@@ -87,8 +87,8 @@ def instead(gate: Object, spec: Object, way: str) -> list[Object]:
         return [{"name": CONTAINER, "image": image, "args": names(targets)}]
     if way == WAIT4X:
         image = f"{REGISTRY}/{images.WAIT4X}"
-        # The arguments refer to the password as `$(MYSQL_PWD)`. The kubelet replaces this with the value of
-        # the variable, so the container needs the app's environment.
+        # The arguments refer to the password as `$(MYSQL_PWD)`. The kubelet replaces this with the
+        # value of the variable, so the container needs the app's environment.
         env = spec["containers"][0].get("env", [])
         return [
             {
@@ -105,7 +105,8 @@ def instead(gate: Object, spec: Object, way: str) -> list[Object]:
 def given(objects: list[Object]) -> Iterator[tuple[str, list[str], list[str]]]:
     """For each workload that has a gate, yield what the other programs wait for.
 
-    The items are the workload's name, the names that the loop waits for, and wait4x's command lines.
+    The items are the workload's name, the names that the loop waits for, and wait4x's command
+    lines.
     """
     for resource in objects:
         for container in (pod_spec(resource) or {}).get("initContainers", ()):
@@ -127,7 +128,8 @@ def names(targets: Node) -> list[str]:
 def commands(targets: Node) -> list[list[str]]:
     """Return the closest equivalent command lines of wait4x, as few as possible.
 
-    One command line can have several addresses of one protocol, except for DNS. Each page has its own condition.
+    One command line can have several addresses of one protocol, except for DNS. Each page has its
+    own condition.
     """
     lines: dict[tuple[str, ...], list[str]] = {}
     for words in dict.fromkeys(map(tuple, _asked(targets))):
@@ -168,7 +170,8 @@ def _asked(node: Node) -> Iterator[list[str]]:
 
 
 def _found_by(page: Target) -> str:
-    """Return wait4x's query for an array element that has all the values that the target requires."""
+    """Return wait4x's query for an array element that has all the values that the target
+    requires."""
     query = ""
     for text in page.texts("json"):
         where, _, value = text.partition(":")

@@ -1,7 +1,7 @@
 """How long `precheck why` takes in a namespace of a hundred workloads.
 
-One workload lacks a Secret. 98 others wait for it in a tree, and for a cache that is up. Their gates keep running on
-the same cores during the measure.
+One workload lacks a Secret. 98 others wait for it in a tree, and for a cache that is up. Their
+gates keep running on the same cores during the measure.
 """
 
 from __future__ import annotations

@@ -16,7 +16,8 @@ from tests.bed.world import inside
 if TYPE_CHECKING:
     from types import TracebackType
 
-# Constants from linux/if_ether.h, linux/if_packet.h and asm-generic/socket.h. Python has no names for them.
+# Constants from linux/if_ether.h, linux/if_packet.h and asm-generic/socket.h. Python has no names
+# for them.
 ETH_P_ALL = 3
 SOL_PACKET, PACKET_STATISTICS = 263, 6
 SO_RCVBUFFORCE, SO_TIMESTAMPNS = 33, 35
@@ -27,8 +28,8 @@ UDP, PORT = 17, 53
 def question(frame: bytes, server: bytes) -> str:
     """Return the name in a DNS query over UDP to this server (an address of four bytes).
 
-    The name is in lower case and has no final dot. The result is empty if the Ethernet frame contains
-    anything else.
+    The name is in lower case and has no final dot. The result is empty if the Ethernet frame
+    contains anything else.
     """
     if len(frame) < 54 or frame[12:14] != b"\x08\x00" or frame[23] != UDP or frame[30:34] != server:
         return ""
@@ -58,9 +59,9 @@ def max_within(times: Iterable[float], seconds: float) -> int:
 class Capture:
     """Captures the DNS queries that go to a server over an interface, until the context ends.
 
-    `times` maps the first label of a name to the times of its queries, by `time.time()`. Each gate waits for
-    a name with a different first label. So you can tell the gates' queries apart, whatever suffix the search
-    list appends.
+    `times` maps the first label of a name to the times of its queries, by `time.time()`. Each gate
+    waits for a name with a different first label. So you can tell the gates' queries apart,
+    whatever suffix the search list appends.
     """
 
     def __init__(self, network: str, interface: str, server: str) -> None:

@@ -40,7 +40,8 @@ def python(program: str) -> list[str]:
 
 
 def test_cpu_is_the_programs_own() -> None:
-    """The benchmark reports a lot of CPU time for a busy program, and hardly any for a sleeping one."""
+    """The benchmark reports a lot of CPU time for a busy program, and hardly any for a sleeping
+    one."""
     with Launcher() as launcher:
         burner = launcher.run(python(BURN.format(0.3)))
         sleeper = launcher.run(["sleep", "0.3"])
@@ -70,9 +71,13 @@ def test_cpu_of_a_program_that_never_ends() -> None:
 
 
 def test_a_running_program_and_its_workers() -> None:
-    """While a program runs, the benchmark knows the CPU time of all its processes, and the peak of the largest."""
+    """While a program runs, the benchmark knows the CPU time of all its processes, and the peak of
+    the largest."""
     with Launcher() as launcher:
-        worker = f"x = bytearray({48 * MIB})\n{BURN.format(0.1)}\nprint('waits', flush=True)\ntime.sleep(99)"
+        worker = (
+            f"x = bytearray({48 * MIB})\n{BURN.format(0.1)}\nprint('waits', flush=True)\n"
+            "time.sleep(99)"
+        )
         words = ["/bin/sh", "-c", '"$@" & wait', "sh", *python(worker)]
         run = launcher.started(launcher.start(words))
         end = time.monotonic() + 30
@@ -85,7 +90,8 @@ def test_a_running_program_and_its_workers() -> None:
 
 
 def test_peak_is_the_programs_own() -> None:
-    """A program's peak memory includes all memory that it used, but none of the benchmark's own memory."""
+    """A program's peak memory includes all memory that it used, but none of the benchmark's own
+    memory."""
     ballast = bytearray(64 * MIB)
     with Launcher() as launcher:
         large = launcher.run(python(f"x = bytearray({48 * MIB})"))
@@ -106,7 +112,8 @@ def test_end_has_the_right_time() -> None:
 
 
 def test_failed_runs_raise_an_error() -> None:
-    """The error message contains the name of a missing program, or the output of a failed program."""
+    """The error message contains the name of a missing program, or the output of a failed
+    program."""
     with Launcher() as launcher, pytest.raises(Failed, match="no luck"):
         launcher.run(["/bin/sh", "-c", "echo no luck; exit 3"])
     with Launcher() as launcher, pytest.raises(Failed, match="no-such-program"):
@@ -114,7 +121,8 @@ def test_failed_runs_raise_an_error() -> None:
 
 
 def test_programs_run_inside_their_own_root(tmp_path: Path) -> None:
-    """A program with its own root sees the network settings, /proc and temporary files, as in a container.
+    """A program with its own root sees the network settings, /proc and temporary files, as in a
+    container.
 
     These mounts are private to the launcher.
     """
@@ -144,7 +152,8 @@ def test_programs_end_with_the_launcher() -> None:
 
 
 def test_ratio_compares_pairs() -> None:
-    """If the samples of two programs are paired, their ratio is the median of the ratios of all pairs.
+    """If the samples of two programs are paired, their ratio is the median of the ratios of all
+    pairs.
 
     Otherwise, it is the ratio of the two programs' medians.
     """
@@ -177,7 +186,8 @@ def test_goals_have_the_right_result() -> None:
 
 
 def test_rounding_does_not_hide_why_a_goal_is_missed() -> None:
-    """Otherwise, the page would show the same figure for the goal and the result, and then "missed"."""
+    """Otherwise, the page would show the same figure for the goal and the result, and then
+    "missed"."""
     row = Row("k", "t", "ms", {"ours": [1.001], "theirs": [1.0]}, Goal(1.0, "theirs"))
     assert row.verdicts()[0].endswith("measured: just above the goal; **missed**")
 
@@ -202,7 +212,8 @@ def test_pictures_are_valid_and_complete(maximum: float) -> None:
 
 
 def test_the_last_port_opens_at_a_random_moment() -> None:
-    """The last port of each round opens in another part of the same second, and after all other ports."""
+    """The last port of each round opens in another part of the same second, and after all other
+    ports."""
     rounds = [opening_times(100, turn, 4) for turn in range(4)]
     assert [int(times[-1] * 4) for times in rounds] == [16, 17, 18, 19]
     assert all(times == sorted(times) and len(times) == 100 for times in rounds)

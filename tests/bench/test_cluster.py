@@ -45,7 +45,11 @@ def objects(story: str) -> list[Object]:
 
 
 def workload(found: list[Object], name: str) -> Object:
-    (match,) = [resource for resource in found if resource["metadata"]["name"] == name and pod_spec(resource)]
+    (match,) = [
+        resource
+        for resource in found
+        if resource["metadata"]["name"] == name and pod_spec(resource)
+    ]
     return match
 
 
@@ -63,7 +67,8 @@ def write(verb: str, agent: str, namespace: str = "shop", **more: object) -> Obj
 def test_writes_are_counted_by_program() -> None:
     """The benchmark counts each program's write requests in one namespace.
 
-    It also adds up the sizes of the objects in these requests. The size of an object is its length as JSON.
+    It also adds up the sizes of the objects in these requests. The size of an object is its length
+    as JSON.
     """
     events = [
         write("create", "kubectl", requestObject={"a": "é"}),
@@ -93,7 +98,10 @@ def test_a_story_begins_with_the_first_object() -> None:
 
 
 def test_audit_log_continues_where_it_ended(tmp_path: Path) -> None:
-    """Each call of `Audit.read` returns only new events. It leaves an incomplete line for the next call."""
+    """Each call of `Audit.read` returns only new events.
+
+    It leaves an incomplete line for the next call.
+    """
     file = tmp_path / "audit.log"
     file.write_text('{"event": 0}\n')
     audit = Audit(file)
@@ -107,8 +115,10 @@ def test_audit_log_continues_where_it_ended(tmp_path: Path) -> None:
 
 
 def test_metrics_are_summed() -> None:
-    """`metric` adds up all series that have the given name and labels. It ignores series with longer
-    names."""
+    """`metric` adds up all series that have the given name and labels.
+
+    It ignores series with longer names.
+    """
     text = (
         "# HELP dns_requests_total Counter of requests.\n"
         'dns_requests_total{proto="udp",server="dns://:53",zone="."} 3\n'
@@ -185,7 +195,9 @@ def test_restarts_are_counted_and_gates_found() -> None:
 def test_every_gate_is_replaced(story: str) -> None:
     """Each way to run an example keeps, removes or replaces the gates, and changes nothing else."""
     given = objects(story)
-    gated = {resource["metadata"]["name"] for resource in given if any(map(is_gate, inits(resource)))}
+    gated = {
+        resource["metadata"]["name"] for resource in given if any(map(is_gate, inits(resource)))
+    }
     assert gated
     for way in WAYS:
         for before, after in zip(given, rewritten(given, way), strict=True):
@@ -209,8 +221,9 @@ def inits(resource: Object) -> list[Object]:
 def test_other_programs_get_similar_targets() -> None:
     """The programs that replace the gate wait for similar targets.
 
-    The nslookup loop waits for each name once. wait4x gets all ports in one container, and all logins in
-    another. It cannot check roles, quorums or `any` groups, so it makes the most similar checks that it supports.
+    The nslookup loop waits for each name once. wait4x gets all ports in one container, and all
+    logins in another. It cannot check roles, quorums or `any` groups, so it makes the most similar
+    checks that it supports.
     """
     orders = workload(rewritten(objects("mysql"), NSLOOKUP), "orders")
     (loop,) = inits(orders)
@@ -224,7 +237,11 @@ def test_other_programs_get_similar_targets() -> None:
     assert first["args"] == ["mysql", *logins, "--timeout", "0"]
     assert [variable["name"] for variable in first["env"]] == ["MYSQL_PWD"]
     hdfs = rewritten(objects("hdfs"), WAIT4X)
-    words = [" ".join(container["args"]) for container in inits(workload(hdfs, "namenode")) if is_gate(container)]
+    words = [
+        " ".join(container["args"])
+        for container in inits(workload(hdfs, "namenode"))
+        if is_gate(container)
+    ]
     (ports,) = (line for line in words if line.startswith("tcp "))
     assert (ports.count(" zookeeper-"), ports.count(" journal-")) == (3, 3)
     assert sum(line.startswith("dns A journal-") for line in words) == 3
@@ -249,7 +266,9 @@ def test_layers_of_the_critical_path() -> None:
     """
     given = ungated(objects("hdfs"))
     layers = stories.layers(stories.HDFS, given)
-    assert [resource for objects, _ in layers for resource in objects if resource not in given] == []
+    assert [
+        resource for objects, _ in layers for resource in objects if resource not in given
+    ] == []
     assert sum(len(objects) for objects, _ in layers) == len(given)
     needed = [dict(then) for _, then in layers]
     assert needed[0] == {"zookeeper": 2, "journal": 3}
@@ -260,7 +279,12 @@ def test_layers_of_the_critical_path() -> None:
     assert command[-2:] == ["bash", "/scripts/start.sh"]
     ((alone, then),) = stories.layers(stories.MYSQL, ungated(objects("mysql")))
     assert then == {"mysql": 3}
-    assert {resource["kind"] for resource in alone} == {"Service", "Secret", "ConfigMap", "StatefulSet"}
+    assert {resource["kind"] for resource in alone} == {
+        "Service",
+        "Secret",
+        "ConfigMap",
+        "StatefulSet",
+    }
 
 
 def figures(time: float, **more: float) -> outcome.Figures:
@@ -305,7 +329,8 @@ def frame(name: str, server: str, *, port: int = 53, reply: bool = False) -> byt
 
 
 def test_airflow_differs_only_in_its_init_containers() -> None:
-    """In the chart's way, all of Airflow's pods except the migration run the chart's command first."""
+    """In the chart's way, all of Airflow's pods except the migration run the chart's command
+    first."""
     ours = objects("airflow")
     theirs = airflow.as_in_the_chart(ours)
     waiting = {}
@@ -330,8 +355,8 @@ def test_airflow_has_the_same_version_everywhere() -> None:
 def test_dns_queries_are_recognised() -> None:
     """`question` returns the name in a DNS query to the given server.
 
-    For replies, and for packets to other ports or servers, it returns an empty string. An incomplete packet
-    does not raise an exception.
+    For replies, and for packets to other ports or servers, it returns an empty string. An
+    incomplete packet does not raise an exception.
     """
     server = socket.inet_aton("10.78.1.2")
     good = frame("Gate-7.fleet.x", "10.78.1.2")
@@ -367,8 +392,10 @@ def test_dns_queries_are_captured(enter: Enter) -> None:
 
 
 def test_interface_to_a_server_is_found(enter: Enter) -> None:
-    """`route` returns the interface of the most specific route to a server. If there is no route, it raises
-    an error."""
+    """`route` returns the interface of the most specific route to a server.
+
+    If there is no route, it raises an error.
+    """
     world = enter(World("10.78.1.2"))
     network = f"/run/netns/{world.name}"
     with pytest.raises(Failed, match="no route"):
@@ -399,8 +426,8 @@ def run(ended: float, cpu: float = 0.5, peak: int = 8 << 20) -> Run:
 def test_a_fleet_is_summed_up() -> None:
     """The summary of a fleet shows how many DNS queries its gates sent, and how soon they opened.
 
-    It includes the number of queries in the busiest second. It also includes the time until half of the gates
-    had opened, and the time until all of them had opened.
+    It includes the number of queries in the busiest second. It also includes the time until half of
+    the gates had opened, and the time until all of them had opened.
     """
     times = [[1.0, 1.01, 5.0, 99.0], [1.5, 9.0, 9.3]]
     runs = [run(100.25), run(103.0, peak=9 << 20)]
@@ -455,7 +482,8 @@ def test_goals_and_a_thousand_gates() -> None:
 
 
 def test_disturbed_runs_are_repeated() -> None:
-    """If other programs use a lot of CPU time during a run, the benchmark repeats the run at most twice.
+    """If other programs use a lot of CPU time during a run, the benchmark repeats the run at most
+    twice.
 
     If all three runs are disturbed, the last one counts.
     """

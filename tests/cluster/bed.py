@@ -1,5 +1,6 @@
-"""Helpers for tests on a Kubernetes cluster. They apply manifests, and read the state, events and logs of
-pods.
+"""Helpers for tests on a Kubernetes cluster.
+
+They apply manifests, and read the state, events and logs of pods.
 
     namespace.apply(EXAMPLES / "mysql")             # a folder of manifests
     namespace.wait_ready()                          # until every workload is rolled out
@@ -73,9 +74,11 @@ class Cluster:
     def kubectl(self, *words: str, stdin: str | None = None, check: bool = True) -> str:
         """Run kubectl as the cluster's administrator, and return its output.
 
-        If kubectl fails, the test fails. With `check=False`, return kubectl's error message instead.
+        If kubectl fails, the test fails. With `check=False`, return kubectl's error message
+        instead.
         """
-        # If the tests are killed, kubectl must end, too. Otherwise, `kubectl wait` would keep running.
+        # If the tests are killed, kubectl must end, too. Otherwise, `kubectl wait` would keep
+        # running.
         kubectl = self.inside("setpriv", "--pdeathsig", "KILL", *KUBECTL)
         done = subprocess.run([*kubectl, *words], input=stdin, capture_output=True, text=True)
         assert not check or done.returncode == 0, f"kubectl {' '.join(words)}: {done.stderr}"
@@ -87,7 +90,8 @@ class Cluster:
             yield json.loads(line)
 
     def log(self, name: str) -> str:
-        """Return the log of a program in the cluster, such as `kube-apiserver` or `node-1-kubelet`."""
+        """Return the log of a program in the cluster, such as `kube-apiserver` or
+        `node-1-kubelet`."""
         return (STATE / "logs" / f"{name}.log").read_text(errors="replace")
 
 
@@ -123,8 +127,8 @@ class Namespace:
         with tempfile.TemporaryDirectory() as work:
             for name in resources:
                 text = (folder / name).read_text()
-                # kustomize does not change the namespace in a container's arguments or in the subjects of a
-                # RoleBinding.
+                # kustomize does not change the namespace in a container's arguments or in the
+                # subjects of a RoleBinding.
                 for written in (".namespace", "namespace: namespace"):
                     text = text.replace(written, written.removesuffix("namespace") + self.name)
                 (Path(work) / name).write_text(text)
@@ -142,7 +146,8 @@ class Namespace:
         return [resource for resource in yaml.safe_load_all(made.stdout) if resource]
 
     def apply(self, *sources: Path | Object) -> list[Object]:
-        """Apply manifests, folders and objects with one `kubectl apply`, and return all the objects."""
+        """Apply manifests, folders and objects with one `kubectl apply`, and return all the
+        objects."""
         objects: list[Object] = []
         for source in sources:
             objects += self.rendered(source) if isinstance(source, Path) else [source]
@@ -151,8 +156,10 @@ class Namespace:
         return objects
 
     def get(self, kind: str, name: str = "") -> Object:
-        """Return the object of this kind and name. Without a name, return a list of all objects of the
-        kind."""
+        """Return the object of this kind and name.
+
+        Without a name, return a list of all objects of the kind.
+        """
         got: Object = json.loads(self.kubectl("get", kind, *([name] if name else []), "-o=json"))
         return got
 
@@ -186,7 +193,8 @@ class Namespace:
         return found
 
     def unready(self) -> list[str]:
-        """Return the names of the workloads that are not fully rolled out, and of the unfinished jobs."""
+        """Return the names of the workloads that are not fully rolled out, and of the unfinished
+        jobs."""
         found = []
         for workload in self.get("deployments,statefulsets,daemonsets,jobs")["items"]:
             kind, status = workload["kind"], workload.get("status", {})
@@ -210,8 +218,10 @@ class Namespace:
         return found
 
     def wait_ready(self, timeout: float = TIMEOUT_SECONDS) -> float:
-        """Wait until all workloads are rolled out and all jobs are complete. Return how many seconds that
-        took."""
+        """Wait until all workloads are rolled out and all jobs are complete.
+
+        Return how many seconds that took.
+        """
         began = time.monotonic()
         until(lambda: not self.unready(), self.problems, timeout)
         return time.monotonic() - began
@@ -234,7 +244,8 @@ def new(kind: str, name: str, version: str = "v1", **fields: object) -> Object:
 
 
 def normalized(log: str) -> list[str]:
-    """Return the lines of a gate's log without the parts that differ between runs, such as times."""
+    """Return the lines of a gate's log without the parts that differ between runs, such as
+    times."""
     replacements = {
         r"\b10(\.\d+){3}\b": "10.0.0.1",
         # The log may name any of several servers, such as etcd-2 instead of etcd-0.
@@ -258,7 +269,10 @@ def documented(story: str) -> list[str]:
 
 
 def ready_since(pod: Object, kind: str = "Ready") -> str:
-    """Return the time at which a condition of the pod became true. The default is the condition `Ready`."""
+    """Return the time at which a condition of the pod became true.
+
+    The default is the condition `Ready`.
+    """
     (found,) = [condition for condition in pod["status"]["conditions"] if condition["type"] == kind]
     assert found["status"] == "True", found
     return str(found["lastTransitionTime"])
@@ -300,6 +314,7 @@ def until(
     while not condition():
         if time.monotonic() > end:
             raise AssertionError(
-                f"not within {timeout:.0f} s: {description if isinstance(description, str) else description()}"
+                f"not within {timeout:.0f} s: "
+                f"{description if isinstance(description, str) else description()}"
             )
         time.sleep(0.1)

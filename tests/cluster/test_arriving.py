@@ -1,7 +1,7 @@
 """The lines for Kubernetes on the page "What you have, what you write", on a real cluster.
 
-Each test takes its lines from the page, and runs both sides in several states of real objects. `tests/bed/arriving.py`
-explains how to provide k8s-wait-for and kubernetes-entrypoint.
+Each test takes its lines from the page, and runs both sides in several states of real objects.
+`tests/bed/arriving.py` explains how to provide k8s-wait-for and kubernetes-entrypoint.
 """
 
 from __future__ import annotations
@@ -57,7 +57,8 @@ mount -t tmpfs none /var/run && mkdir -p $folder && cp "$0"/* $folder && exec "$
 class Sides:
     """Runs both sides of lines, each with a service account of its own.
 
-    The old programs may `get` and `list`. The gate has only the permissions that `precheck rbac` prints.
+    The old programs may `get` and `list`. The gate has only the permissions that `precheck rbac`
+    prints.
     """
 
     def __init__(self, namespace: Namespace, folder: Path) -> None:
@@ -130,7 +131,10 @@ def become_ready(namespace: Namespace, name: str) -> None:
 
 @together("job ", "job-wr ", "DEPENDENCY_JOBS")
 def test_jobs(lines: list[Line], sides: Sides) -> None:
-    """All tools wait for a job that runs or has failed. They differ if a job has several pods, or none yet."""
+    """All tools wait for a job that runs or has failed.
+
+    They differ if a job has several pods, or none yet.
+    """
     namespace = sides.namespace
     jobs = {
         "running": job("running", "sleep infinity"),
@@ -209,7 +213,10 @@ def test_services(line: Line, sides: Sides, shop: Namespace) -> None:
 
 @each("DEPENDENCY_DAEMONSET")
 def test_daemonset(line: Line, sides: Sides) -> None:
-    """Only the pod on the same node counts. If that node has none yet, kubernetes-entrypoint does not wait."""
+    """Only the pod on the same node counts.
+
+    If that node has none yet, kubernetes-entrypoint does not wait.
+    """
     namespace = sides.namespace
     elsewhere = workload("DaemonSet", "elsewhere")
     elsewhere["spec"]["template"]["spec"]["nodeSelector"] = {"kubernetes.io/hostname": NODES[1]}
@@ -229,7 +236,8 @@ def test_daemonset(line: Line, sides: Sides) -> None:
 
 @each("DEPENDENCY_SOCKET")
 def test_socket(line: Line, sides: Sides, folder: Path) -> None:
-    """kubernetes-entrypoint also succeeds if the server has crashed, because its socket still exists."""
+    """kubernetes-entrypoint also succeeds if the server has crashed, because its socket still
+    exists."""
     line = line.swap({"/run": str(folder)})
     sides.expect(NEITHER, line)
     with Server(hang, path=folder / "app.sock"):

@@ -58,7 +58,10 @@ def waiting_pod(*targets: str) -> dict[str, object]:
 
 
 def test_pod_waits_for_a_name(namespace: Namespace) -> None:
-    """A gate that waits for a Service's name opens when the Service exists. No container restarts."""
+    """A gate that waits for a Service's name opens when the Service exists.
+
+    No container restarts.
+    """
     namespace.apply(waiting_pod(f"mysql.{namespace.name}"))
     until(
         lambda: (
@@ -80,8 +83,10 @@ def test_pod_waits_for_a_name(namespace: Namespace) -> None:
 
 
 def test_dns_denies_only_missing_namespaces(namespace: Namespace) -> None:
-    """The cluster's DNS server denies a namespace only if it does not exist. This is how the gate tells the
-    name of a missing Service from a name on the Internet."""
+    """The cluster's DNS server denies a namespace only if it does not exist.
+
+    This is how the gate tells the name of a missing Service from a name on the Internet.
+    """
     missing = f"no-{namespace.name}"
     namespace.apply(
         waiting_pod(*(f"{name}.svc.cluster.local" for name in (namespace.name, missing)))
@@ -113,8 +118,8 @@ def test_the_first_example(namespace: Namespace) -> None:
 def test_pod_security_restricted(cluster: Cluster) -> None:
     """A pod with a gate can run in a namespace that enforces the Pod Security level `restricted`.
 
-    The test also creates a pod without a `securityContext`. The API server refuses it, which proves that
-    the namespace enforces the level.
+    The test also creates a pod without a `securityContext`. The API server refuses it, which proves
+    that the namespace enforces the level.
     """
     namespace = Namespace(cluster, "restricted")
     namespace.create()

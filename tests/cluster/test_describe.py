@@ -45,7 +45,8 @@ def lines(text: str, namespace: str = "namespace") -> list[str]:
 
 
 def shown(page: str, marker: str) -> list[str]:
-    """Return the output that a page of the documentation shows after a marker, without `...` lines."""
+    """Return the output that a page of the documentation shows after a marker, without `...`
+    lines."""
     text = (ROOT / "docs" / page).read_text()
     block = text.partition(f"<!-- {marker} -->\n```text\n")[2].partition("\n```")[0]
     assert block, marker
@@ -55,8 +56,8 @@ def shown(page: str, marker: str) -> list[str]:
 def missing_lines(expected: list[str], output: list[str]) -> list[str]:
     """Return expected lines that are missing from the output.
 
-    The events may appear in any order, but the lines before them must appear in the expected order. If one of
-    these lines is missing, return only that line. Otherwise, return all missing events.
+    The events may appear in any order, but the lines before them must appear in the expected order.
+    If one of these lines is missing, return only that line. Otherwise, return all missing events.
     """
     events = expected.index("Events:") if "Events:" in expected else len(expected)
     rest = iter(output)
@@ -89,7 +90,8 @@ def shop(*targets: str) -> dict[str, object]:
 
 
 def test_waiting_gate(namespace: Namespace) -> None:
-    """While a gate waits, `kubectl describe` shows no restarts, and the log names the missing service."""
+    """While a gate waits, `kubectl describe` shows no restarts, and the log names the missing
+    service."""
     namespace.apply(shop(f"cache.{namespace.name}.svc:6379"))
     wait_for_documented(namespace, "kubernetes.md", "describe:waits", *DESCRIBE)
     wait_for_documented(namespace, "kubernetes.md", "log:waits", "logs", "shop", "-c", "precheck")
@@ -105,6 +107,7 @@ def test_gate_that_gave_up(namespace: Namespace) -> None:
 
 
 def test_gate_with_an_invalid_target(namespace: Namespace) -> None:
-    """If a gate has an invalid target, `kubectl describe` shows the mistake and the corrected target."""
+    """If a gate has an invalid target, `kubectl describe` shows the mistake and the corrected
+    target."""
     namespace.apply(shop(f"mysq://mysql.{namespace.name}.svc"))
     wait_for_documented(namespace, "kubernetes.md", "describe:mistake", *DESCRIBE)

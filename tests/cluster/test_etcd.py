@@ -1,4 +1,6 @@
-"""The etcd example. One app waits for the names of three members, and another app waits for a quorum.
+"""The etcd example.
+
+One app waits for the names of three members, and another app waits for a quorum.
 
 The tests apply all objects at once.
 """
@@ -37,7 +39,8 @@ def story(cluster: Cluster, services: None) -> Iterator[Namespace]:
 
 
 def test_apps_start_after_their_dependencies(story: Namespace) -> None:
-    """No container restarts, and each app starts only after its dependencies are ready (fault 26)."""
+    """No container restarts, and each app starts only after its dependencies are ready (fault
+    26)."""
     restarts = story.restarts()
     assert set(restarts.values()) == {0}, restarts
     assert len(restarts) == 7

@@ -1,8 +1,10 @@
-"""The Flux example. Flux applies a revision of a Git repository, and waits until all workloads are ready.
+"""The Flux example.
 
-The tests run Flux's kustomize-controller, but not its source-controller, which cannot be built from its Go
-module. Instead, the tests themselves serve an archive of each revision, and write the status of the
-GitRepository.
+Flux applies a revision of a Git repository, and waits until all workloads are ready.
+
+The tests run Flux's kustomize-controller, but not its source-controller, which cannot be built from
+its Go module. Instead, the tests themselves serve an archive of each revision, and write the status
+of the GitRepository.
 """
 
 from __future__ import annotations
@@ -39,7 +41,8 @@ def flux(cluster: Cluster) -> Iterator[Flux]:
 
 
 class Shop:
-    """The Flux example in one namespace: its Kustomization, and the repository that Flux applies."""
+    """The Flux example in one namespace: its Kustomization, and the repository that Flux
+    applies."""
 
     def __init__(self, flux: Flux, namespace: Namespace) -> None:
         self.flux, self.namespace = flux, namespace
@@ -69,10 +72,14 @@ class Shop:
         return revision
 
     def ready(self) -> Object:
-        """Return the Kustomization's `Ready` condition. Its status is an empty string until Flux sets
-        it."""
+        """Return the Kustomization's `Ready` condition.
+
+        Its status is an empty string until Flux sets it.
+        """
         status = self.namespace.get("kustomization", "shop").get("status", {})
-        found = [condition for condition in status.get("conditions", ()) if condition["type"] == "Ready"]
+        found = [
+            condition for condition in status.get("conditions", ()) if condition["type"] == "Ready"
+        ]
         return found[0] if found else {"status": ""}
 
     def applied(self, revision: str) -> bool:
@@ -197,8 +204,8 @@ CACHE = {
 def test_missing_dependency(shop: Shop) -> None:
     """While a dependency is missing, the gate waits without restarts.
 
-    Flux reports that the Deployment is not ready. After the test creates the dependency, the revision
-    becomes ready.
+    Flux reports that the Deployment is not ready. After the test creates the dependency, the
+    revision becomes ready.
     """
     namespace = shop.namespace
     shop.create(timeout="30s", retryInterval="20s")
@@ -217,8 +224,8 @@ def test_missing_dependency(shop: Shop) -> None:
 def test_missing_dependency_with_a_timeout(shop: Shop) -> None:
     """If the gate has a `--timeout`, the pod's status names the missing dependency.
 
-    Each time the gate gives up, the kubelet waits longer before it restarts the gate. So the gate may notice
-    the new dependency late.
+    Each time the gate gives up, the kubelet waits longer before it restarts the gate. So the gate
+    may notice the new dependency late.
     """
     namespace = shop.namespace
     shop.create(timeout="30s", retryInterval="20s")
@@ -236,7 +243,10 @@ def test_missing_dependency_with_a_timeout(shop: Shop) -> None:
 
 
 def test_flux_waits_for_the_gate_job(shop: Shop) -> None:
-    """The Kustomization is Ready only after the Job's target is ready. A revision can change the targets."""
+    """The Kustomization is Ready only after the Job's target is ready.
+
+    A revision can change the targets.
+    """
     namespace = shop.namespace
     shop.create()
     # A name is ready without a pod, which saves time.

@@ -41,7 +41,8 @@ def story(cluster: Cluster, services: None) -> Iterator[Namespace]:
 
 
 def test_daemons_start_after_their_dependencies(story: Namespace) -> None:
-    """No container restarts, and each daemon starts only after its dependencies are ready (fault 26)."""
+    """No container restarts, and each daemon starts only after its dependencies are ready (fault
+    26)."""
     restarts = story.restarts()
     assert set(restarts.values()) == {0}, restarts
     # Each of the two name nodes has four containers. Each of the other eight pods has two.
@@ -84,7 +85,8 @@ def test_logs_are_documented(story: Namespace) -> None:
 def test_failover(story: Namespace) -> None:
     """If you delete the pod of the active name node, the other name node takes over.
 
-    The file that the Job wrote stays readable. The pod that replaces the deleted one becomes the standby.
+    The file that the Job wrote stays readable. The pod that replaces the deleted one becomes the
+    standby.
     """
     assert hdfs(story, "haadmin", "-getServiceState", "nn0") == "active\n"
     story.kubectl("delete", "pod", "namenode-0")

@@ -44,7 +44,8 @@ def order(resource: Object) -> list[str]:
 
 @pytest.fixture(scope="module")
 def policy(cluster: Cluster) -> Iterator[None]:
-    """Apply the policy with the documented command for Kubernetes 1.34, and wait until it has an effect."""
+    """Apply the policy with the documented command for Kubernetes 1.34, and wait until it has an
+    effect."""
     (command,) = re.findall(r"^(sed .*) \| kubectl", PAGE, re.MULTILINE)
     text = subprocess.check_output(command, shell=True, cwd=FOLDER, text=True)
     text = text.replace('image: "service-precheck"', f'image: "{OURS}"')
@@ -57,7 +58,8 @@ def policy(cluster: Cluster) -> Iterator[None]:
 
 
 def test_the_pod_waits_for_all_targets(namespace: Namespace) -> None:
-    """A pod with the annotation starts after its targets are ready, even under Pod Security `restricted`."""
+    """A pod with the annotation starts after its targets are ready, even under Pod Security
+    `restricted`."""
     spec = pod_of(blocks("posture:plain")[0], namespace)
     del spec["initContainers"]
     namespace.cluster.kubectl("label", "namespace", namespace.name, RESTRICTED)
@@ -106,7 +108,8 @@ def test_a_pod_gets_only_one_gate(cluster: Cluster) -> None:
 
 
 def test_the_gate_gets_the_token(cluster: Cluster) -> None:
-    """`kube:` targets work, because Kubernetes also mounts the pod's token into the added container."""
+    """`kube:` targets work, because Kubernetes also mounts the pod's token into the added
+    container."""
     (gate,) = admitted(cluster, pod(ANNOTATIONS))["spec"]["initContainers"]
     (mount,) = gate["volumeMounts"]
     assert mount["mountPath"] == "/var/run/secrets/kubernetes.io/serviceaccount"

@@ -37,7 +37,8 @@ def story(cluster: Cluster, services: None) -> Iterator[Namespace]:
 
 
 def test_containers_start_in_order(story: Namespace) -> None:
-    """The migration starts after the database is ready, and the app starts after the migration has ended.
+    """The migration starts after the database is ready, and the app starts after the migration has
+    ended.
 
     No container restarts.
     """
@@ -66,16 +67,23 @@ def test_logs_are_documented(story: Namespace) -> None:
 
 
 def test_role_is_the_printed_one(story: Namespace) -> None:
-    """The example's Role and RoleBinding are the ones that `precheck rbac` prints for its target."""
+    """The example's Role and RoleBinding are the ones that `precheck rbac` prints for its
+    target."""
     words = ("rbac", "--name=shop", "--service-account=shop", f"--namespace={story.name}")
     printed = subprocess.run(
         [*TOOLBOX, *words, "kube://job/migrate"], capture_output=True, text=True, check=True
     )
     kinds = ("Role", "RoleBinding")
-    in_example = {resource["kind"]: resource for resource in story.rendered(STORY) if resource["kind"] in kinds}
+    in_example = {
+        resource["kind"]: resource
+        for resource in story.rendered(STORY)
+        if resource["kind"] in kinds
+    }
     # The namespace of an account defaults to that of its RoleBinding.
     in_example["RoleBinding"]["subjects"][0].setdefault("namespace", story.name)
-    assert {resource["kind"]: resource for resource in yaml.safe_load_all(printed.stdout)} == in_example
+    assert {
+        resource["kind"]: resource for resource in yaml.safe_load_all(printed.stdout)
+    } == in_example
 
 
 def test_deleted_job(story: Namespace) -> None:

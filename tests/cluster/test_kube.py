@@ -2,8 +2,8 @@
 
 A target must be ready exactly when kubectl reports the object as ready.
 
-Most gates run as processes in the first node's network. Each test has its own service account, so the
-audit log shows which requests the test's gates sent.
+Most gates run as processes in the first node's network. Each test has its own service account, so
+the audit log shows which requests the test's gates sent.
 """
 
 from __future__ import annotations
@@ -64,7 +64,10 @@ def job(name: str, script: str) -> Object:
 
 
 class Account:
-    """A service account in the test's namespace. Its methods run gates that log in with this account."""
+    """A service account in the test's namespace.
+
+    Its methods run gates that log in with this account.
+    """
 
     def __init__(self, namespace: Namespace, folder: Path, name: str = "gate") -> None:
         self.namespace, self.name = namespace, name
@@ -93,8 +96,10 @@ class Account:
         new.rename(self.token)
 
     def allow(self, role: str = "cluster-admin") -> None:
-        """Grant the account a cluster role in the namespace. The default role, `cluster-admin`, has all
-        permissions."""
+        """Grant the account a cluster role in the namespace.
+
+        The default role, `cluster-admin`, has all permissions.
+        """
         binding = f"{self.namespace.name}-{self.name}"
         words = (f"--clusterrole={role}", f"--serviceaccount={self.namespace.name}:{self.name}")
         self.namespace.kubectl("create", "rolebinding", binding, *words)
@@ -162,7 +167,8 @@ def account(namespace: Namespace, tmp_path: Path) -> Account:
 
 PORTS = {"selector": {"app": "web"}, "ports": [{"port": 80}]}
 OBJECTS: dict[str, tuple[str, Object, tuple[str, ...]]] = {
-    # A target, an object to create, and a kubectl command that succeeds only when the target is ready.
+    # A target, an object to create, and a kubectl command that succeeds only when the target is
+    # ready.
     "pod": (
         "kube://pod/lone",
         new("Pod", "lone", spec=template("lone", UNREADY)["spec"]),
@@ -232,7 +238,10 @@ def make_ready(namespace: Namespace, *pods: str) -> None:
 
 
 def unready_pods(namespace: Namespace) -> set[str]:
-    """Return the names of the pods that are running but not ready. Skip pods that are being deleted."""
+    """Return the names of the pods that are running but not ready.
+
+    Skip pods that are being deleted.
+    """
     return {
         pod["metadata"]["name"]
         for pod in namespace.pods()
@@ -274,10 +283,11 @@ def serving(namespace: Namespace, service: str) -> list[bool]:
 
 
 def test_gates_wait_for_each_kind(account: Account, tmp_path: Path) -> None:
-    """For each kind of object, a gate waits until the object exists and kubectl reports it as ready.
+    """For each kind of object, a gate waits until the object exists and kubectl reports it as
+    ready.
 
-    No gate opens while only one of two pods is ready. Each gate sends only one list request and one watch
-    request.
+    No gate opens while only one of two pods is ready. Each gate sends only one list request and one
+    watch request.
     """
     namespace = account.namespace
     # The test uses a second account for its own checks, so that it can count the gates' requests.
@@ -336,7 +346,8 @@ def test_gates_wait_for_each_kind(account: Account, tmp_path: Path) -> None:
 
 
 def test_documented_commands_match_their_targets(account: Account) -> None:
-    """Each command of kubectl in the documentation succeeds exactly when the target next to it is ready."""
+    """Each command of kubectl in the documentation succeeds exactly when the target next to it is
+    ready."""
     namespace = account.namespace
     commands = {
         target.replace("shop", namespace.name): command.replace("shop", namespace.name)
@@ -352,7 +363,8 @@ def test_documented_commands_match_their_targets(account: Account) -> None:
         return done.returncode == 0
 
     def ready() -> set[str]:
-        """Return the targets that are ready, if kubectl has the same result before and after the check."""
+        """Return the targets that are ready, if kubectl has the same result before and after the
+        check."""
         before = {target for target, command in commands.items() if succeeds(command)}
         seen = account.ready(targets)
         after = {target for target, command in commands.items() if succeeds(command)}
@@ -389,8 +401,9 @@ def test_documented_commands_match_their_targets(account: Account) -> None:
 def test_many_gates(account: Account) -> None:
     """Each of forty gates sends only one list request and one watch request while it waits.
 
-    All of them open when the test creates the ConfigMap that they wait for. The test prints how much CPU
-    time and memory the API server needed. To change the number of gates, set the variable `FLEET`.
+    All of them open when the test creates the ConfigMap that they wait for. The test prints how
+    much CPU time and memory the API server needed. To change the number of gates, set the variable
+    `FLEET`.
     """
     count = int(os.environ.get("FLEET", "40"))
     server = next(
@@ -423,7 +436,8 @@ def test_many_gates(account: Account) -> None:
     assert account.requests() == {watches: count, ("list", "configmaps", 200): count}
     print(
         f"\n{count} gates: to start, they cost the API server {start[0]:.2f} s of CPU time and "
-        f"{start[1]:+.0f} MiB; the last one opened {time.monotonic() - applied:.2f} s after the change"
+        f"{start[1]:+.0f} MiB; the last one opened {time.monotonic() - applied:.2f} s after the "
+        "change"
     )
 
 
@@ -486,8 +500,8 @@ def test_scaling_down_ends_with_the_last_pod(account: Account) -> None:
 def test_gate_is_as_quick_as_kubectl(account: Account) -> None:
     """A gate opens about as soon as `kubectl wait` returns.
 
-    When `kubectl wait` returns, the test runs it a second time. The gate must open before the second run
-    ends. The gate may send only one list request and one watch request.
+    When `kubectl wait` returns, the test runs it a second time. The gate must open before the
+    second run ends. The gate may send only one list request and one watch request.
     """
     namespace = account.namespace
     words = ("wait", "pod/lone", "--for=condition=Ready", "--timeout=120s")
@@ -575,7 +589,8 @@ def test_hints_grant_the_missing_permissions(namespace: Namespace, tmp_path: Pat
 
 
 def test_token_rotation_costs_one_request(account: Account) -> None:
-    """After the token file changes, the gate sends at most one request with the old token (fault 49)."""
+    """After the token file changes, the gate sends at most one request with the old token (fault
+    49)."""
     namespace = account.namespace
     valid = account.token.read_text()
     account.token.write_text("stale.token.text")
@@ -626,8 +641,8 @@ def test_kind_is_installed_later(
 ) -> None:
     """A gate can wait for an object whose custom kind is not installed yet.
 
-    After the installation, the gate looks up the kind once for each target. The object is ready when its
-    controller has processed the latest change and reports the condition `Ready`.
+    After the installation, the gate looks up the kind once for each target. The object is ready
+    when its controller has processed the latest change and reports the condition `Ready`.
     """
     namespace = account.namespace
     observer = Account(namespace, tmp_path, "observer")
@@ -669,7 +684,8 @@ def test_kind_is_installed_later(
 
 
 def test_half_open_watch(cluster: Cluster, account: Account) -> None:
-    """If the network silently drops all packets of a watch, the gate notices within 30 s (fault 51).
+    """If the network silently drops all packets of a watch, the gate notices within 30 s (fault
+    51).
 
     After the network works again, the gate starts a new watch.
     """
@@ -710,7 +726,8 @@ def local_port(cluster: Cluster, pid: int) -> int:
 
 
 def rights(account: Account, *targets: str) -> list[Object]:
-    """Return the roles and bindings that `precheck rbac` prints for these targets and this account."""
+    """Return the roles and bindings that `precheck rbac` prints for these targets and this
+    account."""
     words = ("rbac", *targets, "--namespace", account.namespace.name)
     more = ("--service-account", account.name)
     done = subprocess.run([*TOOLBOX, *words, *more], capture_output=True, text=True)
@@ -719,10 +736,12 @@ def rights(account: Account, *targets: str) -> list[Object]:
 
 
 def test_printed_permissions_suffice_and_are_needed(namespace: Namespace, tmp_path: Path) -> None:
-    """The roles that `precheck rbac` prints let the gate check all its targets. Every rule is necessary.
+    """The roles that `precheck rbac` prints let the gate check all its targets.
 
-    The roles for one account do not change the permissions of another account. If the account may list
-    objects but not watch them, the gate reports the missing permission.
+    Every rule is necessary.
+
+    The roles for one account do not change the permissions of another account. If the account may
+    list objects but not watch them, the gate reports the missing permission.
     """
     account, other = Account(namespace, tmp_path), Account(namespace, tmp_path, "other")
     targets = (
@@ -828,7 +847,10 @@ def test_in_a_pod(account: Account) -> None:
 
 
 def test_gate_rejects_its_own_pod(account: Account) -> None:
-    """In a pod, `kube://pod#all` would wait for the gate itself. So the gate ends at once with status 2."""
+    """In a pod, `kube://pod#all` would wait for the gate itself.
+
+    So the gate ends at once with status 2.
+    """
     namespace = account.namespace
     gate = {"name": "precheck", "image": OURS, "args": ["kube://pod#all"]}
     spec = template("shop", gate, restartPolicy="Never", serviceAccountName="gate")["spec"]

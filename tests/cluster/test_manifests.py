@@ -1,7 +1,7 @@
 """Tests of the documented ways to add a gate to a pod.
 
-These are the init containers in `docs/kubernetes.md`, the kustomize component and the Helm library chart.
-The tests replace only the images and the namespace.
+These are the init containers in `docs/kubernetes.md`, the kustomize component and the Helm library
+chart. The tests replace only the images and the namespace.
 """
 
 from __future__ import annotations
@@ -50,7 +50,8 @@ def pod_of(block: str, namespace: Namespace) -> Object:
 
 
 def running(name: str, *command: str) -> Object:
-    """Return the spec of a pod that runs this command, and that Pod Security `restricted` allows."""
+    """Return the spec of a pod that runs this command, and that Pod Security `restricted`
+    allows."""
     context = {
         "runAsNonRoot": True,
         "runAsUser": 65532,
@@ -80,7 +81,8 @@ def restricted(namespace: Namespace) -> Namespace:
 
 
 def test_shortest_gate(namespace: Namespace) -> None:
-    """In a namespace that does not enforce Pod Security, a gate works without a `securityContext`."""
+    """In a namespace that does not enforce Pod Security, a gate works without a
+    `securityContext`."""
     (block,) = blocks("posture:plain")
     spec = pod_of(block, namespace)
     assert set(spec["initContainers"][0]) == {"name", "image", "imagePullPolicy", "args"}
@@ -123,7 +125,8 @@ def log(namespace: Namespace) -> str:
 
 
 def test_each_security_field_is_needed(restricted: Namespace) -> None:
-    """The API server refuses a pod whose gate lacks any one of the fields that `restricted` requires."""
+    """The API server refuses a pod whose gate lacks any one of the fields that `restricted`
+    requires."""
     (block,) = blocks("posture:restricted")
     spec = pod_of(block, restricted)
     pod = named("Pod", "shop", spec=spec)
@@ -205,8 +208,8 @@ def charts(tmp_path: Path) -> Path:
 def program(name: str, *words: str, inside: Cluster | None = None, fails: bool = False) -> str:
     """Run helm or kustomize, and return its output.
 
-    With `fails=True`, the program must fail, and the function returns the error message. With `inside`, the
-    program can reach the API server of that cluster.
+    With `fails=True`, the program must fail, and the function returns the error message. With
+    `inside`, the program can reach the API server of that cluster.
     """
     command = [str(BIN / name), *words]
     if inside is not None:
@@ -300,7 +303,10 @@ def test_chart_with_a_wrong_value(charts: Path, value: str, message: str) -> Non
 
 
 def test_chart_with_a_conditional_target(charts: Path) -> None:
-    """The README's template adds a target if its condition is true. The target must then have a value."""
+    """The README's template adds a target if its condition is true.
+
+    The target must then have a value.
+    """
     page = (EXAMPLES / "helm" / "README.md").read_text()
     (block,) = re.findall(r"```yaml\n( +initContainers:.*?)```", page, re.DOTALL)
     (charts / "templates" / "shop.yaml").write_text(f"spec:\n{block}")
@@ -315,7 +321,10 @@ def test_chart_with_a_conditional_target(charts: Path) -> None:
 
 
 def test_chart_installs(charts: Path, namespace: Namespace) -> None:
-    """`helm upgrade --wait` returns after the app behind the gate is ready. No container restarts."""
+    """`helm upgrade --wait` returns after the app behind the gate is ready.
+
+    No container restarts.
+    """
     cluster = namespace.cluster
     values = (f"--set=image={BUSYBOX}", f"--set=gate.image={OURS}")
     where = (f"--namespace={namespace.name}", "--wait", "--timeout=100s")

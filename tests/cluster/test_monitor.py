@@ -16,8 +16,8 @@ from tools.cluster.addons import KUBECTL
 pytestmark = [pytest.mark.timeout(600)]
 
 STORY = EXAMPLES / "monitor"
-# After this many seconds, a replica whose monitor reports `fail` has left the Service: three readiness probes, one
-# every two seconds, and some time for the control plane.
+# After this many seconds, a replica whose monitor reports `fail` has left the Service: three
+# readiness probes, one every two seconds, and some time for the control plane.
 MAX_LEAVE_SECONDS = 12
 
 
@@ -116,7 +116,8 @@ def test_shared_outage_takes_no_replica_out_of_service(
 
 @pytest.mark.usefixtures("outage")
 def test_restart_during_an_outage(story: Namespace, replicas: set[str]) -> None:
-    """If a monitor restarts during an outage, only its replica is unready, and only until the monitor is back.
+    """If a monitor restarts during an outage, only its replica is unready, and only until the
+    monitor is back.
 
     The new monitor knows that everything was ready before.
     """
@@ -136,7 +137,10 @@ def test_restart_during_an_outage(story: Namespace, replicas: set[str]) -> None:
 
 
 def test_fault_in_one_replica_takes_out_only_that_one(story: Namespace, replicas: set[str]) -> None:
-    """If the app in one replica fails, only this replica leaves. It returns when the app works again."""
+    """If the app in one replica fails, only this replica leaves.
+
+    It returns when the app works again.
+    """
     pod = max(replicas)
     page = "/served/index.html"
     with endpoints(story) as history:

@@ -37,7 +37,8 @@ def story(cluster: Cluster, services: None) -> Iterator[Namespace]:
 
 
 def test_apps_start_after_their_dependencies(story: Namespace) -> None:
-    """No container restarts, and each app starts only after its dependencies are ready (fault 26)."""
+    """No container restarts, and each app starts only after its dependencies are ready (fault
+    26)."""
     restarts = story.restarts()
     assert set(restarts.values()) == {0}, restarts
     assert len(restarts) == 7
@@ -55,7 +56,8 @@ def test_logs_are_documented(story: Namespace) -> None:
     shop, orders = story.pod("shop"), story.pod("orders")
     log = story.gate_log(shop)
     assert set(documented("mysql-names")) <= set(log), log
-    # `mysql-read` has a cluster IP, so its name resolves before any pod exists. This target is ready first.
+    # `mysql-read` has a cluster IP, so its name resolves before any pod exists. This target is
+    # ready first.
     ready = [line.split()[1] for line in log if line.startswith("ready: ")]
     assert ready == ["mysql-read.namespace.svc:", "mysql-0.mysql.namespace.svc:"]
     log = story.gate_log(orders)
@@ -66,7 +68,10 @@ def test_logs_are_documented(story: Namespace) -> None:
 
 
 def test_write_reaches_the_replica(story: Namespace) -> None:
-    """The app `orders` writes a row to the primary when it starts. The last replica receives this row."""
+    """The app `orders` writes a row to the primary when it starts.
+
+    The last replica receives this row.
+    """
     read = ["mariadb", "--no-defaults", "--socket=/tmp/mysql.sock", "--user=root", "shop"]
     query = ["-BNe", "SELECT COUNT(*) FROM orders"]
     until(

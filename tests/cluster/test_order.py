@@ -1,7 +1,7 @@
 """You can apply the objects of the MySQL example one by one, in any order.
 
-The tests shuffle the objects with a random seed, and use a namespace for each order. The namespace's
-name contains the seed, so that you can repeat an order that failed.
+The tests shuffle the objects with a random seed, and use a namespace for each order. The
+namespace's name contains the seed, so that you can repeat an order that failed.
 """
 
 from __future__ import annotations
@@ -53,7 +53,9 @@ def wait_and_count_restarts(namespace: Namespace) -> dict[str, int]:
         status = pod["status"]
         for container in (*status.get("initContainerStatuses", ()), *status["containerStatuses"]):
             name = pod["metadata"]["labels"].get("apps.kubernetes.io/pod-index", "")
-            found[f"{pod['metadata']['labels']['app']}{name}/{container['name']}"] = container["restartCount"]
+            found[f"{pod['metadata']['labels']['app']}{name}/{container['name']}"] = container[
+                "restartCount"
+            ]
     return found
 
 
@@ -92,7 +94,8 @@ def test_apps_long_before_their_database(cluster: Cluster) -> None:
             lambda: namespace.kubectl(*log, check=False).count("[name-not-found]") == 2,
             namespace.problems,
         )
-        # The gate of `orders` has not even started, because its pod mounts a Secret that does not exist.
+        # The gate of `orders` has not even started, because its pod mounts a Secret that does not
+        # exist.
         assert {pod["status"]["phase"] for pod in namespace.pods()} == {"Pending"}
         namespace.apply(*(resource for resource in objects if resource not in apps))
         assert wait_and_count_restarts(namespace) == NO_RESTARTS

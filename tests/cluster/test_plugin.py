@@ -1,4 +1,7 @@
-"""The real kubectl finds `kubectl-precheck` as a plugin. These tests need kubectl, but no cluster."""
+"""The real kubectl finds `kubectl-precheck` as a plugin.
+
+These tests need kubectl, but no cluster.
+"""
 
 from __future__ import annotations
 

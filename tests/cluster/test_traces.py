@@ -1,7 +1,9 @@
-"""A cluster leaves nothing on the machine, even if its tests are interrupted or killed. It does not disturb
-the cluster of another checkout.
+"""A cluster leaves nothing on the machine, even if its tests are interrupted or killed.
 
-Each test starts a second cluster from a copy of this checkout, while this checkout's own cluster is running.
+It does not disturb the cluster of another checkout.
+
+Each test starts a second cluster from a copy of this checkout, while this checkout's own cluster is
+running.
 """
 
 from __future__ import annotations
@@ -38,7 +40,10 @@ POD = {
 
 @pytest.fixture(scope="module")
 def checkout(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Return a copy of this checkout. Only the code of the cluster and of the tests is a real copy."""
+    """Return a copy of this checkout.
+
+    Only the code of the cluster and of the tests is a real copy.
+    """
     copy = tmp_path_factory.mktemp("checkout")
     for path in ROOT.iterdir():
         if path.name in ("tests", "tools"):
@@ -62,7 +67,8 @@ def hidden(cluster: Cluster) -> list[str]:
 
 
 def traces(marks: set[str]) -> list[str]:
-    """Return the machine's mounts, control groups, folders and processes that contain one of these marks."""
+    """Return the machine's mounts, control groups, folders and processes that contain one of these
+    marks."""
     found = Path("/proc/self/mountinfo").read_text().splitlines()
     found += map(str, [*CONTROL_GROUPS.glob("*/*"), *STATE.parent.iterdir()])
     for process in Path("/proc").glob("[0-9]*"):
@@ -84,8 +90,10 @@ def namespaces(process: Path) -> list[str]:
 def test_nothing_is_left_behind(
     number: int, ready: bool, checkout: Path, cluster: Cluster, namespace: Namespace
 ) -> None:
-    """If you interrupt or kill the tests, nothing of their cluster remains on the machine. The other cluster
-    keeps its mounts, and can still start pods."""
+    """If you interrupt or kill the tests, nothing of their cluster remains on the machine.
+
+    The other cluster keeps its mounts, and can still start pods.
+    """
     where = [sys.executable, "-c", "from tools.cluster.settings import STATE; print(STATE)"]
     state = Path(subprocess.check_output(where, cwd=checkout, text=True).strip())
     assert state != STATE

@@ -1,7 +1,8 @@
-"""`precheck why` explains each broken stack of `tests/stack/stacks` in a real cluster, with the role `view`.
+"""`precheck why` explains each broken stack of `tests/stack/stacks` in a real cluster, with the
+role `view`.
 
-All stacks run at the same time. With `PRECHECK_SNAPSHOTS=write`, the tests also renew the snapshots that `make test`
-uses.
+All stacks run at the same time. With `PRECHECK_SNAPSHOTS=write`, the tests also renew the snapshots
+that `make test` uses.
 """
 
 from __future__ import annotations
@@ -102,9 +103,11 @@ class Running:
         ]
 
     def release(self) -> None:
-        """In the stack with the back-off, start `orders` at the beginning of a long back-off of `shop`.
+        """In the stack with the back-off, start `orders` at the beginning of a long back-off of
+        `shop`.
 
-        Its manifest uses a fixed time for this. On a busy machine, that time may fall into a run of the gate.
+        Its manifest uses a fixed time for this. On a busy machine, that time may fall into a run of
+        the gate.
         """
         (status,) = self.namespace.pod("shop")["status"].get("initContainerStatuses", [{}])
         end = status.get("state", {}).get("terminated") or status.get("lastState", {}).get(
@@ -179,7 +182,10 @@ def viewer(cluster: Cluster) -> Iterator[User]:
 
 @pytest.fixture(scope="module")
 def stacks(cluster: Cluster, viewer: User) -> Iterator[dict[str, Running]]:
-    """Start all stacks, and ask about each until the answer is right. The keys are the stacks' numbers."""
+    """Start all stacks, and ask about each until the answer is right.
+
+    The keys are the stacks' numbers.
+    """
     # The stack that takes longest comes first.
     slowest_first = sorted(IN_CLUSTER, key=lambda stack: -int(stack.line("after")))
     every = [Running(stack, Namespace(cluster, f"why-{str(stack)[:2]}")) for stack in slowest_first]
@@ -219,7 +225,8 @@ def test_answer(stacks: dict[str, Running], stack: Broken) -> None:
 
 
 def test_where_permissions_end(stacks: dict[str, Running]) -> None:
-    """Somebody who may read only one namespace gets the host in the other, and the gate's last cause."""
+    """Somebody who may read only one namespace gets the host in the other, and the gate's last
+    cause."""
     running = stacks["50"]
     done = User.viewer(running.namespace, everywhere=False).why("shop")
     host = f"db.{running.elsewhere}.svc:5432"
@@ -231,7 +238,8 @@ def test_where_permissions_end(stacks: dict[str, Running]) -> None:
 
 
 def test_it_only_reads(cluster: Cluster, stacks: dict[str, Running]) -> None:
-    """In all these stacks, `why` has requested no Secret and no ConfigMap, and has changed nothing."""
+    """In all these stacks, `why` has requested no Secret and no ConfigMap, and has changed
+    nothing."""
     requests = {
         (event["verb"], event["objectRef"]["resource"])
         for event in cluster.audit()
@@ -248,7 +256,8 @@ def test_it_only_reads(cluster: Cluster, stacks: dict[str, Running]) -> None:
 
 @pytest.mark.parametrize(("number", "app"), [("01", "shop"), ("12", "frontend"), ("33", "shop")])
 def test_what_kubectl_shows(stacks: dict[str, Running], number: str, app: str) -> None:
-    """The documentation compares `why` with what `kubectl describe` and `kubectl get events` really print."""
+    """The documentation compares `why` with what `kubectl describe` and `kubectl get events` really
+    print."""
     namespace = stacks[number].namespace
     wait_for_documented(
         namespace, "why.md", f"describe:{number}", "describe", "pod", "-l", f"app={app}"

@@ -39,7 +39,8 @@ def story(cluster: Cluster, services: None) -> Iterator[Namespace]:
 
 
 def test_nothing_restarts(story: Namespace) -> None:
-    """All servers and apps start together and become ready, and no container restarts (fault 26)."""
+    """All servers and apps start together and become ready, and no container restarts (fault
+    26)."""
     restarts = story.restarts()
     assert set(restarts.values()) == {0}, restarts
     assert len(restarts) == 10
@@ -48,11 +49,12 @@ def test_nothing_restarts(story: Namespace) -> None:
 def test_names_do_not_prove_a_quorum(story: Namespace) -> None:
     """A gate that waits for the servers' names opens before any server is ready.
 
-    The names resolve early because the Service sets `publishNotReadyAddresses`. A gate that waits for a
-    quorum opens only after two servers are ready.
+    The names resolve early because the Service sets `publishNotReadyAddresses`. A gate that waits
+    for a quorum opens only after two servers are ready.
     """
     servers = story.get("pods", "--selector=app=zookeeper")["items"]
-    # Each server has a gate that waits for all three names. These gates open before any server is ready.
+    # Each server has a gate that waits for all three names. These gates open before any server is
+    # ready.
     first, second, _ = sorted(ready_since(server) for server in servers)
     assert all(gate_result(server)["finishedAt"] <= first for server in servers)
     # The app `daemon` waits for the names, and the app `locks` waits for a quorum.
@@ -61,7 +63,10 @@ def test_names_do_not_prove_a_quorum(story: Namespace) -> None:
 
 
 def test_servers_log_to_standard_error(story: Namespace) -> None:
-    """`kubectl logs` shows the servers' logs. This needs our changes to Debian's settings of ZooKeeper."""
+    """`kubectl logs` shows the servers' logs.
+
+    This needs our changes to Debian's settings of ZooKeeper.
+    """
     assert "binding to port" in story.kubectl("logs", "zookeeper-0")
 
 
@@ -82,9 +87,11 @@ def test_logs_are_documented(story: Namespace) -> None:
 
 
 def test_pods_that_wait_for_their_own_names(namespace: Namespace) -> None:
-    """Without `publishNotReadyAddresses`, a server never starts if its gate waits for the server's own
-    name."""
-    objects = [resource for resource in namespace.rendered(STORY) if resource["kind"] != "Deployment"]
+    """Without `publishNotReadyAddresses`, a server never starts if its gate waits for the server's
+    own name."""
+    objects = [
+        resource for resource in namespace.rendered(STORY) if resource["kind"] != "Deployment"
+    ]
     (headless,) = [e for e in objects if e["metadata"]["name"] == "zookeeper-headless"]
     headless["spec"]["publishNotReadyAddresses"] = False
     namespace.apply(*objects)
@@ -107,7 +114,9 @@ def test_pods_that_wait_for_their_own_names(namespace: Namespace) -> None:
 
 def test_server_needs_its_own_name(namespace: Namespace) -> None:
     """Without a gate, ZooKeeper exits with status 14 if its own name does not resolve yet."""
-    objects = [resource for resource in namespace.rendered(STORY) if resource["kind"] != "Deployment"]
+    objects = [
+        resource for resource in namespace.rendered(STORY) if resource["kind"] != "Deployment"
+    ]
     for resource in objects:
         if resource["kind"] == "Service":
             resource["spec"]["publishNotReadyAddresses"] = False

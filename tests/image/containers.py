@@ -1,8 +1,8 @@
 """Reads the built image, and runs containers with runc.
 
-`Image(folder, architecture)` reads an OCI layout and checks all digests, like a registry client. `Container`
-starts a container with the limits and files of a pod. Its process is PID 1 and runs as the image's user,
-unless you choose another user. `root` is a folder with the unpacked image:
+`Image(folder, architecture)` reads an OCI layout and checks all digests, like a registry client.
+`Container` starts a container with the limits and files of a pod. Its process is PID 1 and runs as
+the image's user, unless you choose another user. `root` is a folder with the unpacked image:
 
     with Container(image, root, tmp_path, "--version", memory=LIMIT_BYTES) as container:
         assert container.wait().status == 0
@@ -203,7 +203,8 @@ class Container(Gate):
         return int((group / "memory.max_usage_in_bytes").read_text())
 
     def resident(self) -> int:
-        """Return the peak memory of the container's only process in bytes, including shared libraries."""
+        """Return the peak memory of the container's only process in bytes, including shared
+        libraries."""
         group = Path("/sys/fs/cgroup/memory", self.identity)
         (process,) = (group / "cgroup.procs").read_text().split()
         status = Path(f"/proc/{process}/status").read_text()

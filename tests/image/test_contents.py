@@ -74,7 +74,8 @@ def test_links_have_targets(image: Image) -> None:
 
 
 def test_has_the_needed_shared_libraries(image: Image, tmp_path: Path) -> None:
-    """The image contains all shared libraries that its files need according to readelf, and no others."""
+    """The image contains all shared libraries that its files need according to readelf, and no
+    others."""
     readelf = need("readelf", "binutils")
     files = image.files()
     libraries = {Path(name).name for name in files if re.match(r"usr/lib/[^/]+-gnu/", name)}
@@ -159,7 +160,8 @@ def test_binaries_have_the_right_architecture(image: Image) -> None:
 
 
 def test_openssl_finds_the_root_certificates(own_image: Image, tmp_path: Path) -> None:
-    """The name of each root certificate's file is the hash that OpenSSL computes for the certificate."""
+    """The name of each root certificate's file is the hash that OpenSSL computes for the
+    certificate."""
     openssl = need("openssl", "openssl")
     roots = {
         name: data for name, data in own_image.files().items() if name.startswith("etc/ssl/certs/")
@@ -173,7 +175,8 @@ def test_openssl_finds_the_root_certificates(own_image: Image, tmp_path: Path) -
 
 
 def test_bill_of_materials_matches_the_image(image: Image, dist: Path) -> None:
-    """The bill of materials lists the same packages and versions as the package data in the image."""
+    """The bill of materials lists the same packages and versions as the package data in the
+    image."""
     listed = {
         entry["name"]: entry["versionInfo"]
         for entry in spdx(dist)["packages"]

@@ -53,8 +53,8 @@ def debian() -> Path:
             config.write_text("\n".join(settings))
             options = ["--variant=apt", "--include=ca-certificates", f"--aptopt={config}"]
             run(mmdebstrap, *options, packages.SUITE, root, *files)
-            # Only the owner may read this file. It contains the address of a proxy, which can include a
-            # password.
+            # Only the owner may read this file. It contains the address of a proxy, which can
+            # include a password.
             root.chmod(0o600)
             root.rename(made)
     return made

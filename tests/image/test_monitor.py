@@ -44,8 +44,8 @@ def test_needs_at_most_48_mib(
 ) -> None:
     """The monitor fits in 48 MiB, with 10 or 100 dependencies, and whatever their state is.
 
-    This is true for the memory of the process, which includes shared libraries, and for that of the container, which
-    includes the page cache and the files in /dev/shm.
+    This is true for the memory of the process, which includes shared libraries, and for that of the
+    container, which includes the page cache and the files in /dev/shm.
     """
     world = enter(World())
     pages = enter(ScriptedHTTP(place=world))

@@ -41,7 +41,8 @@ def release(verb: str, dist: Path, **environment: str) -> subprocess.CompletedPr
 
 
 def test_dry_run_does_everything_except_signing_and_uploading(artefacts: Path) -> None:
-    """The dry run writes the checksums, pushes to a local registry, and prints the remaining commands."""
+    """The dry run writes the checksums, pushes to a local registry, and prints the remaining
+    commands."""
     need("docker-registry", "docker-registry")
     need("skopeo", "skopeo")
     done = release("dry-run", artefacts)
@@ -83,7 +84,8 @@ def test_refuses_to_push_without_a_repository(artefacts: Path) -> None:
 
 @pytest.mark.parametrize("path", WORKFLOWS, ids=lambda path: path.stem)
 def test_workflows_only_use_make(path: Path) -> None:
-    """A workflow builds and tests with the same make targets as a developer, and each target exists."""
+    """A workflow builds and tests with the same make targets as a developer, and each target
+    exists."""
     targets = set(re.findall(r"^([a-z-]+):", (ROOT / "Makefile").read_text(), re.MULTILINE))
     workflow: dict[str, Any] = yaml.safe_load(path.read_text())
     steps = [step for job in workflow["jobs"].values() for step in job["steps"]]

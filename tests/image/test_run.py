@@ -201,7 +201,8 @@ def test_a_page_over_tls_within_48_mib(
 
 
 def test_both_commands_are_on_the_path(start: Start, own_image: Image) -> None:
-    """The image contains the gate and the toolbox, and both print the version in the image's label."""
+    """The image contains the gate and the toolbox, and both print the version in the image's
+    label."""
     version = own_image.config["config"]["Labels"]["org.opencontainers.image.version"]
     with start("--version") as gate:
         done = gate.wait()
@@ -214,8 +215,8 @@ def test_both_commands_are_on_the_path(start: Start, own_image: Image) -> None:
 def test_explain_runs_next_to_a_waiting_gate(
     start: Start, world: World, cluster: ScriptedDNS, pod_files: dict[str, Path]
 ) -> None:
-    """`kubectl exec` can run `precheck explain` in a waiting container. 32 MiB of memory is enough for both
-    programs."""
+    """`kubectl exec` can run `precheck explain` in a waiting container. 32 MiB of memory is enough
+    for both programs."""
     name = "never.namespace"
     with start(name, world=world, files=pod_files, memory=SMALL_LIMIT_BYTES) as gate:
         until(lambda: cluster.count(f"{name}.svc.cluster.local") > 0, gate)
@@ -280,10 +281,12 @@ def test_exits_cleanly_with_a_running_thread(start: Start) -> None:
 
 
 def test_nothing_can_be_written(start: Start) -> None:
-    """The container of these tests has a read-only root file system and no capabilities (fault 42)."""
+    """The container of these tests has a read-only root file system and no capabilities (fault
+    42)."""
     code = (
         "import os\n"
-        "status = dict(line.split(':\\t') for line in open('/proc/self/status') if ':\\t' in line)\n"
+        "status = dict(line.split(':\\t') for line in open('/proc/self/status') if ':\\t' in "
+        "line)\n"
         "print(os.getpid(), os.getuid(), status['CapBnd'].strip(), status['NoNewPrivs'].strip())\n"
         "for folder in ('/', '/etc', '/usr/lib/python3'):\n"
         "    try:\n"

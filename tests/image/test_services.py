@@ -20,7 +20,8 @@ pytestmark = pytest.mark.timeout(120)
 
 PASSWORD = "geheim-of-the-image"
 PROVEN = "takes writes ("
-# The gate also waits for this port. The test opens this port after it has read how much memory the gate used.
+# The gate also waits for this port. The test opens this port after it has read how much memory the
+# gate used.
 LAST = "127.0.0.1:9"
 
 Waits = Callable[..., None]
@@ -35,7 +36,8 @@ def world() -> Iterator[World]:
 
 @pytest.fixture
 def waits(own_image: Image, root: Path, world: World, tmp_path: Path) -> Waits:
-    """Return a function that runs the gate, then starts the server and checks that the gate opens."""
+    """Return a function that runs the gate, then starts the server and checks that the gate
+    opens."""
     secret = tmp_path / "secret"
     secret.write_text(PASSWORD)
     # The user in the container does not own this file.

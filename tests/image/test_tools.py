@@ -62,7 +62,8 @@ def run(*command: str) -> str:
 def test_containerd_imports_both_architectures(
     dist: Path, archive: str, name: str, tmp_path: Path
 ) -> None:
-    """`ctr images import` creates one image with the right name and digest, for both architectures."""
+    """`ctr images import` creates one image with the right name and digest, for both
+    architectures."""
     need_root("containerd")
     ctr = [need("ctr", "containerd"), "--address", f"{tmp_path}/socket"]
     (tmp_path / "config.toml").write_text(CONTAINERD.format(folder=tmp_path))
@@ -91,7 +92,8 @@ def test_podman_loads_its_own_architecture(archive: str, name: str, tmp_path: Pa
 
 
 def test_registry_has_both_architectures(dist: Path, archive: str, tmp_path: Path) -> None:
-    """The image keeps its digest in a registry, and you can pull the image for each architecture."""
+    """The image keeps its digest in a registry, and you can pull the image for each
+    architecture."""
     skopeo = [need("skopeo", "skopeo"), "--insecure-policy"]
     registry = need("docker-registry", "docker-registry")
     port = free_port("127.0.0.1")

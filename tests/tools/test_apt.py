@@ -11,7 +11,9 @@ from tools.servers import apt
 MIRROR = "http://mirror.test/debian"
 FILES = {
     "sources.list": f"deb {MIRROR}-security bookworm-security main\ndeb {MIRROR} bookworm main\n",
-    "sources.list.d/debian.sources": f"Types: deb\nURIs: {MIRROR}\nSuites: bookworm\nComponents: main\n",
+    "sources.list.d/debian.sources": (
+        f"Types: deb\nURIs: {MIRROR}\nSuites: bookworm\nComponents: main\n"
+    ),
 }
 
 

@@ -17,7 +17,10 @@ if TYPE_CHECKING:
 def test_the_shell_that_starts_the_cluster_is_not_the_cluster(
     program: str, found: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The shell becomes `unshare`, and has no command line for a moment. `up` took that for the cluster's end."""
+    """The shell becomes `unshare`, and has no command line for a moment.
+
+    `up` took that for the cluster's end.
+    """
     monkeypatch.setattr(run, "STATE", tmp_path)
     words = (program, "-c", "echo; read line", "tools.cluster.inside")
     pipe = subprocess.PIPE

@@ -13,7 +13,8 @@ from tools.servers import debian
 def test_two_installations_at_the_same_time(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    """Debian can start services again after two checkouts have installed packages at the same time."""
+    """Debian can start services again after two checkouts have installed packages at the same
+    time."""
     monkeypatch.setattr(debian, "POLICY", tmp_path / "policy-rc.d")
     second_began, first_ended = Event(), Event()
 

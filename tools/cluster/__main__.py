@@ -44,8 +44,8 @@ def missing() -> str:
 def pid() -> int:
     """Return the PID of the `unshare` process around the cluster, or 0 if no cluster is running.
 
-    The shell that becomes this process does not count. While the kernel replaces it, the process has no
-    command line, which looks as if it had ended.
+    The shell that becomes this process does not count. While the kernel replaces it, the process
+    has no command line, which looks as if it had ended.
     """
     try:
         number = int((STATE / "pid").read_text())
@@ -64,7 +64,10 @@ def first(outer: int) -> int:
 
 
 def up(owner: int = 0) -> int:
-    """Start the cluster and return an exit status. If `owner` is a PID, the cluster ends with it."""
+    """Start the cluster and return an exit status.
+
+    If `owner` is a PID, the cluster ends with it.
+    """
     if why := missing():
         print(f"this machine cannot run a cluster: {why}", file=sys.stderr)
         return 1
@@ -94,7 +97,8 @@ def up(owner: int = 0) -> int:
 
 
 def prepare_for_users() -> None:
-    """Create a `kubectl` command, and load the gate's image under the name that the examples use."""
+    """Create a `kubectl` command, and load the gate's image under the name that the examples
+    use."""
     for node in nodes():
         images.put(node, images.ours(ROOT / "dist" / "image"))
         images.add_name(node, f"{images.REGISTRY}/service-precheck:1", IMAGE)
@@ -152,8 +156,8 @@ def down() -> int:
         outer = pid()
         if not outer:
             break
-        # Process 1 ignores SIGTERM until it has a handler. If the cluster is still running after SIGTERM, we
-        # kill `unshare`, and process 1 ends with it.
+        # Process 1 ignores SIGTERM until it has a handler. If the cluster is still running after
+        # SIGTERM, we kill `unshare`, and process 1 ends with it.
         inside = number == signal.SIGTERM
         with contextlib.suppress(IndexError, OSError):
             os.kill(first(outer) if inside else outer, number)

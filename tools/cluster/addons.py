@@ -44,7 +44,10 @@ COREFILE = """.:53 {
 
 
 def kubectl(*words: str, stdin: str | None = None) -> subprocess.CompletedProcess[str]:
-    """Run kubectl as the cluster's administrator. This works only in the network of the first node."""
+    """Run kubectl as the cluster's administrator.
+
+    This works only in the network of the first node.
+    """
     return subprocess.run(
         [*KUBECTL, *words],
         input=stdin,

@@ -1,7 +1,7 @@
 """The image of Airflow, which replaces `apache/airflow`, `postgres` and `redis` in the benchmark.
 
-It adds the packages in `requirements/airflow.txt` to a Debian with Python, PostgreSQL and Redis. The
-tests do not use it, so only `make bench-cluster` builds it.
+It adds the packages in `requirements/airflow.txt` to a Debian with Python, PostgreSQL and Redis.
+The tests do not use it, so only `make bench-cluster` builds it.
 """
 
 from __future__ import annotations
@@ -31,7 +31,8 @@ COMMANDS = (
 REQUIREMENTS = ROOT / "requirements" / "airflow.txt"
 LIBRARIES = "usr/local/lib/python3.11/dist-packages"
 PATH = f"/{LIBRARIES}/bin:/usr/lib/postgresql/15/bin:{images.PATH}"
-# Like the entry point of the public image, this script tries the database 20 times before it runs the command.
+# Like the entry point of the public image, this script tries the database 20 times before it runs
+# the command.
 ENTRYPOINT = """#!/bin/sh
 export AIRFLOW_HOME=/opt/airflow
 left=${CONNECTION_CHECK_MAX_COUNT:-20}
@@ -55,7 +56,8 @@ def image() -> Path:
     if made.exists():
         return made
     print("building the image of Airflow (once, takes two minutes)", flush=True)
-    # This Python has the same version and path as the image's. It chooses the wheels and compiles them.
+    # This Python has the same version and path as the image's. It chooses the wheels and compiles
+    # them.
     debian.install(["python3"])
     layer = io.BytesIO()
     with tempfile.TemporaryDirectory() as work, tarfile.open(fileobj=layer, mode="w") as tar:

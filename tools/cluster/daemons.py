@@ -15,8 +15,8 @@ if TYPE_CHECKING:
 
 LOGS = STATE / "logs"
 AUDIT = LOGS / "audit.log"
-# The benchmark counts the write requests in the audit log and their sizes. The log must not contain the
-# data of Secrets.
+# The benchmark counts the write requests in the audit log and their sizes. The log must not contain
+# the data of Secrets.
 WRITES = ("create", "update", "patch", "delete", "deletecollection")
 AUDIT_POLICY = {
     "apiVersion": "audit.k8s.io/v1",

@@ -1,8 +1,8 @@
 """Run Flux's kustomize-controller in the cluster during a test.
 
 The status of a source contains the address of an archive, which this controller downloads. Usually,
-source-controller writes that status, but it cannot be built from its Go module. So `publish` writes the
-status, and serves the archive from this machine.
+source-controller writes that status, but it cannot be built from its Go module. So `publish` writes
+the status, and serves the archive from this machine.
 """
 
 from __future__ import annotations
@@ -42,7 +42,8 @@ def missing() -> str:
 class Flux:
     """The running controller. `inside` is a command prefix that enters the first node's network.
 
-    Delete all Kustomizations before you stop the controller, because it must remove their finalizers.
+    Delete all Kustomizations before you stop the controller, because it must remove their
+    finalizers.
     """
 
     def __init__(self, inside: Sequence[str]) -> None:

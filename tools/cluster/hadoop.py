@@ -1,8 +1,8 @@
 """The image of HDFS, which replaces `apache/hadoop` in the tests.
 
-It adds Hadoop's jars from Maven's repository to the image of services, which has a Java runtime. The
-repository does not have Hadoop's scripts. So our own `hdfs` script supports the commands and variables
-that the examples use.
+It adds Hadoop's jars from Maven's repository to the image of services, which has a Java runtime.
+The repository does not have Hadoop's scripts. So our own `hdfs` script supports the commands and
+variables that the examples use.
 """
 
 from __future__ import annotations
@@ -38,15 +38,18 @@ shift
 exec java -XX:TieredStopAtLevel=1 -Xmx"${{HADOOP_HEAPSIZE_MAX:-128m}}" ${{HADOOP_OPTS:-}} \\
     -cp "$HADOOP_CONF_DIR:/{ROOT}:/{ROOT}/libs/*" "org.apache.hadoop.$class" "$@"
 """
-# Hadoop looks up the name of the user that runs it. The user's ID is the same as in the public image.
+# Hadoop looks up the name of the user that runs it. The user's ID is the same as in the public
+# image.
 USERS = "root:x:0:0::/root:/bin/sh\nhadoop:x:1000:1000::/opt/hadoop:/bin/bash\n"
 # The programs do not start without the folders of their web pages, but these can be empty.
 PAGES = ("hdfs", "datanode", "journal")
 
 
 def archive() -> Path:
-    """Return the path of the image's archive. Its name contains a hash of everything that goes into the
-    image."""
+    """Return the path of the image's archive.
+
+    Its name contains a hash of everything that goes into the image.
+    """
     jars = [jar for jar in maven.JARS if jar[0] == "hadoop"]
     made_of = repr((jars, services.archive().name, HDFS, USERS, PAGES))
     return images.FOLDER / f"hadoop-{hashlib.sha256(made_of.encode()).hexdigest()[:16]}.tar"

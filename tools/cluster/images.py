@@ -111,9 +111,9 @@ def can_bootstrap() -> bool:
 def bootstrap(packages: Sequence[str], commands: Sequence[str] = ()) -> bytes:
     """Return the root folder of a small Debian with these packages, as a tar file.
 
-    `commands` are shell commands that run afterwards. They run inside the new root, because an absolute
-    symbolic link there would otherwise lead to this machine's own files. Raise CalledProcessError if an
-    installation fails.
+    `commands` are shell commands that run afterwards. They run inside the new root, because an
+    absolute symbolic link there would otherwise lead to this machine's own files. Raise
+    CalledProcessError if an installation fails.
     """
     FOLDER.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=FOLDER) as work:
@@ -121,8 +121,8 @@ def bootstrap(packages: Sequence[str], commands: Sequence[str] = ()) -> bytes:
         subprocess.run(
             [
                 *("mmdebstrap", "--quiet", "--variant=apt", f"--include={','.join(packages)}"),
-                # A local mirror may be out of date. Without this option, apt would refuse its expired package
-                # list.
+                # A local mirror may be out of date. Without this option, apt would refuse its
+                # expired package list.
                 '--aptopt=Acquire::Check-Valid-Until "false"',
                 *(f"--dpkgopt=path-exclude={pattern}" for pattern in EXCLUDED_PATHS),
                 *(
@@ -196,7 +196,8 @@ def write(
 
 
 def finish(part: Path, made: Path) -> None:
-    """Give a complete archive its name, and delete the archives that no cluster has used for a week.
+    """Give a complete archive its name, and delete the archives that no cluster has used for a
+    week.
 
     Another checkout may still need an archive that this one does not.
     """

@@ -1,4 +1,6 @@
-"""Process 1 in the cluster's PID namespace. It starts the cluster's programs and reports the status.
+"""Process 1 in the cluster's PID namespace.
+
+It starts the cluster's programs and reports the status.
 
 `python -m tools.cluster up` starts this with `unshare`. Do not run it directly.
 """
@@ -107,7 +109,8 @@ def until(condition: Callable[[], bool], daemons: Daemons) -> None:
 
 
 def reap(daemons: Daemons) -> None:
-    """Collect ended orphans, such as the shims of containers, so that they do not become zombies."""
+    """Collect ended orphans, such as the shims of containers, so that they do not become
+    zombies."""
     own = {process.pid for process in daemons.running.values()}
     look = os.WEXITED | os.WNOHANG | os.WNOWAIT
     while (ended := os.waitid(os.P_ALL, 0, look)) is not None and ended.si_pid not in own:
@@ -125,7 +128,8 @@ def hide_machine() -> None:
     """
     run("mount", "-t", "tmpfs", "tmpfs", "/run")
     state = os.open(STATE, os.O_PATH)
-    # Some of the folders may not exist. In an overlay, we can create them without changing the machine.
+    # Some of the folders may not exist. In an overlay, we can create them without changing the
+    # machine.
     for parent in sorted({os.path.dirname(folder) for folder in FOLDERS}):
         upper, work = f"/run/overlay{parent}/upper", f"/run/overlay{parent}/work"
         os.makedirs(upper)
@@ -178,7 +182,8 @@ def connect_nodes() -> int:
 
 
 def control_groups() -> None:
-    """Create a control group for each node in every hierarchy, because the kubelet does not do this."""
+    """Create a control group for each node in every hierarchy, because the kubelet does not do
+    this."""
     for hierarchy in CONTROL_GROUPS.iterdir():
         if not (hierarchy / "cgroup.procs").exists():
             continue

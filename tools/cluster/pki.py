@@ -43,7 +43,10 @@ class Authority:
         )
 
     def issue(self, file: str, user: str, group: str = "", names: Sequence[str] = ()) -> None:
-        """Write `file.crt` and `file.key` for this user. A server's certificate also needs `names`."""
+        """Write `file.crt` and `file.key` for this user.
+
+        A server's certificate also needs `names`.
+        """
         key = ec.generate_private_key(ec.SECP256R1())
         parts = [x509.NameAttribute(NameOID.COMMON_NAME, user)]
         if group:

@@ -1,7 +1,7 @@
 """The image of services: Debian's MariaDB, ZooKeeper and etcd, and a Java runtime.
 
-In the tests, it replaces the public images that the examples name. The examples start the services with
-their own scripts, so the same manifests work with this image and with the public ones.
+In the tests, it replaces the public images that the examples name. The examples start the services
+with their own scripts, so the same manifests work with this image and with the public ones.
 """
 
 from __future__ import annotations
@@ -25,8 +25,10 @@ LOG_TO_STANDARD_ERROR = (
 
 
 def archive() -> Path:
-    """Return the path of the image's archive. Its name contains a hash of everything that goes into the
-    image."""
+    """Return the path of the image's archive.
+
+    Its name contains a hash of everything that goes into the image.
+    """
     made_of = repr((PACKAGES, SUITE, PATH, EXCLUDED_PATHS, NO_DATABASE, LOG_TO_STANDARD_ERROR))
     return images.FOLDER / f"services-{hashlib.sha256(made_of.encode()).hexdigest()[:16]}.tar"
 

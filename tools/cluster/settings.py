@@ -8,8 +8,8 @@ from pathlib import Path
 from tools.servers.paths import cache
 
 ROOT = Path(__file__).resolve().parents[2]
-# A running cluster writes only to this folder. It is not in the checkout, because the path of a Unix socket
-# must not be longer than 107 characters.
+# A running cluster writes only to this folder. It is not in the checkout, because the path of a
+# Unix socket must not be longer than 107 characters.
 STATE = cache() / f"cluster-{hashlib.sha256(str(ROOT).encode()).hexdigest()[:8]}"
 # A file with one line: `ready SECONDS` or `failed REASON`.
 STATUS = STATE / "status"

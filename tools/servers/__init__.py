@@ -1,7 +1,7 @@
 """Install the servers and other programs that the tests need. The make targets do this for you.
 
-`python -m tools.servers base services` installs everything that is missing from these two sets. It is
-quick if nothing is missing.
+`python -m tools.servers base services` installs everything that is missing from these two sets. It
+is quick if nothing is missing.
 
 | set        | for                                                                          |
 |------------|------------------------------------------------------------------------------|
@@ -10,7 +10,7 @@ quick if nothing is missing.
 | `cluster`  | `make cluster-test`: Kubernetes, containerd, Helm, kustomize and images      |
 | `image`    | `make image-test` and `make release-dry-run`: registries and container tools |
 
-As root on Debian, this installs packages from Debian. Their services do not start, not even at the next
-boot. Other programs come from conda-forge or Maven's repository, are built from Go modules, or are installed
-into a separate Debian (`chroot`). These are all in the folder `cache()`.
+As root on Debian, this installs packages from Debian. Their services do not start, not even at the
+next boot. Other programs come from conda-forge or Maven's repository, are built from Go modules, or
+are installed into a separate Debian (`chroot`). These are all in the folder `cache()`.
 """

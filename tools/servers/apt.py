@@ -1,6 +1,7 @@
 """Find the mirror of Debian that this machine uses.
 
-Debian's container images list it in a `.sources` file. Its installer and mmdebstrap write `sources.list`.
+Debian's container images list it in a `.sources` file. Its installer and mmdebstrap write
+`sources.list`.
 """
 
 from __future__ import annotations
@@ -18,7 +19,8 @@ def sources_file() -> Path | None:
 
 
 def unstable_source() -> str | None:
-    """Return a source for the unstable suite in the deb822 format, or None if there is no mirror."""
+    """Return a source for the unstable suite in the deb822 format, or None if there is no
+    mirror."""
     codename = _codename()
     for file in sorted(ETC.glob("sources.list.d/*.sources")):
         for paragraph in file.read_text().split("\n\n"):

@@ -39,8 +39,8 @@ def install() -> None:
         subprocess.run(
             [
                 *("mmdebstrap", "--quiet", "--variant=apt", f"--include={','.join(PACKAGES)}"),
-                # A local mirror may be out of date. Without this option, apt would refuse its expired package
-                # list.
+                # A local mirror may be out of date. Without this option, apt would refuse its
+                # expired package list.
                 '--aptopt=Acquire::Check-Valid-Until "false"',
                 *("sid", str(root), str(sources)),
             ],

@@ -64,7 +64,8 @@ def _coredns(go: str, work: Path, _: str) -> None:
 
 
 def _etcd(go: str, work: Path, name: str) -> None:
-    # `go install` refuses this module because of its `replace` lines. So our own module requires it.
+    # `go install` refuses this module because of its `replace` lines. So our own module requires
+    # it.
     module = "go.etcd.io/etcd/server/v3"
     Path(work, "go.mod").write_text(f"module wanted\n\ngo 1.26\n\nrequire {module} {ETCD}\n")
     Path(work, "wanted.go").write_text(

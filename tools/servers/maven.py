@@ -30,7 +30,8 @@ JARS = (
             "com.fasterxml.jackson.core:jackson-core:2.12.7",
         ),
     ),
-    # Both versions run on Java 17. Maven's repository does not have Elasticsearch's security module.
+    # Both versions run on Java 17. Maven's repository does not have Elasticsearch's security
+    # module.
     (
         "elasticsearch7",
         "7.17.29",
@@ -73,8 +74,8 @@ JARS = (
         "3.9.3",
         (
             "org.apache.zookeeper:zookeeper:3.9.3",
-            # A ZooKeeper server needs the next two artifacts, but the ZooKeeper artifact does not depend on
-            # them.
+            # A ZooKeeper server needs the next two artifacts, but the ZooKeeper artifact does not
+            # depend on them.
             "io.dropwizard.metrics:metrics-core:4.1.12.1",
             "org.xerial.snappy:snappy-java:1.1.10.5",
             "org.slf4j:slf4j-simple:1.7.30",
