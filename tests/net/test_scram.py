@@ -5,12 +5,15 @@ The protocols' own tests log in to real servers.
 
 from __future__ import annotations
 
+import hashlib
+from collections.abc import Iterator
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from service_precheck.core.errors import NotReady
-from service_precheck.net import digests, scram
+from service_precheck.net import scram
 from service_precheck.net.scram import MECHANISMS, Scram
 
 # The examples are from RFC 5802 section 5 and RFC 7677 section 3.
@@ -33,34 +36,42 @@ EXAMPLES = {
 }
 
 
+@pytest.fixture(autouse=True)
+def empty_cache() -> Iterator[None]:
+    """Keep the fake keys of one test away from the others."""
+    scram._salted_password.cache_clear()
+    yield
+    scram._salted_password.cache_clear()
+
+
 def login(mechanism: str, nonce: bytes) -> Scram:
-    made = Scram(mechanism, "user", "pencil", "db:1")
-    made._nonce = nonce
-    made._bare = b"n=user,r=" + nonce
-    return made
+    client = Scram(mechanism, "user", "pencil", "db:1")
+    client._nonce = nonce
+    client._bare = b"n=user,r=" + nonce
+    return client
 
 
 @pytest.mark.parametrize("mechanism", EXAMPLES)
 def test_examples(mechanism: str) -> None:
     """We send exactly the messages that the RFC's example contains."""
     nonce, server_first, final, server_final = EXAMPLES[mechanism]
-    made = login(mechanism, nonce)
-    assert made.first() == b"n,,n=user,r=" + nonce
-    assert made.final(server_first) == final
-    made.verify(server_final)
+    client = login(mechanism, nonce)
+    assert client.first() == b"n,,n=user,r=" + nonce
+    assert client.final(server_first) == final
+    client.verify(server_final)
 
 
 def test_fake_server() -> None:
     """If the server cannot prove that it knows the password, the cause is `protocol`. If the server
     refuses the login, the verdict shows why."""
     nonce, server_first, _, _ = EXAMPLES["SCRAM-SHA-256"]
-    made = login("SCRAM-SHA-256", nonce)
-    made.final(server_first)
+    client = login("SCRAM-SHA-256", nonce)
+    client.final(server_first)
     with pytest.raises(NotReady) as caught:
-        made.verify(b"v=AAAA")
+        client.verify(b"v=AAAA")
     assert caught.value.verdict.cause == "protocol"
     with pytest.raises(NotReady) as caught:
-        made.verify(b"e=invalid-proof")
+        client.verify(b"e=invalid-proof")
     assert caught.value.verdict.cause == "auth-refused"
     assert "invalid-proof" in caught.value.verdict.seen
 
@@ -79,15 +90,15 @@ def test_fake_server() -> None:
 )
 def test_invalid_challenges(challenge: bytes) -> None:
     """If the server's challenge is invalid, the cause is `protocol`."""
-    made = login("SCRAM-SHA-256", b"abc")
+    client = login("SCRAM-SHA-256", b"abc")
     with pytest.raises(NotReady) as caught:
-        made.final(challenge.replace(b"{nonce}", b"abc"))
+        client.final(challenge.replace(b"{nonce}", b"abc"))
     assert caught.value.verdict.cause == "protocol"
 
 
 @pytest.mark.parametrize("mechanism", MECHANISMS)
 @pytest.mark.parametrize(
-    ("least", "rounds", "cause"),
+    ("min_iterations", "rounds", "cause"),
     [
         (4096, 4095, "protocol"),
         (4096, 4096, None),
@@ -100,21 +111,24 @@ def test_invalid_challenges(challenge: bytes) -> None:
     ],
 )
 def test_iteration_counts(
-    mechanism: str, least: int, rounds: int, cause: str | None, monkeypatch: pytest.MonkeyPatch
+    mechanism: str,
+    min_iterations: int,
+    rounds: int,
+    cause: str | None,
+    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """We refuse a challenge with too few or too many iterations. Too few make the password easy to
     guess. Too many would take so long that the gate reacts late to signals."""
-    monkeypatch.setattr(scram, "_salted", {})
-    monkeypatch.setattr(digests, "pbkdf2", lambda *_: bytes(32))
-    made = Scram(mechanism, "user", "pencil", "db:1", least=least)
-    challenge = b"r=%b-and-more,s=c2FsdA==,i=%d" % (made._nonce, rounds)
+    monkeypatch.setattr(hashlib, "pbkdf2_hmac", lambda *_: bytes(32))
+    client = Scram(mechanism, "user", "pencil", "db:1", min_iterations=min_iterations)
+    challenge = b"r=%b-and-more,s=c2FsdA==,i=%d" % (client._nonce, rounds)
     if cause is None:
-        assert made.final(challenge)
+        assert client.final(challenge)
         return
     with pytest.raises(NotReady) as caught:
-        made.final(challenge)
+        client.final(challenge)
     assert caught.value.verdict.cause == cause
-    expected = f"below {least}" if cause == "protocol" else "allows at most 1000000"
+    expected = f"below {min_iterations}" if cause == "protocol" else "allows at most 1000000"
     assert expected in caught.value.verdict.seen
     assert ("lower the server's" in caught.value.verdict.hint) == (cause == "unsupported")
 
@@ -124,9 +138,9 @@ def test_iteration_counts(
 )
 def test_the_message_has_the_servers_iteration_count(rounds: int, shown: str) -> None:
     """A long number is not cut without notice."""
-    made = Scram(MECHANISMS[0], "user", "pencil", "db:1", least=1)
+    client = Scram(MECHANISMS[0], "user", "pencil", "db:1", min_iterations=1)
     with pytest.raises(NotReady) as caught:
-        made.final(b"r=%b-and-more,s=c2FsdA==,i=%d" % (made._nonce, rounds))
+        client.final(b"r=%b-and-more,s=c2FsdA==,i=%d" % (client._nonce, rounds))
     assert f"requires {shown} iterations" in caught.value.verdict.seen
 
 
@@ -134,8 +148,8 @@ def test_the_message_has_the_servers_iteration_count(rounds: int, shown: str) ->
 def test_any_reply(challenge: bytes, mechanism: str) -> None:
     """Whatever bytes the server sends, the login succeeds or fails with a cause. It never raises
     another exception."""
-    made = Scram(mechanism, "user", "pencil", "db:1")
-    for step in (made.final, made.verify):
+    client = Scram(mechanism, "user", "pencil", "db:1")
+    for step in (client.final, client.verify):
         with pytest.raises(NotReady):
             step(challenge)
 
@@ -154,10 +168,9 @@ def test_salted_passwords_are_cached(monkeypatch: pytest.MonkeyPatch) -> None:
         computed.append(what)
         return bytes(32)
 
-    monkeypatch.setattr(scram, "_salted", {})
-    monkeypatch.setattr(digests, "pbkdf2", count)
+    monkeypatch.setattr(hashlib, "pbkdf2_hmac", count)
     for number in (1, 1, 2, 1, *range(200)):
-        made = login("SCRAM-SHA-256", b"nonce")
-        made.final(b"r=nonce-and-more,s=c2FsdA==,i=%d" % (4096 + number))
+        client = login("SCRAM-SHA-256", b"nonce")
+        client.final(b"r=nonce-and-more,s=c2FsdA==,i=%d" % (4096 + number))
     assert len(computed) == len(set(computed)) == 200
-    assert len(scram._salted) <= scram._MOST_SALTED
+    assert scram._salted_password.cache_info().currsize < 200

@@ -30,6 +30,7 @@ Without /dev/shm, each process is on its own. On macOS, the folder is in /tmp.
 from __future__ import annotations
 
 import fcntl
+import hashlib
 import marshal
 import os
 import sys
@@ -37,7 +38,6 @@ from collections.abc import Callable
 from errno import EACCES, EADDRINUSE
 from typing import Any
 
-from service_precheck.net import digests
 from service_precheck.system import clock, threads
 
 from . import family
@@ -554,7 +554,7 @@ def _empty_if_unused(folder: int) -> bool:
 
 
 def _digest(text: str) -> str:
-    return digests.sha256(text.encode(errors="surrogatepass")).hex()[:16]
+    return hashlib.sha256(text.encode(errors="surrogatepass")).hexdigest()[:16]
 
 
 def in_pod() -> bool:

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 # Delay a fork by at most this many seconds. See `_await_locks`.
 LONGEST_DELAY = 1.0
 # Only these modules call OpenSSL.
-OPENSSL = ("service_precheck.net.tls", "service_precheck.net.digests")
+OPENSSL = ("service_precheck.net.tls", "service_precheck.net.scram")
 # These functions fork the workers of gunicorn, Celery and `multiprocessing`.
 SERVERS = (
     ("gunicorn.arbiter", "spawn_worker"),

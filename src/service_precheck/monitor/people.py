@@ -12,11 +12,11 @@ import binascii
 import os
 import time
 from collections.abc import Iterator
+from hashlib import sha256
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.remedies import ADVICE
 from service_precheck.engine.state import State
-from service_precheck.net.digests import sha256
 from service_precheck.report.output import rfc3339
 from service_precheck.report.words import leaves, listed, name
 
@@ -125,7 +125,7 @@ document.addEventListener("visibilitychange", update);
 
 def _allowed(text: str) -> str:
     """Return the source expression that allows exactly this script or style (CSP level 3, section 2.3.1)."""
-    return f"'sha256-{binascii.b2a_base64(sha256(text.encode()), newline=False).decode()}'"
+    return f"'sha256-{binascii.b2a_base64(sha256(text.encode()).digest(), newline=False).decode()}'"
 
 
 # Even if a text from a server became markup, the browser would run no script and load nothing.

@@ -1,17 +1,16 @@
 """SASLprep (RFC 4013, a profile of RFC 3454): normalize a password, so that both sides of a login agree.
 
-Characters that are newer than Unicode 3.2 are not allowed. ASCII text never changes, so use this module only
-for other text: its tables take a millisecond and 1 MiB to load.
+Characters that are newer than Unicode 3.2 are not allowed.
 """
 
 from __future__ import annotations
 
+import stringprep
+import unicodedata
+
 
 def prepared(text: str) -> str:
     """Return `text` normalized (RFC 4013 section 2). Raises ValueError if SASLprep does not allow it."""
-    import stringprep
-    import unicodedata
-
     mapped = "".join(
         " " if stringprep.in_table_c12(c) else c for c in text if not stringprep.in_table_b1(c)
     )

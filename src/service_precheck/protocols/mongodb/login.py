@@ -7,10 +7,13 @@ PLAIN (RFC 4616) is for LDAP, and requires TLS. Each login costs the server abou
 
 from __future__ import annotations
 
+import hashlib
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import keep_secret, printable
-from service_precheck.net import digests
+from service_precheck.net import saslprep
+from service_precheck.net.scram import Scram
 
 from .client import Client
 from .member import Member
@@ -30,11 +33,9 @@ def log_in(client: Client, spec: Spec, password: str, member: Member) -> str:
         payload = keep_secret(f"\0{spec.user}\0{password}").encode()
         _finish(client, spec, _start(client, spec, mechanism, payload))
         return mechanism
-    from service_precheck.net.scram import Scram
-
     if mechanism == "SCRAM-SHA-1":
-        password = keep_secret(digests.md5(f"{spec.user}:mongo:{password}".encode()).hex())
-    elif not password.isascii():
+        password = _digest(client, spec.user, password)
+    else:
         password = _prepared(password)
     scram = Scram(mechanism, spec.user, password, client.peer)
     reply = _start(client, spec, mechanism, scram.first())
@@ -44,11 +45,19 @@ def log_in(client: Client, spec: Spec, password: str, member: Member) -> str:
     return mechanism
 
 
-def _prepared(password: str) -> str:
-    from service_precheck.net.saslprep import prepared
-
+def _digest(client: Client, user: str, password: str) -> str:
+    """Return the password for SCRAM-SHA-1. Raises NotReady if FIPS mode forbids MD5."""
     try:
-        return keep_secret(prepared(password))
+        digest = hashlib.md5(f"{user}:mongo:{password}".encode())  # noqa: S324
+    except ValueError as error:
+        seen = f"SCRAM-SHA-1 at {client.peer} needs MD5, which this Python does not allow"
+        raise blocked(Cause.UNSUPPORTED, seen, "use a user with SCRAM-SHA-256") from error
+    return keep_secret(digest.hexdigest())
+
+
+def _prepared(password: str) -> str:
+    try:
+        return keep_secret(saslprep.prepared(password))
     except ValueError:
         # No user can have this password, so the server will refuse it.
         return password

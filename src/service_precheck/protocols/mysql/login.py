@@ -16,10 +16,11 @@ count that as an error of the client's address (`max_connect_errors`).
 
 from __future__ import annotations
 
+from hashlib import sha1, sha256
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
-from service_precheck.net import digests
 
 from .client import (
     CONNECT_ATTRS,
@@ -229,10 +230,10 @@ class Login:
         if not self._password:
             return b""
         if self._plugin == CACHING:
-            once = digests.sha256(self._password)
-            return _xor(once, digests.sha256(digests.sha256(once) + self._nonce))
-        once = digests.sha1(self._password)
-        return _xor(once, digests.sha1(self._nonce + digests.sha1(once)))
+            hashed = sha256(self._password).digest()
+            return _xor(hashed, sha256(sha256(hashed).digest() + self._nonce).digest())
+        hashed = sha1(self._password).digest()  # noqa: S324 the method requires SHA-1
+        return _xor(hashed, sha1(self._nonce + sha1(hashed).digest()).digest())  # noqa: S324
 
     @property
     def _name(self) -> str:

@@ -8,9 +8,13 @@ probe sends nothing.
 
 from __future__ import annotations
 
+import hashlib
+from contextlib import suppress
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
+from service_precheck.net import saslprep, scram
 from service_precheck.targets import credentials
 from service_precheck.targets.security import USER_ALONE
 from service_precheck.targets.target import Target
@@ -79,26 +83,18 @@ def _send_password(
         _run_scram(server, password)
         return
     if method == MD5:
-        password = _md5(password, user, data[:4])
+        password = _md5(server, password, user, data[:4])
     server.send(b"p", password.encode() + b"\0")
     _expect(server, OK)
 
 
 def _run_scram(server: Client, password: str) -> None:
     """Log in with SCRAM (RFC 7677). The server takes the user from the StartupMessage."""
-    from service_precheck.net import scram
-
-    if not password.isascii():
-        from service_precheck.net import saslprep
-
-        try:
-            password = saslprep.prepared(password)
-        except ValueError:
-            # If SASLprep rejects a password, PostgreSQL uses the password unchanged ("SCRAM-SHA-256
-            # Authentication").
-            pass
+    # If SASLprep rejects a password, PostgreSQL uses it unchanged ("SCRAM-SHA-256 Authentication").
+    with suppress(ValueError):
+        password = saslprep.prepared(password)
     # Accept a single iteration, because a server may set `scram_iterations` to 1.
-    login = scram.Scram(_SCRAM, "", password, server.peer, least=1)
+    login = scram.Scram(_SCRAM, "", password, server.peer, min_iterations=1)
     first = login.first()
     server.send(b"p", _SCRAM.encode() + b"\0" + len(first).to_bytes(4, "big") + first)
     server.send(b"p", login.final(_expect(server, SASL_CONTINUE)))
@@ -106,11 +102,15 @@ def _run_scram(server: Client, password: str) -> None:
     _expect(server, OK)
 
 
-def _md5(password: str, user: str, salt: bytes) -> str:
-    from service_precheck.net import digests
-
-    inner = digests.md5(f"{password}{user}".encode()).hex()
-    return f"md5{digests.md5(inner.encode() + salt).hex()}"
+def _md5(server: Client, password: str, user: str, salt: bytes) -> str:
+    """Return the proof for the method `md5`. Raises NotReady if FIPS mode forbids MD5."""
+    try:
+        stored = hashlib.md5(f"{password}{user}".encode()).hexdigest()  # noqa: S324
+        return "md5" + hashlib.md5(stored.encode() + salt).hexdigest()  # noqa: S324
+    except ValueError as error:
+        seen = f"{server.peer} requires the login method md5, but this Python does not allow MD5"
+        hint = "set password_encryption to scram-sha-256, then set this user's password again"
+        raise blocked(Cause.UNSUPPORTED, seen, hint) from error
 
 
 def _expect(server: Client, number: int) -> bytes:

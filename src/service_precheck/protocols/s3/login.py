@@ -6,14 +6,15 @@ leaves the gate. Each signature is valid only for one request, and only for 15 m
 
 from __future__ import annotations
 
+import hmac
 import time
+from hashlib import sha256
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.frozen import Frozen
 from service_precheck.core.secrets import keep_secret
 from service_precheck.net import http1
-from service_precheck.net.digests import hmac, sha256
 from service_precheck.net.http1 import Location
 from service_precheck.targets.target import Target
 
@@ -57,7 +58,7 @@ def sign(keys: Keys, region: str, method: str, location: Location) -> Headers:
     now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
     headers = [
         ("host", location.authority),
-        ("x-amz-content-sha256", sha256(b"").hex()),
+        ("x-amz-content-sha256", sha256(b"").hexdigest()),
         ("x-amz-date", now),
     ]
     if keys.token:
@@ -67,10 +68,10 @@ def sign(keys: Keys, region: str, method: str, location: Location) -> Headers:
     lines = (method, path, query, *(f"{name}:{value}" for name, value in headers), "", names)
     request = "\n".join((*lines, headers[1][1])).encode()
     scope = f"{now[:8]}/{region}/s3/aws4_request"
-    text = f"AWS4-HMAC-SHA256\n{now}\n{scope}\n{sha256(request).hex()}"
+    text = f"AWS4-HMAC-SHA256\n{now}\n{scope}\n{sha256(request).hexdigest()}"
     key = f"AWS4{keys.secret}".encode()
     for part in (*scope.split("/"), text):
-        key = hmac("sha256", key, part.encode())
+        key = hmac.digest(key, part.encode(), "sha256")
     signature = keep_secret(key.hex())
     value = f"Credential={keys.access}/{scope}, SignedHeaders={names}, Signature={signature}"
     return (*headers[1:], ("Authorization", f"AWS4-HMAC-SHA256 {value}"))
