@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import json
 
-from service_precheck.net import fields, hpack
+import hpack
+
+from service_precheck.net import fields
 from service_precheck.net.dns import message
 from service_precheck.protocols.amqp import messages as amqp
 from service_precheck.protocols.mongodb import bson
@@ -135,7 +137,7 @@ _GRPC_ERRORS = (
     _frame(7, 0, 0, bytes(8) + b"too_many_pings"),
     _frame(6, 0, 0, bytes(8)) + _frame(8, 0, 0, b"\0\0\1\0"),
     *(
-        _frame(1, 5, number, hpack.encode(fields))
+        _frame(1, 5, number, hpack.Encoder().encode(fields))
         for number, fields in (
             (1, ((b":status", b"200"), (b"grpc-status", b"14"), (b"grpc-message", b"a%20b"))),
             (3, ((b":status", b"503"), (b"retry-after", b"7"))),

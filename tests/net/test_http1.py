@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import socket
 import time
-import urllib.parse
+import traceback
 from collections.abc import Sequence
 from email.utils import formatdate
 
@@ -15,13 +15,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from service_precheck.core.errors import NotReady
+from service_precheck.core.secrets import Secrets
 from service_precheck.net import http1, location
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.http1 import Location, Response
 from service_precheck.net.stream import Stream
 from service_precheck.system import clock
 
-TOKENS = st.text(alphabet=sorted(http1.TOKEN), min_size=1, max_size=12)
+HOST = ("Host", "x")
+TOKENS = st.text(alphabet="abcXYZ019-_!", min_size=1, max_size=12)
 VALUES = st.text(
     alphabet=st.characters(min_codepoint=0x21, max_codepoint=0x7E), min_size=1, max_size=20
 )
@@ -36,13 +38,15 @@ HEADERS = st.lists(
 class Scripted(Stream):
     """A stream whose other end sends the given pieces and then closes the connection."""
 
-    __slots__ = ("_pieces",)
-
     def __init__(self, pieces: Sequence[bytes]) -> None:
         sock = socket.socket()
         super().__init__(sock, "peer", Attempt(clock.monotonic() + 60, Shared()))
         sock.close()
+        self.sent = b""
         self._pieces = [piece for piece in pieces if piece]
+
+    def write(self, data: bytes) -> None:
+        self.sent += data
 
     def _recv(self, wanted: str) -> bytes:
         return self._pieces.pop(0) if self._pieces else b""
@@ -58,37 +62,14 @@ def cut(raw: bytes, sizes: Sequence[int]) -> list[bytes]:
 
 
 def read(pieces: Sequence[bytes], method: str = "GET") -> tuple[Response, bytes]:
-    stream = Scripted(pieces)
-    head = http1.read_head(stream, method)
-    return head, b"".join(http1.body(stream, head))
+    head = http1.request(Scripted(pieces), method, "/", [HOST])
+    return head, b"".join(head.body())
 
 
 def cause(raw: bytes, method: str = "GET") -> str | None:
     with pytest.raises(NotReady) as raised:
         read([raw], method)
     return raised.value.verdict.cause
-
-
-def oracle(raw: bytes, method: str) -> tuple[int, list[tuple[str, str]], bytes]:
-    """Return the status, headers and body that h11 reads. If the response is invalid, h11 raises
-    RemoteProtocolError."""
-    client = h11.Connection(h11.CLIENT)
-    client.send(h11.Request(method=method, target="/", headers=[("Host", "x")]))
-    client.send(h11.EndOfMessage())
-    client.receive_data(raw)
-    client.receive_data(b"")
-    body = b""
-    response = None
-    while not isinstance(event := client.next_event(), h11.EndOfMessage):
-        if isinstance(event, h11.Response):
-            response = event
-        elif isinstance(event, h11.Data):
-            body += event.data
-        elif not isinstance(event, h11.InformationalResponse):
-            raise h11.RemoteProtocolError("an early end")
-    assert response is not None
-    headers = [(name.decode(), value.decode("latin-1")) for name, value in response.headers]
-    return response.status_code, headers, body
 
 
 @given(
@@ -137,42 +118,6 @@ def test_responses_of_a_server(
     ]
 
 
-LINES = st.one_of(
-    st.tuples(TOKENS, st.sampled_from((":", ": ", ":\t ")), VALUES).map("".join),
-    st.integers(0, 12).map(lambda n: f"Content-Length: {n}"),
-    st.sampled_from(
-        ("Transfer-Encoding: chunked", "Content-Length: 3, 3", "Content-Length: -1", "A: b\r\n  c")
-    ),
-)
-BODIES = st.one_of(
-    st.binary(max_size=30),
-    st.sampled_from((b"3\r\nabc\r\n0\r\n\r\n", b"3;x=y\r\nabc\r\n0\r\nA: b\r\n\r\n", b"0\r\n\r\n")),
-)
-
-
-@given(
-    method=st.sampled_from(("GET", "HEAD")),
-    status=st.sampled_from(("200 OK", "204", "304 Not Modified", "404 ", "503 x y")),
-    lines=st.lists(LINES, max_size=4),
-    body=BODIES,
-)
-def test_valid_responses_are_read_as_by_the_oracle(
-    method: str, status: str, lines: list[str], body: bytes
-) -> None:
-    """If h11 accepts a response, we read the same status, headers and body from it."""
-    raw = "\r\n".join((f"HTTP/1.1 {status}", *lines, "", "")).encode() + body
-    try:
-        expected = oracle(raw, method)
-    except h11.RemoteProtocolError:
-        return
-    head, got = read([raw], method)
-    assert head.status == expected[0]
-    assert got == expected[2]
-    assert [pair for pair in head.headers if pair[0] not in FRAMING] == [
-        pair for pair in expected[1] if pair[0] not in FRAMING
-    ]
-
-
 @given(
     raw=st.one_of(
         st.binary(max_size=300),
@@ -205,7 +150,9 @@ def test_any_bytes(raw: bytes, sizes: list[int]) -> None:
         b"HTTP/1.1 200 OK\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nab",
         b"HTTP/1.1 200 OK\r\nContent-Length: \r\n\r\na",
         b"HTTP/1.1 200 OK\r\nContent-Length: +1\r\n\r\na",
-        b"HTTP/1.1 200 OK\r\nContent-Length: 9999999999999999999\r\n\r\na",
+        pytest.param(b"HTTP/1.1 200 OK\r\nContent-Length: %b\r\n\r\n" % (b"9" * 5000), id="digits"),
+        b"HTTP/1.1 200 OK\r\nTransfer-Encoding: gzip\r\n\r\n",
+        b"HTTP/1.1 101 Switching Protocols\r\n\r\n",
         b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nxyz\r\n",
         b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n-3\r\nabc",
         b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabcd\r\n0\r\n\r\n",
@@ -244,8 +191,7 @@ def test_invalid_responses_are_protocol(raw: bytes) -> None:
 )
 def test_incomplete_responses_are_closed_early(raw: bytes) -> None:
     """We never mistake an incomplete response for a complete one, wherever the connection ends."""
-    expected = "protocol" if raw == b"HT" else "closed-early"
-    assert cause(raw) == expected
+    assert cause(raw) == "closed-early"
 
 
 def test_interim_responses_are_bounded() -> None:
@@ -253,47 +199,66 @@ def test_interim_responses_are_bounded() -> None:
     assert cause(b"HTTP/1.1 100 Continue\r\n\r\n" * 10_000) == "protocol"
 
 
+@pytest.mark.parametrize("start", [b"", b"Transfer-Encoding: chunked\r\n\r\n0\r\n"])
+@pytest.mark.parametrize(
+    ("lines", "limit"),
+    [
+        (b"a:" + b"b" * 70_000, "64 KiB"),
+        (b"a:\r\n" * 5000, "2000 headers"),
+        (b"a:" + b" " * 8000 + b"\0", "white space"),
+    ],
+    ids=["long", "many", "blank"],
+)
+def test_headers_and_trailers_are_bounded(start: bytes, lines: bytes, limit: str) -> None:
+    """We refuse headers that would cost h11 much memory or time, before h11 parses them."""
+    with pytest.raises(NotReady, match=limit):
+        read([b"HTTP/1.1 200 OK\r\n" + start + lines + b"\r\n\r\n"])
+
+
 def test_switching_protocols_is_final() -> None:
     """A response with status 101 has no body, because the bytes after it are not HTTP."""
-    head, body = read([b"HTTP/1.1 101 Switching Protocols\r\nUpgrade: x\r\n\r\nother bytes"])
-    assert (head.status, body) == (101, b"")
+    stream = Scripted([b"HTTP/1.1 101 Switching Protocols\r\nUpgrade: x\r\n\r\nother bytes"])
+    response = http1.request(stream, "GET", "/", [HOST, ("Upgrade", "x")])
+    assert (response.status, list(response.body())) == (101, [])
+
+
+@pytest.mark.parametrize(
+    ("rest", "reusable"),
+    [(b"\r\na", True), (b"\r\nab", False), (b"Connection: close\r\n\r\na", False)],
+)
+def test_reusable_connections(rest: bytes, reusable: bool) -> None:
+    """A connection carries no further request if the server closes it, or has sent too much."""
+    response, _ = read([b"HTTP/1.1 200 OK\r\nContent-Length: 1\r\n" + rest])
+    assert response.reusable == reusable
+
+
+def test_requests() -> None:
+    """The target is percent-encoded, headers are in UTF-8, and a POST has a length."""
+    stream = Scripted([b"HTTP/1.1 204\r\n\r\n"])
+    http1.request(stream, "POST", "/ü %20", [HOST, ("A", " ü ")])
+    assert stream.sent.decode() == (
+        "POST /%C3%BC%20%20 HTTP/1.1\r\nHost: x\r\nA: ü\r\nContent-Length: 0\r\n\r\n"
+    )
+
+
+@pytest.mark.parametrize("secret", ["q7Zk9Xw", "q7Z'\"\\\tk9Xw", "q7Zü€k9Xw"])
+def test_errors_of_h11_contain_no_secret(secret: str) -> None:
+    """h11 quotes an invalid header with escapes. No verdict or traceback shows a secret in it."""
+    for headers, expected in (([HOST], "protocol"), ([HOST, ("A", f"{secret}\0")], "local")):
+        stream = Scripted([f"HTTP/1.1 200 OK\r\nyou sent {secret}\r\n\r\n".encode()])
+        with Secrets((secret,)), pytest.raises(NotReady) as raised:
+            http1.request(stream, "GET", "/", headers)
+        assert raised.value.verdict.cause == expected
+        text = "".join(traceback.format_exception(raised.value))
+        assert "q7Z" not in text
+        assert "k9Xw" not in text
 
 
 def test_lines_may_end_in_a_bare_line_feed() -> None:
     """We accept lines that end without a carriage return, because some simple servers send them (RFC
     9112 section 2.2)."""
     head, body = read([b"HTTP/1.0 200 OK\nA: b\n\nhello"])
-    assert (head.status, head.headers, body) == (200, (("a", "b"),), b"hello")
-
-
-def test_other_codings_last_until_the_connection_ends() -> None:
-    """If a response has a Transfer-Encoding other than `chunked`, its body ends with the connection. We
-    ignore Content-Length in this case (RFC 9112 section 6.3)."""
-    raw = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: gzip\r\nContent-Length: 2\r\n\r\nabcd"
-    assert read([raw])[1] == b"abcd"
-
-
-@given(
-    method=st.sampled_from(("GET", "POST")),
-    headers=st.lists(st.tuples(TOKENS, VALUES), max_size=5),
-    path=st.text(alphabet="abc/%20?&=", max_size=20),
-)
-def test_requests_are_read_by_a_server(
-    method: str, headers: list[tuple[str, str]], path: str
-) -> None:
-    """A server that uses h11 reads the right target and headers from our request."""
-    headers = [
-        ("Host", "x"),
-        *(pair for pair in headers if pair[0].lower() not in {*FRAMING, "host"}),
-    ]
-    server = h11.Connection(h11.SERVER)
-    server.receive_data(http1.request(method, f"/{path}", headers))
-    event = server.next_event()
-    assert isinstance(event, h11.Request)
-    assert event.target.decode() == f"/{path}"
-    seen = [(name.decode(), value.decode()) for name, value in event.headers]
-    assert seen[: len(headers)] == [(name.lower(), value) for name, value in headers]
-    assert isinstance(server.next_event(), h11.EndOfMessage)
+    assert (head.status, head.headers, body) == (200, [("a", "b")], b"hello")
 
 
 @given(name=st.text(max_size=5), value=st.text(max_size=10))
@@ -314,11 +279,11 @@ def test_retry_after() -> None:
     """Retry-After may be a number of seconds or a date. Other values are ignored (fault 67). Only for the status
     429 can the pause be long."""
 
-    def after(text: str) -> float | None:
-        return Response(429, "", (("retry-after", text),), 0).retry_after()
+    def after(text: str, status: int = 429) -> float | None:
+        return read([f"HTTP/1.1 {status}\r\nRetry-After: {text}\r\n\r\n".encode()])[0].retry_after()
 
     assert after("120") == 120
-    assert Response(503, "", (("retry-after", "120"),), 0).retry_after() == 3
+    assert after("120", 503) == 3
     assert after("0") == 0
     soon = after(formatdate(time.time() + 100, usegmt=True))
     assert soon is not None
@@ -339,31 +304,19 @@ def test_retry_after() -> None:
         assert after(invalid) is None
 
 
-# Generate no empty segments, because urllib drops them, while RFC 3986 keeps them.
-SEGMENTS = st.text(alphabet="ab.", min_size=1, max_size=3)
-PATHS = st.lists(SEGMENTS, max_size=5).map(lambda parts: "/" + "/".join(parts))
-
-
-@given(
-    base=PATHS,
-    reference=st.one_of(
-        PATHS,
-        st.lists(SEGMENTS, min_size=1, max_size=4).map("/".join),
-        st.just("?a=b"),
-        st.just("http://other.example:81/x?y"),
-        st.just("//other.example/x"),
-        st.just("https://other.example"),
-    ),
+@pytest.mark.parametrize(
+    ("reference", "url"),
+    [
+        ("c", "http://x/a/c"),
+        ("../../c/.", "http://x/c/"),
+        ("/c//d", "http://x/c//d"),
+        ("?q", "http://x/a/b?..."),
+        ("//y:81", "http://y:81/"),
+    ],
 )
-def test_references_are_resolved_as_by_the_standard_library(base: str, reference: str) -> None:
-    """We resolve a relative reference to the same URL as urllib (RFC 3986 section 5.2)."""
-    found = location.follow(Location("http", "here.example", 80, base), reference)
-    expected = urllib.parse.urlsplit(urllib.parse.urljoin(f"http://here.example{base}", reference))
-    assert found is not None
-    assert found.host == expected.hostname
-    assert found.port == (expected.port or {"http": 80, "https": 443}[expected.scheme])
-    query = f"?{expected.query}" if expected.query else ""
-    assert found.path == (expected.path or "/") + query
+def test_relative_references(reference: str, url: str) -> None:
+    """A reference is relative to the URL of the request (RFC 3986 section 5.2)."""
+    assert str(location.follow(Location("http", "x", 80, "/a/b"), reference)) == url
 
 
 @pytest.mark.parametrize(

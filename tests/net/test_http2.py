@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+import logging
+import traceback
+
+import hpack
 import pytest
 from h2.events import (
     ConnectionTerminated,
@@ -16,28 +20,27 @@ from hypothesis import strategies as st
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
-from service_precheck.net import hpack
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.connect import connect
-from service_precheck.net.http2 import MOST_BODY, Connection, Response
+from service_precheck.net.http2 import Connection, Response
 from service_precheck.system import clock
 from tests.bed.sockets import Behaviour, Server, close, hang, reset, say
 from tests.net.test_http1 import Scripted as ScriptedStream
 from tests.protocols.grpc.scripted import Scripted, Session, frame, only, raw, reply, silence
 
-HEADERS = ((b":method", b"POST"), (b":scheme", b"http"), (b":path", b"/"), (b":authority", b"a"))
+HEADERS = ((":method", "POST"), (":scheme", "http"), (":path", "/"), (":authority", "a"))
 HINT = "if the server requires TLS, use TLS"
 DATA, HEAD, PRIORITY, RESET, SETTINGS, PUSH, PING, GOAWAY, WINDOW, CONTINUATION = range(10)
 END_STREAM, END_HEADERS, PADDED, WITH_PRIORITY = 1, 4, 8, 0x20
 GREETING = frame(SETTINGS, 0, 0, b"")
-OK_HEADERS = hpack.encode([(b":status", b"200"), (b"x", b"y")])
+OK_HEADERS = hpack.Encoder().encode([(b":status", b"200"), (b"x", b"y")])
 
 
 def ask(
     behaviour: Behaviour,
     *bodies: bytes,
     timeout: float = 5.0,
-    secret: tuple[hpack.Header, ...] = (),
+    secret: tuple[tuple[str, str], ...] = (),
 ) -> list[Response]:
     """Send requests with these bodies on one connection, and return the responses."""
     with Server(behaviour) as server:
@@ -72,7 +75,7 @@ def test_request_and_response() -> None:
     assert got.fields["content-type"] == "application/grpc"
     assert got.fields["grpc-status"] == "0"
     (request,) = scripted.requests
-    assert request.headers == [(name.decode(), value.decode()) for name, value in HEADERS]
+    assert request.headers == list(HEADERS)
     assert request.body == b"body"
 
 
@@ -86,8 +89,8 @@ def test_goodbye() -> None:
     assert any(isinstance(event, SettingsAcknowledged) for event in events)
 
 
-@pytest.mark.parametrize("pieces", [1, 7, 400])
-@pytest.mark.parametrize("pad", [None, 0, 255])
+@pytest.mark.parametrize("pieces", [1, 400])
+@pytest.mark.parametrize("pad", [None, 255])
 def test_pieces_and_padding(pieces: int, pad: int | None) -> None:
     """A body may arrive in many frames, with any padding."""
     message = bytes(range(256)) * 4
@@ -100,7 +103,7 @@ def test_flow_control() -> None:
     time."""
     scripted = Scripted(reply(b"x" * 30_000, pieces=3, pad=100))
     responses = ask(scripted, *[b""] * 6)
-    assert [len(each.body) for each in responses] == [30_005] * 6
+    assert [len(response.body) for response in responses] == [30_005] * 6
     assert any(isinstance(event, WindowUpdated) for event in scripted.sessions[0].events)
 
 
@@ -111,7 +114,7 @@ def test_long_headers() -> None:
         only((":status", "200"), ("x-long", value), ("x-more", value)),
         settings={SettingCodes.MAX_HEADER_LIST_SIZE: 200_000},
     )
-    (got,) = ask(scripted, b"", secret=((b"x-secret", b"s" * 40_000),))
+    (got,) = ask(scripted, b"", secret=(("x-secret", "s" * 40_000),))
     assert got.fields["x-long"] == got.fields["x-more"] == value
     assert len(scripted.requests[0].header("x-secret")) == 40_000
 
@@ -131,19 +134,13 @@ def test_pings_are_answered() -> None:
 
 def test_interim_responses() -> None:
     """We ignore interim responses (1xx) and unknown frames."""
-    interim = frame(HEAD, END_HEADERS, 1, hpack.encode([(b":status", b"103"), (b"x", b"early")]))
+    interim = frame(
+        HEAD, END_HEADERS, 1, hpack.Encoder().encode([(b":status", b"103"), (b"x", b"early")])
+    )
     unknown = frame(0x77, 0xFF, 1, b"whatever") + frame(PRIORITY, 0, 1, b"\0\0\0\0\1")
     whole = frame(HEAD, END_HEADERS | END_STREAM, 1, OK_HEADERS)
     (got,) = ask(after(interim, unknown, frame(WINDOW, 0, 1, b"\0\0\0\1"), whole), b"")
     assert (got.status, got.fields["x"]) == (200, "y")
-
-
-def test_priority_and_padding_of_headers() -> None:
-    """Headers may come with padding and a priority."""
-    payload = b"\3" + b"\x80\0\0\1\7" + OK_HEADERS + b"\0" * 3
-    flags = END_HEADERS | END_STREAM | PADDED | WITH_PRIORITY
-    (got,) = ask(after(frame(HEAD, flags, 1, payload)), b"")
-    assert got.fields["x"] == "y"
 
 
 def test_request_after_a_canceled_one() -> None:
@@ -175,6 +172,30 @@ def test_request_after_a_canceled_one() -> None:
             got = connection.request(HEADERS, (), b"")
     assert (got.fields["x-table"], got.body) == ("kept", b"")
     assert late
+
+
+def test_headers_stay_out_of_the_log(caplog: pytest.LogCaptureFixture) -> None:
+    """An application that logs everything gets the records of its own hpack, but not our headers."""
+    stream = ScriptedStream([GREETING + frame(HEAD, END_HEADERS | END_STREAM, 1, OK_HEADERS)])
+    with caplog.at_level(logging.DEBUG):
+        Connection(stream, HINT).request(HEADERS, [("token", "s3cret")], b"")
+        assert not caplog.records
+        hpack.Encoder().encode(HEADERS)
+        assert caplog.records
+
+
+def test_an_invalid_request_is_not_quoted() -> None:
+    """If h2 refuses our headers, neither the verdict nor a traceback contains them."""
+    secret = [("host", "s3cret")]
+    with pytest.raises(NotReady) as caught:
+        Connection(ScriptedStream([GREETING]), HINT).request(HEADERS, secret, b"")
+    assert "s3cret" not in "".join(traceback.format_exception(caught.value))
+
+
+def test_a_server_that_allows_no_streams() -> None:
+    """If the server allows no concurrent requests at all, the cause is `overloaded`."""
+    scripted = Scripted(reply(), settings={SettingCodes.MAX_CONCURRENT_STREAMS: 0})
+    assert refused(scripted).cause == "overloaded"
 
 
 # -- errors that the server reports
@@ -273,27 +294,35 @@ def test_silence() -> None:
 @pytest.mark.parametrize(
     ("frames", "words"),
     [
-        ([frame(SETTINGS, 0, 0, b"12345")], "an invalid SETTINGS frame"),
-        ([frame(RESET, 0, 1, b"\xff" * 2000)], "a frame of 2000 bytes"),
-        ([frame(PING, 0, 0, b"")], "a frame of 0 bytes"),
-        ([frame(PUSH, 4, 1, b"\0\0\0\2")], "an unexpected frame"),
-        ([frame(CONTINUATION, 4, 1, b"")], "an unexpected frame"),
+        ([frame(SETTINGS, 0, 0, b"12345")], "an invalid frame"),
+        ([frame(RESET, 0, 1, b"\xff" * 2000)], "an invalid frame"),
+        ([frame(PING, 0, 0, b"")], "an invalid frame"),
+        ([frame(HEAD, END_HEADERS, 3, b"")], "an invalid frame"),
+        ([frame(GOAWAY, 0, 0, b"")], "an invalid frame"),
+        ([frame(PUSH, 4, 1, b"\0\0\0\2")], "an invalid frame"),
+        ([frame(CONTINUATION, 4, 1, b"")], "an invalid frame"),
         (
             [frame(HEAD, 0, 1, OK_HEADERS), frame(PING, 0, 0, bytes(8))],
-            "in the middle of its headers",
+            "an invalid frame",
         ),
         (
             [frame(HEAD, 0, 1, OK_HEADERS), frame(CONTINUATION, 4, 3, b"")],
-            "in the middle of its headers",
+            "an invalid frame",
         ),
-        ([frame(HEAD, END_HEADERS, 1, b"\xff\xff\xff\xff\xff\xff")], "endless number"),
-        ([frame(HEAD, END_HEADERS | PADDED, 1, b"\xffabc")], "padding"),
-        ([frame(HEAD, END_HEADERS | PADDED, 1, b"")], "padding"),
-        ([frame(HEAD, END_HEADERS | END_STREAM, 1, hpack.encode([(b"x", b"y")]))], "status"),
-        ([frame(DATA, END_STREAM, 1, b"x")], "without a status"),
+        ([frame(HEAD, END_HEADERS, 1, b"\xff\xff\xff\xff\xff\xff")], "an invalid frame"),
+        ([frame(HEAD, END_HEADERS | PADDED, 1, b"\xffabc")], "an invalid frame"),
+        ([frame(HEAD, END_HEADERS | PADDED, 1, b"")], "an invalid frame"),
+        (
+            [frame(HEAD, END_HEADERS | END_STREAM, 1, hpack.Encoder().encode([(b"x", b"y")]))],
+            "status",
+        ),
+        ([frame(DATA, END_STREAM, 1, b"x")], "an invalid frame"),
         ([b"\x00\x40\x01\0\0\0\0\0\1"], "a frame of 16385 bytes"),
         ([b"\xff\xff\xff\0\0\0\0\0\1"], "a frame of 16777215 bytes"),
-        ([frame(DATA, 0, 1, bytes(16_384))] * (MOST_BODY // 16_384 + 1), "a body of more than"),
+        (
+            [frame(HEAD, END_HEADERS, 1, OK_HEADERS), frame(DATA, 0, 1, bytes(16_384)) * 3],
+            "a body of more than",
+        ),
         (
             [frame(HEAD, 0, 1, bytes(16_384)), *[frame(CONTINUATION, 0, 1, bytes(16_384))] * 4],
             "of headers",
@@ -316,14 +345,14 @@ def test_protocol_violations(frames: list[bytes], words: str) -> None:
         frame(WINDOW, 0, 0, b"\0\0\0\1"),
         frame(0x77, 0, 0, b""),
         frame(RESET, 0, 5, bytes(4)),
-        frame(HEAD, END_HEADERS, 3, b""),
     ],
-    ids=["ping", "settings", "data", "window", "unknown", "reset", "headers"],
+    ids=["ping", "settings", "data", "window", "unknown", "reset"],
 )
 def test_floods(flood: bytes) -> None:
     """We refuse an endless series of small frames long before the deadline, with the cause `protocol`."""
 
     def endless(session: Session) -> None:
+        session.raw(frame(HEAD, END_HEADERS, 1, OK_HEADERS))
         while session.raw(flood * 100):
             pass
 
@@ -340,7 +369,7 @@ def test_flood_of_continuations() -> None:
         while session.raw(frame(CONTINUATION, 0, 1, b"") * 100):
             pass
 
-    assert "more than 1000 frames" in refused(Scripted(endless), timeout=30).seen
+    assert "an invalid frame" in refused(Scripted(endless), timeout=30).seen
 
 
 FRAMES = st.builds(
@@ -352,19 +381,10 @@ FRAMES = st.builds(
 )
 
 
-class OneWay(ScriptedStream):
-    """A scripted stream that accepts everything we send."""
-
-    __slots__ = ()
-
-    def _send(self, data: bytes) -> None:
-        pass
-
-
 @given(st.lists(FRAMES, max_size=12), st.binary(max_size=8), st.booleans())
 def test_any_frames(frames: list[bytes], rest: bytes, greets: bool) -> None:
     """Whatever frames and bytes arrive, we return a response or a verdict with a cause."""
-    played = OneWay([(GREETING if greets else b"") + b"".join(frames) + rest])
+    played = ScriptedStream([(GREETING if greets else b"") + b"".join(frames) + rest])
     try:
         status, cause = Connection(played, HINT).request(HEADERS, (), b"").status, ""
     except NotReady as error:

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 import json as stdlib
-import threading
-import time
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from service_precheck.net import json
-from service_precheck.system import threads
 
 JSON = st.recursive(
     st.none() | st.booleans() | st.integers() | st.floats(allow_nan=False) | st.text(max_size=5),
@@ -59,22 +56,11 @@ def test_deeply_nested_json(levels: int, start: str, end: str) -> None:
     """
     count = levels // len(end)
     raw = f"{start * count}0{end * count}".encode()
-    found: list[object] = []
-
-    def parse() -> None:
-        try:
+    if count * len(end) > json.MAX_DEPTH:
+        with pytest.raises(ValueError, match="nested too deeply"):
             json.parse(raw)
-            found.append("")
-        except ValueError as error:
-            found.append(str(error))
-
-    before = threading.stack_size(threads.STACK)
-    threads.spawn(parse, "parse")
-    threading.stack_size(before)
-    deadline = time.monotonic() + 10
-    while not found and time.monotonic() < deadline:
-        time.sleep(0.001)
-    assert found == ["nested too deeply" if count * len(end) > json.MAX_DEPTH else ""]
+    else:
+        assert json.parse(raw)
 
 
 def test_brackets_in_strings_are_not_levels() -> None:

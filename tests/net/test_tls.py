@@ -26,7 +26,7 @@ def test_forty_handshakes_at_once(enter: Enter, authority: Authority) -> None:
     """Forty handshakes share one context. Half of the servers require a client certificate, and each verdict
     belongs to its own connection (fault 14).
     """
-    names = Shared()
+    shared = Shared()
     certificate = authority.issue()
     servers = []
     for n in range(40):
@@ -39,7 +39,7 @@ def test_forty_handshakes_at_once(enter: Enter, authority: Authority) -> None:
     def ask(n: int) -> None:
         together.wait(30)
         target = f"{servers[n].url}/#ca={authority.file}"
-        verdicts[n] = probe(target, names, 30.0)
+        verdicts[n] = probe(target, shared, 30.0)
 
     threads = [threading.Thread(target=ask, args=(n,)) for n in range(40)]
     for thread in threads:
@@ -82,11 +82,11 @@ def test_a_folder_is_read_for_each_connection(
     folder = shutil.copytree(authority.directory, tmp_path / "roots")
     (certificate,) = folder.iterdir()
     server = enter(Server(echo, tls=TLS(authority.issue())))
-    names = Shared()
+    shared = Shared()
     target = f"tls://localhost:{server.port}#ca={folder}"
-    assert probe(target, names).ready
+    assert probe(target, shared).ready
     certificate.write_bytes(stranger.file.read_bytes())
-    assert probe(target, names).cause == "tls-untrusted"
+    assert probe(target, shared).cause == "tls-untrusted"
 
 
 def test_contexts_do_not_pile_up(authority: Authority, tmp_path: Path) -> None:
@@ -96,11 +96,11 @@ def test_contexts_do_not_pile_up(authority: Authority, tmp_path: Path) -> None:
     for n in range(20):
         os.link(authority.file, tmp_path / str(n))
         contexts.get(Settings(ca=str(tmp_path / str(n))))
-    kinds = [type(one).__name__ for one in gc.get_objects()]
-    assert kinds.count("_Shared") <= 4
+    kinds = [type(value).__name__ for value in gc.get_objects()]
+    assert kinds.count("_CachedContext") <= 4
     del contexts
-    kinds = [type(one).__name__ for one in gc.get_objects()]
-    assert kinds.count("_Shared") == 0
+    kinds = [type(value).__name__ for value in gc.get_objects()]
+    assert kinds.count("_CachedContext") == 0
 
 
 def test_older_ciphers(enter: Enter, authority: Authority) -> None:

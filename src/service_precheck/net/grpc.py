@@ -8,10 +8,12 @@ This module handles messages as bytes. `protobuf` encodes and decodes them.
 
 from __future__ import annotations
 
+from enum import IntEnum
+from urllib.parse import unquote
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
-from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict
 from service_precheck.system import clock
 
@@ -21,44 +23,53 @@ from .stream import Stream
 
 Metadata = tuple[tuple[str, str], ...]
 
-UNKNOWN, INVALID_ARGUMENT, NOT_FOUND = 2, 3, 5
-PERMISSION_DENIED, RESOURCE_EXHAUSTED = 7, 8
-UNIMPLEMENTED, UNAVAILABLE, UNAUTHENTICATED = 12, 14, 16
-# The name and the cause of each gRPC status, in the order of their numbers. A probe may replace the cause
-# with a more precise one.
-_STATUSES = (
-    ("OK", "protocol"),
-    ("CANCELLED", Cause.NOT_READY),
-    ("UNKNOWN", Cause.NOT_READY),
-    ("INVALID_ARGUMENT", "unsupported"),
-    ("DEADLINE_EXCEEDED", Cause.NO_REPLY),
-    ("NOT_FOUND", Cause.MISSING_OBJECT),
-    ("ALREADY_EXISTS", Cause.NOT_READY),
-    ("PERMISSION_DENIED", "forbidden"),
-    ("RESOURCE_EXHAUSTED", "overloaded"),
-    ("FAILED_PRECONDITION", Cause.NOT_READY),
-    ("ABORTED", Cause.NOT_READY),
-    ("OUT_OF_RANGE", Cause.NOT_READY),
-    ("UNIMPLEMENTED", "unsupported"),
-    ("INTERNAL", Cause.NOT_READY),
-    ("UNAVAILABLE", Cause.NOT_READY),
-    ("DATA_LOSS", Cause.NOT_READY),
-    ("UNAUTHENTICATED", Cause.AUTH_REQUIRED),
-)
+
+class Status(IntEnum):
+    """The status of a call."""
+
+    OK = 0
+    CANCELLED = 1
+    UNKNOWN = 2
+    INVALID_ARGUMENT = 3
+    DEADLINE_EXCEEDED = 4
+    NOT_FOUND = 5
+    ALREADY_EXISTS = 6
+    PERMISSION_DENIED = 7
+    RESOURCE_EXHAUSTED = 8
+    FAILED_PRECONDITION = 9
+    ABORTED = 10
+    OUT_OF_RANGE = 11
+    UNIMPLEMENTED = 12
+    INTERNAL = 13
+    UNAVAILABLE = 14
+    DATA_LOSS = 15
+    UNAUTHENTICATED = 16
+
+
+# All other errors have the cause `not-ready`. A probe may choose a more precise cause.
+_CAUSES = {
+    Status.INVALID_ARGUMENT: Cause.UNSUPPORTED,
+    Status.DEADLINE_EXCEEDED: Cause.NO_REPLY,
+    Status.NOT_FOUND: Cause.MISSING_OBJECT,
+    Status.PERMISSION_DENIED: Cause.FORBIDDEN,
+    Status.RESOURCE_EXHAUSTED: Cause.OVERLOADED,
+    Status.UNIMPLEMENTED: Cause.UNSUPPORTED,
+    Status.UNAUTHENTICATED: Cause.AUTH_REQUIRED,
+}
 _BEHIND_PROXY = "a proxy replied; check the service behind it"
 # Some HTTP errors come without a gRPC status. For each of them, this table contains the gRPC status that it
 # corresponds to, and a hint. An HTTP status that is missing here has the cause `protocol`.
-_HTTP = {
-    401: (UNAUTHENTICATED, ""),
-    403: (PERMISSION_DENIED, ""),
-    404: (UNIMPLEMENTED, "check the host and port: no gRPC service replies under this name"),
-    429: (RESOURCE_EXHAUSTED, ""),
-    502: (UNAVAILABLE, _BEHIND_PROXY),
-    503: (UNAVAILABLE, _BEHIND_PROXY),
-    504: (UNAVAILABLE, _BEHIND_PROXY),
+_HTTP_ERRORS = {
+    401: (Status.UNAUTHENTICATED, ""),
+    403: (Status.PERMISSION_DENIED, ""),
+    404: (Status.UNIMPLEMENTED, "check the host and port: no gRPC service replies under this name"),
+    429: (Status.RESOURCE_EXHAUSTED, ""),
+    502: (Status.UNAVAILABLE, _BEHIND_PROXY),
+    503: (Status.UNAVAILABLE, _BEHIND_PROXY),
+    504: (Status.UNAVAILABLE, _BEHIND_PROXY),
 }
 # An error message shows at most this many characters of the server's message.
-_SHOWN = 300
+MAX_SHOWN_CHARACTERS = 300
 
 
 class StatusError(NotReady):
@@ -111,20 +122,20 @@ class Client:
         stream = self._stream
         deadline = stream.attempt.deadline
         stream.deadline = deadline if within is None else min(deadline, clock.monotonic() + within)
-        left = max(1, int((stream.deadline - clock.monotonic()) * 1000))
+        milliseconds = max(1, int((stream.deadline - clock.monotonic()) * 1000))
         headers = (
             (":method", "POST"),
             (":scheme", self._scheme),
             (":path", path),
             (":authority", self._authority),
             ("te", "trailers"),
-            ("grpc-timeout", f"{min(left, 99_999_999):08}m"),
+            ("grpc-timeout", f"{min(milliseconds, 99_999_999)}m"),
             ("content-type", "application/grpc"),
             ("user-agent", "service-precheck"),
         )
         body = b"\0" + len(message).to_bytes(4, "big") + message
         try:
-            response = self._connection.request(_encoded(headers), _encoded(metadata), body)
+            response = self._connection.request(headers, metadata, body)
         except NotReady as error:
             stream.deadline = deadline
             if error.verdict.cause == Cause.NO_REPLY and clock.monotonic() < deadline:
@@ -163,22 +174,20 @@ class Client:
 
     def _status_error(self, code: int, message: str) -> StatusError:
         # The message is percent-encoded UTF-8, which `http2` decoded as Latin-1.
-        message = percent_decoded(message.encode("latin-1").decode("utf-8", "replace"))
-        known = code < len(_STATUSES)
-        name, cause = _STATUSES[code] if known else (f"status {code}", "protocol")
-        status = f"{name} ({printable(message, _SHOWN)})" if message else name
+        message = unquote(message.encode("latin-1"))
+        try:
+            name, cause = Status(code).name, _CAUSES.get(Status(code), Cause.NOT_READY)
+        except ValueError:
+            name, cause = f"status {code}", Cause.PROTOCOL
+        status = f"{name} ({printable(message, MAX_SHOWN_CHARACTERS)})" if message else name
         return StatusError(Verdict(cause, f"{self.peer} returned {status}"), code, message)
 
     def _not_grpc(self, status: int) -> NotReady:
         seen = f"{self.peer} returned HTTP status {status} instead of a gRPC reply"
-        if status not in _HTTP:
+        if status not in _HTTP_ERRORS:
             return blocked(Cause.PROTOCOL, seen)
-        code, hint = _HTTP[status]
-        return StatusError(Verdict(_STATUSES[code][1], seen, hint), code, "")
+        code, hint = _HTTP_ERRORS[status]
+        return StatusError(Verdict(_CAUSES.get(code, Cause.NOT_READY), seen, hint), code, "")
 
     def _invalid(self, what: str) -> NotReady:
         return blocked(Cause.PROTOCOL, f"{self.peer} sent {what}")
-
-
-def _encoded(fields: Metadata) -> list[tuple[bytes, bytes]]:
-    return [(name.encode(), value.encode()) for name, value in fields]

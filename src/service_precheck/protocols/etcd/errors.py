@@ -9,7 +9,7 @@ from __future__ import annotations
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.text import seconds
-from service_precheck.net.grpc import PERMISSION_DENIED, UNAUTHENTICATED, UNIMPLEMENTED, StatusError
+from service_precheck.net.grpc import Status, StatusError
 
 from .client import Client
 
@@ -52,14 +52,14 @@ def explain(error: NotReady, client: Client, within: float) -> NotReady:
 
 
 def _explain_status(error: StatusError) -> StatusError:
-    if error.code == UNIMPLEMENTED:
+    if error.code == Status.UNIMPLEMENTED:
         seen = f"{error.verdict.seen}: it speaks gRPC, but it is not etcd"
         return StatusError(error.verdict.replace(cause=Cause.PROTOCOL, seen=seen), error.code, "")
     for part, cause, hint in _MESSAGES:
         if part in error.message:
             verdict = error.verdict.replace(cause=cause, hint=hint)
             return StatusError(verdict, error.code, error.message)
-    if error.code in (PERMISSION_DENIED, UNAUTHENTICATED):
+    if error.code in (Status.PERMISSION_DENIED, Status.UNAUTHENTICATED):
         hint = "this is not a message of etcd: check the proxy or service mesh in front of it"
         return StatusError(error.verdict.replace(hint=hint), error.code, error.message)
     return error

@@ -48,7 +48,7 @@ def _check_exists(client: grpc.Client, fields: grpc.Metadata, name: str) -> None
     try:
         reply = client.call(f"/{_WORKFLOWS}/DescribeNamespace", protobuf.text(1, name), fields)
     except grpc.StatusError as error:
-        if error.code != grpc.NOT_FOUND:
+        if error.code != grpc.Status.NOT_FOUND:
             raise
         hint = "create it with `temporal operator namespace create`"
         raise NotReady(error.verdict.replace(hint=hint)) from error
@@ -73,10 +73,10 @@ def _check_usable(client: grpc.Client, fields: grpc.Metadata, name: str) -> None
     try:
         client.call(f"/{_WORKFLOWS}/DescribeWorkflowExecution", protobuf.text(1, name), fields)
     except grpc.StatusError as error:
-        if error.code == grpc.NOT_FOUND:
+        if error.code == grpc.Status.NOT_FOUND:
             seen = f"{client.peer} has the namespace {printable(name)}, but does not serve it yet"
             raise blocked(Cause.NOT_READY, seen) from error
-        if error.code != grpc.INVALID_ARGUMENT:
+        if error.code != grpc.Status.INVALID_ARGUMENT:
             raise
 
 
