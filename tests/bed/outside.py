@@ -4,11 +4,14 @@
 because their servers are friendly. So the fixture `outside` marks everything that a connection or a command
 returns. The mark survives decoding, slicing and splitting. If an f-string inserts marked text into a message, the
 test fails. The fixture applies to all tests below a `conftest.py` that imports it.
+
+h11, h2, json and urllib return new objects without the mark, so the fixture also marks their results.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from types import SimpleNamespace
 from typing import Any
 from urllib.parse import quote
@@ -18,15 +21,16 @@ import pytest
 from service_precheck.core import secrets
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import yaml
-from service_precheck.net import json, location
+from service_precheck.net import grpc, http1, http2, json, protobuf
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.http1 import Location
 from service_precheck.net.stream import Stream
+from service_precheck.protocols.http import probe as http_probe
 from service_precheck.system.command import Command
 
 # Private characters around marked text that an f-string has inserted. Some probes percent-encode them.
 START, END = "\ue0f0", "\ue0f1"
-LONGEST = 65_536
+MAX_MARKED_BYTES = 65_536
 MARKS = (START, END, quote(START), quote(END))
 
 
@@ -59,7 +63,7 @@ def marked(value: Any) -> Any:  # noqa: ANN401 any value that a method returns
     if kind in (list, tuple):
         return kind(map(marked, value))
     if kind is dict:
-        return {marked(key): marked(each) for key, each in value.items()}
+        return {marked(key): marked(item) for key, item in value.items()}
     return value
 
 
@@ -92,10 +96,36 @@ def _marks_result(original: Callable[..., object]) -> Callable[..., object]:
     def method(given: Any, *more: object) -> object:  # noqa: ANN401 an object or its data
         result = original(given, *more)
         # Marking thousands of texts takes too long. Such a long reply is only a test of limits.
-        long = any(isinstance(one, bytes) and len(one) > LONGEST for one in (given, result))
+        long = any(
+            isinstance(data, bytes) and len(data) > MAX_MARKED_BYTES for data in (given, result)
+        )
         return result if long else marked(result)
 
     return method
+
+
+def _marks_head(original: Callable[..., http1.Response]) -> Callable[..., http1.Response]:
+    def request(*arguments: object, **options: object) -> http1.Response:
+        response = original(*arguments, **options)
+        response.reason, response.headers = marked((response.reason, response.headers))
+        return response
+
+    return request
+
+
+def _marks_pieces(original: Callable[..., Iterator[bytes]]) -> Callable[..., Iterator[bytes]]:
+    return lambda response: map(marked, original(response))
+
+
+def _marks_response(original: Callable[..., http2.Response]) -> Callable[..., http2.Response]:
+    def request(
+        self: object, headers: object, secret: http2.Headers, body: bytes
+    ) -> http2.Response:
+        # A token may come from an earlier reply, and hpack cannot encode a subclass of bytes.
+        response = original(self, headers, [(name, str(value)) for name, value in secret], body)
+        return replace(response, fields=marked(response.fields), body=marked(response.body))
+
+    return request
 
 
 def _unmarks_text(original: Callable[..., str]) -> Callable[..., str]:
@@ -130,7 +160,7 @@ def _followed(original: Callable[..., Location | None]) -> Callable[..., Locatio
     """Mark the host and the path of a redirect, but not the marks in them."""
 
     def follow(base: Location, reference: str) -> Location | None:
-        found = original(base, unmarked(reference))
+        found = original(replace(base, host=unmarked(base.host)), unmarked(reference))
         if found is None or type(reference) is str:
             return found
         return Location(found.scheme, marked(found.host), found.port, marked(found.path))
@@ -148,7 +178,14 @@ def outside() -> Iterator[None]:
             (Stream, "_taken", _marks_result),
             (Stream, "write", _written),
             (json, "parse", _marks_result),
-            (location, "follow", _followed),
+            (http1, "request", _marks_head),
+            (http1.Response, "body", _marks_pieces),
+            (http1.Response, "read_body", _marks_result),
+            (http1.Response, "read_start", _marks_result),
+            (http2.Connection, "request", _marks_response),
+            (protobuf.Message, "text", _marks_result),
+            (grpc, "unquote", _marks_result),
+            (http_probe, "follow", _followed),
             (secrets, "redacted", _unmarks_text),
             (secrets, "escaped", _unmarks_text),
             (Verdict, "__init__", _checked),

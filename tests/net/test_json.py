@@ -60,7 +60,7 @@ def test_deeply_nested_json(levels: int, start: str, end: str) -> None:
         with pytest.raises(ValueError, match="nested too deeply"):
             json.parse(raw)
     else:
-        assert json.parse(raw)
+        assert json.parse(raw) == stdlib.loads(raw)
 
 
 def test_brackets_in_strings_are_not_levels() -> None:

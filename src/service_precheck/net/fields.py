@@ -5,21 +5,17 @@ The protocols of Kafka and Cassandra use these fields.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
 # The most elements of an array, such as the partitions of a Kafka topic. An element can take up a hundred times as
 # much memory as it has bytes.
-MOST_ELEMENTS = 40_000
+MAX_ELEMENTS = 40_000
 
 
 class Reader:
     """Reads the values of a message, one after the other. Raises ValueError if the message is invalid."""
 
-    __slots__ = ("_at", "_data")
-
     def __init__(self, data: bytes) -> None:
         self._data = data
-        self._at = 0
+        self._offset = 0
 
     def integer(self, size: int) -> int:
         """Read a signed integer of `size` bytes."""
@@ -33,25 +29,25 @@ class Reader:
         """Read a field of raw bytes. Return b"" if the field is null."""
         return self.take(max(0, self.integer(4)))
 
-    def each(self) -> Iterable[None]:
-        """Read the length of an array, and return an iterator that yields None once for each element.
+    def each(self) -> range:
+        """Read the length of an array, and return the indexes of its elements.
 
         The caller reads one element in each step. A null array has no elements.
         """
         count = self.integer(4)
         # Each element has at least one byte, so there cannot be more elements than bytes.
-        if count > len(self._data) - self._at:
+        if count > len(self._data) - self._offset:
             raise ValueError("an array is longer than the message")
-        if count > MOST_ELEMENTS:
+        if count > MAX_ELEMENTS:
             raise ValueError(f"the message has an array of {count} elements")
-        return (None for _ in range(count))
+        return range(count)
 
     def take(self, count: int) -> bytes:
         """Read the next `count` bytes."""
-        taken = self._data[self._at : self._at + count]
+        taken = self._data[self._offset : self._offset + count]
         if len(taken) < count:
             raise ValueError("the message ends too early")
-        self._at += count
+        self._offset += count
         return taken
 
 

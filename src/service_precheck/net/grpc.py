@@ -88,8 +88,6 @@ class Client:
     if the server closes the connection at once or speaks another protocol.
     """
 
-    __slots__ = ("_authority", "_connection", "_scheme", "_stream", "peer")
-
     def __init__(
         self,
         stream: Stream,

@@ -5,23 +5,24 @@ Paths and comparisons may also be written as in jq, JSONPath and kubectl.
 
 from __future__ import annotations
 
-from threading import Lock
+import re
+import threading
 
-from service_precheck.core.frozen import Frozen
+from . import json
 
 _QUOTES = ("'", '"')
 # Longer signs come first, because the first one that matches counts.
 _SIGNS = ("==", "!=", "<=", ">=", "=", "!", "<", ">")
 # Operators of other languages, which can be in a text only if it has quotes. Base64 may end with `==`.
 _OPERATORS = ("&&", " ==", " !=")
-_ENDS_NAME = frozenset("[.:=!<>")
+_END_OF_NAME = re.compile(r"(?<!\\)\.|[\[:=!<>]")
 # Characters that other tools use for wildcards, filters, pipes and sums. In quotes, they are part of a name.
 _SPECIAL = "|*+%?(){},'\" "
 # A parsed document can take up 40 times as much memory as its text. So only one thread at a time parses one.
-_parsing = Lock()
+_parsing = threading.Lock()
 
 
-class Rule(Frozen):
+class Rule:
     """The expected value at one place of a JSON document.
 
     `path` is the text that leads to the value, and `steps` contains its names and indexes. `sign` is `=`, `!=`,
@@ -29,14 +30,6 @@ class Rule(Frozen):
     the value with. For `<` and `>`, this is one number. `numbers` contains the alternatives that are numbers
     without quotes. `counts` is True if the path ends with jq's `| length`.
     """
-
-    __slots__ = ("counts", "numbers", "path", "sign", "steps", "texts")
-    counts: bool
-    numbers: tuple[int | float, ...]
-    path: str
-    sign: str
-    steps: tuple[str | int, ...]
-    texts: tuple[str, ...]
 
     def __init__(self, text: str) -> None:
         """Raise ValueError if the text is not a rule."""
@@ -54,18 +47,22 @@ class Rule(Frozen):
         sign = {"": "=" if rest else "", "==": "=", "!": "!="}.get(written, written)
         texts, bare = _read_texts(comparison.removeprefix(written).strip()) if sign else ((), ())
         if written in ("==", "!=") and not _is_constant(texts, bare):
-            right = (
+            advice = (
                 "put a text in quotes, write PATH:A|B for A or B, PATH.length:0 for an empty list"
             )
             raise ValueError(
                 f"{written} needs one number, word or text without escapes, not an expression; "
-                f"{right}, or repeat the option for each condition"
+                f"{advice}, or repeat the option for each condition"
             )
         if sign[:1] in ("<", ">") and (len(texts) > 1 or _number(texts[0]) is None):
             literal = f'for a text that starts with {sign[0]}, write {path}:"{comparison}"'
             raise ValueError(f"{sign} needs a number; {literal}")
-        numbers = tuple(number for number in map(_number, bare) if number is not None)
-        self._set(path=path, steps=steps, sign=sign, texts=texts, numbers=numbers, counts=counts)
+        self.path = path
+        self.steps = steps
+        self.sign = sign
+        self.texts = texts
+        self.numbers = tuple(number for number in map(_number, bare) if number is not None)
+        self.counts = counts
 
     def look(self, value: object) -> object:
         """Return the value at the path in a JSON document.
@@ -132,15 +129,13 @@ def values(document: bytes, texts: tuple[str, ...]) -> list[tuple[Rule, str | No
     A missing value is None. The last item is None if the document neither meets nor refutes the rule.
     Raises ValueError if the document is not JSON.
     """
-    from . import json
-
     rules = [Rule(text) for text in texts]
     found: list[tuple[Rule, str | None, bool | None]] = []
     with _parsing:
-        top = json.parse(document)
+        root = json.parse(document)
         for rule in rules:
             try:
-                value = rule.look(top)
+                value = rule.look(root)
             except (KeyError, IndexError):
                 # A missing value meets no rule. It refutes only the rules that null refutes.
                 is_refuted = rule.accepts(0 if rule.counts else None) is False
@@ -152,7 +147,7 @@ def values(document: bytes, texts: tuple[str, ...]) -> list[tuple[Rule, str | No
                 is_text = accepted is None and isinstance(value, str)
                 found.append((rule, f'the text "{value}"' if is_text else shown(value), accepted))
         # Free the memory before another thread parses a document.
-        del top
+        del root
     return found
 
 
@@ -212,17 +207,15 @@ def _read_name(text: str) -> tuple[str, str]:
         if not quote:
             raise ValueError(f"the closing {text[0]} is missing")
         return name, rest
-    end = 0
-    while end < len(text) and text[end] not in _ENDS_NAME:
-        end += 2 if text.startswith("\\.", end) else 1
+    end = found.start() if (found := _END_OF_NAME.search(text)) else len(text)
     name = text[:end].rstrip().replace("\\.", ".")
     if not name:
         raise ValueError("the path lacks a name")
     # Many names contain - or /. At the end of a name, they are operators: `.total-.done`.
     last = name[-1] if name[-1] in "-/" else ""
-    if strange := next((c for c in (*_SPECIAL, "//") if c in name), last):
+    if special := next((c for c in (*_SPECIAL, "//") if c in name), last):
         only = "a path contains only names and indexes such as [0]"
-        raise ValueError(f"{only}; put a name with {strange!r} in quotes")
+        raise ValueError(f"{only}; put a name with {special!r} in quotes")
     return name, text[end:]
 
 
@@ -241,8 +234,10 @@ def _read_texts(text: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
             literal = literal.rstrip()
             # As a text, such an operator would differ from every value. A rule with `!` would then always be met.
             if literal.startswith(tuple("=~!(")) or any(map(literal.__contains__, _OPERATORS)):
-                right = "write A|B for A or B, !A|B for neither, or put the text in quotes"
-                raise ValueError(f"{literal!r} contains an operator that is not supported; {right}")
+                advice = "write A|B for A or B, !A|B for neither, or put the text in quotes"
+                raise ValueError(
+                    f"{literal!r} contains an operator that is not supported; {advice}"
+                )
             bare.append(literal)
         texts.append(literal)
         text = text.lstrip()

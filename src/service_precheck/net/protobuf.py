@@ -6,47 +6,30 @@ other fields are ignored.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 
 # The wire types ("Message Structure").
 _VARINT, _FIXED64, _BYTES, _FIXED32 = 0, 1, 2, 5
 # The most bytes that a 64-bit number takes ("Base 128 Varints").
-_LONGEST = 10
+MAX_VARINT_BYTES = 10
 
 
 class Message:
     """A message that `peer` sent. Raises NotReady (`protocol`) if `raw` is not a valid message."""
 
-    __slots__ = ("_fields", "_peer")
-
     def __init__(self, raw: bytes, peer: str) -> None:
         self._peer = peer
-        self._fields: list[tuple[int, int | bytes]] = []
-        at = 0
         try:
-            while at < len(raw):
-                key, at = _read(raw, at)
-                kind = key & 7
-                value: int | bytes
-                if kind == _VARINT:
-                    value, at = _read(raw, at)
-                else:
-                    if kind == _BYTES:
-                        length, at = _read(raw, at)
-                    else:
-                        length = {_FIXED64: 8, _FIXED32: 4}[kind]
-                    value = raw[at : at + length]
-                    at += length
-                self._fields.append((key >> 3, value))
-        except LookupError:
-            at = len(raw) + 1
-        if at > len(raw):
-            raise blocked(Cause.PROTOCOL, f"{peer} sent an invalid protobuf message")
+            self._fields = list(_read_fields(raw))
+        except ValueError as error:
+            raise blocked(Cause.PROTOCOL, f"{peer} sent an invalid protobuf message") from error
 
     def number(self, field: int) -> int:
         """Return the value of a number, a flag or an enumeration, or 0 if the field is missing."""
-        values = [v for number, v in self._fields if number == field and isinstance(v, int)]
+        values = [value for key, value in self._fields if key == field and isinstance(value, int)]
         return values[-1] if values else 0
 
     def texts(self, field: int) -> list[str]:
@@ -66,7 +49,7 @@ class Message:
         return [Message(raw, self._peer) for raw in self._bytes(field)]
 
     def _bytes(self, field: int) -> list[bytes]:
-        return [v for number, v in self._fields if number == field and isinstance(v, bytes)]
+        return [value for key, value in self._fields if key == field and isinstance(value, bytes)]
 
 
 def number(field: int, value: int) -> bytes:
@@ -89,12 +72,33 @@ def _varint(value: int) -> bytes:
     return bytes(digits)
 
 
-def _read(raw: bytes, at: int) -> tuple[int, int]:
-    """Return the varint at `at` and the position after it. Raises LookupError if it does not end."""
+def _read_fields(raw: bytes) -> Iterator[tuple[int, int | bytes]]:
+    """Yield the number and the value of each field. Raises ValueError."""
+    offset = 0
+    while offset < len(raw):
+        key, offset = _read_varint(raw, offset)
+        field, wire_type = divmod(key, 8)
+        if wire_type == _VARINT:
+            value, offset = _read_varint(raw, offset)
+            yield field, value
+            continue
+        if wire_type == _BYTES:
+            length, offset = _read_varint(raw, offset)
+        elif wire_type in (_FIXED64, _FIXED32):
+            length = 8 if wire_type == _FIXED64 else 4
+        else:
+            raise ValueError("a field has an unknown wire type")
+        if offset + length > len(raw):
+            raise ValueError("a field is longer than the message")
+        yield field, raw[offset : offset + length]
+        offset += length
+
+
+def _read_varint(raw: bytes, offset: int) -> tuple[int, int]:
+    """Return the varint at `offset` and the offset after it. Raises ValueError."""
     value = 0
-    for index in range(_LONGEST):
-        digit = raw[at + index]
+    for index, digit in enumerate(raw[offset : offset + MAX_VARINT_BYTES]):
         value |= (digit & 0x7F) << 7 * index
         if digit < 0x80:
-            return value, at + index + 1
-    raise LookupError
+            return value, offset + index + 1
+    raise ValueError("a number does not end")

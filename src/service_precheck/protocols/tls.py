@@ -17,9 +17,9 @@ from service_precheck.targets.target import Scheme, Target
 # Wait up to this many seconds after the handshake, or longer if the server is slow. In TLS 1.3, a server can
 # refuse the client certificate after the client has finished the handshake. Most servers confirm the
 # handshake at once, which ends the wait.
-LEAST_WAIT = 0.1
+REFUSAL_WAIT_SECONDS = 0.1
 # The same for a server that asked for a client certificate. It may ask another service before it decides.
-LEAST_WAIT_AFTER_REQUEST = 1.0
+CERTIFICATE_REFUSAL_WAIT_SECONDS = 1.0
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -29,8 +29,12 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     with connect(target.host, target.port, attempt) as connection:
         began = clock.monotonic()
         session = connection.upgrade(tls_settings(target), target.host)
-        least = LEAST_WAIT_AFTER_REQUEST if session.certificate_requested else LEAST_WAIT
-        connection.settle(max(least, 2 * (clock.monotonic() - began)))
+        wait = (
+            CERTIFICATE_REFUSAL_WAIT_SECONDS
+            if session.certificate_requested
+            else REFUSAL_WAIT_SECONDS
+        )
+        connection.settle(max(wait, 2 * (clock.monotonic() - began)))
     alpn = f" and {session.alpn}" if session.alpn else ""
     protocol = f"{connection.peer} speaks {session.version}{alpn}"
     if target.flag("insecure"):

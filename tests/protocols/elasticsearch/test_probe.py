@@ -11,7 +11,6 @@ from hypothesis import strategies as st
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, OperatorError
-from service_precheck.net.http1 import Response
 from service_precheck.protocols.elasticsearch import errors
 from service_precheck.protocols.elasticsearch.client import ServerError, quoted
 from service_precheck.protocols.elasticsearch.health import check_health, check_state, check_writes
@@ -22,6 +21,7 @@ from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
 from tests.bed.pages import ScriptedHTTP, later, page
 from tests.bed.tls import TLS, Authority
+from tests.net.test_http1 import read
 
 HEALTH = {
     "cluster_name": "logs",
@@ -349,7 +349,7 @@ def spec_of(options: str) -> Spec:
     """Return the `Spec` of a target with these options."""
     target = grammar.parse(f"elasticsearch://es{options}")
     assert isinstance(target, Target)
-    return Spec(target)
+    return Spec.from_target(target)
 
 
 SPECS = tuple(map(spec_of, ("", "#index=a", "#index=a#writable", "#writable#status=green#nodes=2")))
@@ -391,7 +391,8 @@ def test_any_reply(value: dict[str, object], spec: Spec) -> None:
     except NotReady as error:
         causes.add(error.verdict.cause)
     for status in (200, 401, 403, 408, 429, 503, 504):
-        error_reply = ServerError("seen", Response(status, "", (), 0), value, b"")
+        response, _ = read([b"HTTP/1.1 %d\r\n\r\n" % status])
+        error_reply = ServerError("peer", "/", response, value, b"")
         causes.add(errors.explain(error_reply, logged_in=False).verdict.cause)
     assert causes <= set(Cause)
 

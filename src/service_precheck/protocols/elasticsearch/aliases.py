@@ -1,6 +1,6 @@
 """Find the index that receives the writes to an alias or a data stream.
 
-See "Aliases" and "Data streams" in the Elasticsearch Guide. The gate loads this module only if it needs it.
+See "Aliases" and "Data streams" in the Elasticsearch Guide.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import printable
 
-from .client import MOST_STATE, Client, Json, nested, quoted
+from .client import MAX_STATE_BYTES, Client, Json, nested, quoted
 
 
 def write_indexes(client: Client, name: str, indexes: Json) -> list[str]:
@@ -20,7 +20,7 @@ def write_indexes(client: Client, name: str, indexes: Json) -> list[str]:
     if newest := _newest_of_stream(name, indexes):
         return newest
     # The state of the cluster does not show which index is the write index.
-    reply = client.get(f"/{quoted(name)}/_alias?local=true", MOST_STATE)
+    reply = client.get(f"/{quoted(name)}/_alias?local=true", MAX_STATE_BYTES)
     marks = {
         member: nested(reply, member, "aliases", name).get("is_write_index")
         for member in reply

@@ -5,10 +5,11 @@ See "REST APIs" in the Elasticsearch Guide, and "REST API reference" in the Open
 
 from __future__ import annotations
 
+from urllib.parse import quote
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
-from service_precheck.core.text import percent_encoded
-from service_precheck.net import http1
+from service_precheck.net import http1, json
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.http1 import Response
 from service_precheck.targets.security import connect, wants_tls
@@ -16,15 +17,13 @@ from service_precheck.targets.target import Target
 
 Headers = tuple[tuple[str, str], ...]
 
-# The most bytes that a reply may have. MOST_STATE is the limit for a reply with the state of the cluster.
-MOST, MOST_STATE = 65_536, 1 << 20
+# The most bytes that a reply may have. MAX_STATE_BYTES is the limit for a reply with the state of the cluster.
+MAX_REPLY_BYTES = 65_536
+MAX_STATE_BYTES = 1 << 20
 # The most values that a reply may have. Each value takes up to 100 bytes of memory, and two describe an index.
-_MOST_VALUES = 40_000
+MAX_VALUES = 40_000
 # Servers count shards and nodes in signed 32-bit numbers, so every count is below this one.
-_MOST_COUNTED = 1 << 31
-# These characters need no percent-encoding in a path. They include `*`, which makes the name of an index a
-# pattern.
-_PLAIN = frozenset(b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~*")
+_COUNT_LIMIT = 1 << 31
 _TLS_HINT = "add #tls: Elasticsearch 8 and OpenSearch's Security plugin use TLS by default"
 Json = dict[str, object]
 
@@ -36,9 +35,12 @@ class ServerError(Exception):
     instead, or None if it contains none. `body` is the whole reply, undecoded.
     """
 
-    def __init__(self, seen: str, response: Response, error: Json | None, body: bytes) -> None:
-        super().__init__(seen)
-        self.seen = seen
+    def __init__(
+        self, peer: str, path: str, response: Response, error: Json | None, body: bytes
+    ) -> None:
+        self.seen = f"{peer} returned {response} for {path}"
+        super().__init__(self.seen)
+        self.path = path
         self.response = response
         self.error = error
         self.body = body
@@ -46,8 +48,6 @@ class ServerError(Exception):
 
 class Client:
     """Sends requests to a target, each over a new connection. `peer` is the server that replied last."""
-
-    __slots__ = ("_attempt", "_login", "_target", "peer")
 
     def __init__(self, target: Target, attempt: Attempt, login: Headers) -> None:
         self._target = target
@@ -60,16 +60,16 @@ class Client:
 
         Any status will do, and the request contains no login.
         """
-        self._send("OPTIONS", "/_cluster/health", (), MOST)
+        self._send("OPTIONS", "/_cluster/health", (), MAX_REPLY_BYTES)
 
-    def get(self, path: str, most: int = MOST) -> Json:
+    def get(self, path: str, max_bytes: int = MAX_REPLY_BYTES) -> Json:
         """Return the JSON object at a path of the REST API. Raises ServerError, NotReady."""
-        response, body, whole = self._send("GET", path, self._login, most)
+        response, body, whole = self._send("GET", path, self._login, max_bytes)
         name = path.partition("?")[0]
-        if not whole or sum(map(body.count, (b",", b"{", b"["))) > _MOST_VALUES:
-            size = f"{_MOST_VALUES} values" if whole else f"{most >> 10} KiB"
+        if not whole or sum(map(body.count, (b",", b"{", b"["))) > MAX_VALUES:
+            size = f"{MAX_VALUES} values" if whole else f"{max_bytes >> 10} KiB"
             seen = f"{self.peer} returned more than {size} for {name}"
-            if most == MOST_STATE:
+            if max_bytes == MAX_STATE_BYTES:
                 raise blocked(Cause.UNSUPPORTED, seen, "use a narrower pattern or fewer indexes")
             raise blocked(Cause.PROTOCOL, seen)
         reply = _parse(body)
@@ -78,18 +78,18 @@ class Client:
             response.status == 200 or (response.status == 408 and "status" in reply)
         ):
             return reply
-        raise ServerError(f"{self.peer} returned {response} for {name}", response, reply, body)
+        raise ServerError(self.peer, name, response, reply, body)
 
     def _send(
-        self, method: str, path: str, login: Headers, most: int
+        self, method: str, path: str, login: Headers, max_bytes: int
     ) -> tuple[Response, bytes, bool]:
         """Return the head and the body of the reply, and whether the body is complete."""
         target = self._target
         assert target.port is not None
         tls = wants_tls(target)
-        place = http1.Location("https" if tls else "http", target.host, target.port, target.path)
+        location = http1.Location("https" if tls else "http", target.host, target.port, target.path)
         headers = (
-            ("Host", place.authority),
+            ("Host", location.authority),
             ("User-Agent", "service-precheck"),
             ("Accept", "application/json"),
             ("Accept-Encoding", "identity"),
@@ -99,9 +99,9 @@ class Client:
         with connect(target, self._attempt, alpn="http/1.1") as connection:
             self.peer = connection.peer
             try:
-                url = place.path.rstrip("/") + path
+                url = location.path.rstrip("/") + path
                 response = http1.request(connection, method, url, headers, _TLS_HINT)
-                return response, *response.read_body(most)
+                return response, *response.read_body(max_bytes)
             except NotReady as error:
                 if tls or error.verdict.cause != Cause.CLOSED_EARLY:
                     raise
@@ -109,14 +109,12 @@ class Client:
 
 
 def quoted(name: str) -> str:
-    """Return the name of an index, encoded as a part of a path."""
-    return percent_encoded(name, _PLAIN)
+    """Return the name or pattern of an index, encoded as a part of a path."""
+    return quote(name, safe="*", errors="surrogateescape")
 
 
 def _parse(body: bytes) -> Json | None:
     """Return the JSON object in the body of a reply, or None if the body is not a JSON object."""
-    from service_precheck.net import json
-
     try:
         value = json.parse(body)
     except ValueError:
@@ -137,7 +135,7 @@ def count(reply: Json, name: str, peer: str) -> int:
     Raises NotReady (`protocol`) if the value is not a valid count.
     """
     value = reply.get(name, 0)
-    if isinstance(value, int) and 0 <= value < _MOST_COUNTED:
+    if isinstance(value, int) and 0 <= value < _COUNT_LIMIT:
         return value
     raise blocked(Cause.PROTOCOL, f"{peer} returned an invalid number for {name}")
 

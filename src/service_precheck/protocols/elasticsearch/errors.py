@@ -1,7 +1,4 @@
-"""Explain errors that Elasticsearch or OpenSearch returns.
-
-The gate loads this module only when the first error occurs.
-"""
+"""Explain errors that Elasticsearch or OpenSearch returns."""
 
 from __future__ import annotations
 
@@ -12,10 +9,10 @@ from service_precheck.net import http1
 
 from .client import ServerError, nested, text
 
-LONGEST = 200
+MAX_SHOWN_CHARACTERS = 200
 # Wait this many seconds after a request without a login. OpenSearch counts such a request as a failed
 # login, and may block the client's address after several of them.
-RETRY_WITHOUT_LOGIN = 30.0
+RETRY_WITHOUT_LOGIN_SECONDS = 30.0
 
 
 def explain(error: ServerError, *, logged_in: bool, has_path: bool = False) -> NotReady:
@@ -26,7 +23,7 @@ def explain(error: ServerError, *, logged_in: bool, has_path: bool = False) -> N
     cause, hint = http1.cause_of(status, logged_in=logged_in), ""
     if cause == Cause.AUTH_REQUIRED:
         hint = "log in with #user= and #password-file=, or with #api-key-file= or #token-file="
-        return blocked(cause, seen, hint, RETRY_WITHOUT_LOGIN)
+        return blocked(cause, seen, hint, RETRY_WITHOUT_LOGIN_SECONDS)
     if cause == Cause.AUTH_REFUSED:
         # By default, OpenSearch sends this text only to an address that it blocks.
         if "finally failed" in message:
@@ -36,7 +33,7 @@ def explain(error: ServerError, *, logged_in: bool, has_path: bool = False) -> N
         return blocked(cause, seen, hint)
     if status == 403 and kind == "cluster_block_exception":
         return blocked(Cause.READ_ONLY, seen)
-    if cause == Cause.FORBIDDEN and error.seen.endswith("/_alias"):
+    if cause == Cause.FORBIDDEN and error.path.endswith("/_alias"):
         hint = (
             "to let #writable find the write index, grant the user `view_index_metadata` (Elasticsearch) "
             "or `indices:admin/aliases/get` (OpenSearch) on the alias"
@@ -74,10 +71,7 @@ def _message(error: ServerError) -> tuple[str, str]:
     """
     if exception := nested(error.error, "error"):
         kind, reason = text(exception, "type"), text(exception, "reason")
-        return kind, printable(": ".join(filter(None, (kind, reason))), LONGEST)
+        return kind, printable(": ".join(filter(None, (kind, reason))), MAX_SHOWN_CHARACTERS)
     if error.error is not None:
-        return "", printable(text(error.error, "error"), LONGEST)
-    page = error.body[: LONGEST * 4].decode("utf-8", "replace").strip()
-    if not page or page.startswith("<") or "\ufffd" in page:
-        return "", ""
-    return "", printable(page.splitlines()[0], LONGEST)
+        return "", printable(text(error.error, "error"), MAX_SHOWN_CHARACTERS)
+    return "", http1.first_line(error.body[: MAX_SHOWN_CHARACTERS * 4])

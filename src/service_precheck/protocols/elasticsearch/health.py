@@ -57,10 +57,13 @@ def check_writes(spec: Spec, state: Json, name: str, written: list[str], peer: s
     """
     blocks, indexes = nested(state, "blocks", "global"), nested(state, "metadata", "indices")
     write_blocks = []
+    hint = ""
     for index in written:
         for block, value in nested(indexes, index, "settings", "index", "blocks").items():
             if block in WRITE_BLOCKS and value in ("true", True):
                 write_blocks.append(f"{index} has index.blocks.{block}")
+                if block == "read_only_allow_delete":
+                    hint = "free disk space: the server sets this block when a disk is nearly full"
     for number in blocks:
         block_of_cluster = nested(blocks, number)
         levels = block_of_cluster.get("levels")
@@ -75,9 +78,6 @@ def check_writes(spec: Spec, state: Json, name: str, written: list[str], peer: s
     seen = f"writes are blocked: {printable(', '.join(write_blocks), 200)}"
     if not spec.writable:
         return seen
-    hint = ""
-    if "read_only_allow_delete" in seen:
-        hint = "free disk space: the server sets this block when a disk is nearly full"
     raise blocked(Cause.READ_ONLY, f"{peer}: {seen}", hint)
 
 

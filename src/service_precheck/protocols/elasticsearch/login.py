@@ -5,6 +5,8 @@ from __future__ import annotations
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.net import http1
+from service_precheck.system.files import read_secret
+from service_precheck.targets import credentials
 from service_precheck.targets.target import Target
 
 
@@ -18,12 +20,8 @@ def read_login(target: Target) -> tuple[tuple[str, str], ...]:
     if not (user or key or token):
         return ()
     if user:
-        from service_precheck.targets import credentials
-
         value = credentials.basic(user, credentials.password(target))
     else:
-        from service_precheck.system.files import read_secret
-
         value = f"ApiKey {read_secret(key)}" if key else f"Bearer {read_secret(token)}"
     if error := http1.check_header("Authorization", value):
         raise blocked(Cause.LOCAL, error)

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from service_precheck.core.frozen import Frozen
+from dataclasses import dataclass
+from typing import Self
+
 from service_precheck.targets.security import (
     COLON_IN_USER,
     LOGIN_OPTIONS,
@@ -43,20 +45,22 @@ OPTIONS = (
 )
 
 
-class Spec(Frozen):
+@dataclass(frozen=True)
+class Spec:
     """The requirements of an `elasticsearch:` target.
 
     `nodes` is the smallest number of nodes, or 0 if the target does not set one.
     """
 
-    __slots__ = ("indexes", "nodes", "status", "writable")
     indexes: tuple[str, ...]
     status: str
     nodes: int
     writable: bool
 
-    def __init__(self, target: Target) -> None:
-        self._set(
+    @classmethod
+    def from_target(cls, target: Target) -> Self:
+        """Return the requirements of a target."""
+        return cls(
             indexes=target.texts("index"),
             status=target.text("status"),
             nodes=int(target.number("nodes") or 0),

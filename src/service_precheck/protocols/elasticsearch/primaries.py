@@ -1,7 +1,6 @@
 """Find inactive primary shards although the status is yellow.
 
-A server reports yellow, not red, while it creates a primary shard or restores it from a snapshot. The gate loads
-this module only if the status is yellow.
+A server reports yellow, not red, while it creates a primary shard or restores it from a snapshot.
 """
 
 from __future__ import annotations
@@ -9,7 +8,7 @@ from __future__ import annotations
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 
-from .client import MOST_STATE, Client, count, nested
+from .client import MAX_STATE_BYTES, Client, count, nested
 
 # This reply has two values for each index, like the reply with the state of the indexes.
 _COUNTS = "level=indices&filter_path=status,active_primary_shards,indices.*.number_of_shards"
@@ -22,7 +21,7 @@ def check_primaries(client: Client, health_path: str, seen: str) -> None:
 
     `seen` describes their health. Raises ServerError, NotReady.
     """
-    reply = client.get(f"{health_path}&{_COUNTS}", MOST_STATE)
+    reply = client.get(f"{health_path}&{_COUNTS}", MAX_STATE_BYTES)
     indexes = nested(reply, "indices")
     total = sum(count(nested(indexes, index), "number_of_shards", client.peer) for index in indexes)
     active = count(reply, "active_primary_shards", client.peer)

@@ -25,10 +25,13 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.targets.security import try_tls_files, wants_tls
 from service_precheck.targets.target import NOBODY, Scheme, Target
 
-from .client import MOST_STATE, Client, Json, ServerError, nested, quoted
+from .aliases import write_indexes
+from .client import MAX_STATE_BYTES, Client, Json, ServerError, nested, quoted
+from .errors import explain
 from .health import check_health, check_state, check_writes, note_reads
 from .login import read_login
 from .options import OPTIONS, Spec, check, is_pattern
+from .primaries import check_primaries, check_restores
 
 _FIELDS = "blocks.global,metadata.indices.*.state,metadata.indices.*.settings.index.blocks"
 
@@ -36,7 +39,7 @@ _FIELDS = "blocks.global,metadata.indices.*.state,metadata.indices.*.settings.in
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the cluster has a master, and the shards, nodes and indexes that the target requires."""
     try_tls_files(target, attempt, "http/1.1")
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     login = read_login(target)
     client = Client(target, attempt, login)
     if login and not wants_tls(target):
@@ -44,8 +47,6 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     try:
         return ready(_check(client, spec))
     except ServerError as error:
-        from .errors import explain
-
         raise explain(error, logged_in=bool(login), has_path=target.path != "/") from error
 
 
@@ -53,7 +54,7 @@ def _check(client: Client, spec: Spec) -> str:
     """Check the cluster, and return the text of the ready verdict. Raises ServerError, NotReady."""
     notes = []
     for name in spec.indexes or ("",) * spec.writable:
-        state = client.get(_state_path(name), MOST_STATE)
+        state = client.get(_state_path(name), MAX_STATE_BYTES)
         notes.append(check_state(spec, state, name, client.peer))
         notes.append(note_reads(state))
         written = _written(client, spec, name, nested(state, "metadata", "indices"))
@@ -62,8 +63,6 @@ def _check(client: Client, spec: Spec) -> str:
     health = client.get(path)
     seen = check_health(spec, health, client.peer)
     if health["status"] == "yellow":
-        from .primaries import check_primaries, check_restores
-
         if spec.indexes:
             check_primaries(client, path, seen)
         else:
@@ -78,8 +77,6 @@ def _written(client: Client, spec: Spec, name: str, indexes: Json) -> list[str]:
     if not spec.writable:
         # A note is not worth another request, which needs another permission.
         return list(indexes) if len(indexes) == 1 else []
-    from .aliases import write_indexes
-
     return write_indexes(client, name, indexes)
 
 

@@ -8,10 +8,10 @@ Without this metadata, the call would wait for a leader.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import dataclass
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
-from service_precheck.core.frozen import Frozen
 from service_precheck.core.secrets import keep_secret
 from service_precheck.net import grpc, protobuf
 from service_precheck.net.grpc import Metadata, StatusError
@@ -25,25 +25,16 @@ _NO_AUTHENTICATION = f"{OWN_MESSAGE}authentication is not enabled"
 _ALARMS = {1: "NOSPACE", 2: "CORRUPT"}
 
 
-class Status(Frozen):
+@dataclass(frozen=True)
+class Status:
     """The status that a member reports for itself and its cluster.
 
     `leader` is 0 if the member knows no leader.
     """
 
-    __slots__ = ("alarms", "leader", "version")
     alarms: tuple[str, ...]
     leader: int
     version: str
-
-    def __init__(self, reply: Message) -> None:
-        # The status contains alarms in its list of errors, for example as `memberID:161 alarm:NOSPACE`.
-        words = " ".join(reply.texts(8)).split()
-        self._set(
-            alarms=_sorted(word[6:] for word in words if word.startswith("alarm:")),
-            leader=reply.number(4),
-            version=reply.text(2),
-        )
 
 
 class Client:
@@ -53,8 +44,6 @@ class Client:
     `cluster` and `member` are the IDs in the last reply. They stay 0 for servers that have no IDs, such as
     kine. `within` is always a time limit in seconds.
     """
-
-    __slots__ = ("_grpc", "_token", "cluster", "member", "peer")
 
     def __init__(self, client: grpc.Client) -> None:
         self._grpc = client
@@ -91,13 +80,17 @@ class Client:
 
         If authentication is enabled, etcd 3.5 and later report it only to root.
         """
-        return Status(self._call("Maintenance/Status", b"", self._token))
+        reply = self._call("Maintenance/Status", b"", self._token)
+        # The list of errors contains the alarms, for example as `memberID:161 alarm:NOSPACE`.
+        words = " ".join(reply.texts(8)).split()
+        alarms = (word.removeprefix("alarm:") for word in words if word.startswith("alarm:"))
+        return Status(alarms=_sorted(alarms), leader=reply.number(4), version=reply.text(2))
 
     def alarms(self, within: float) -> tuple[str, ...]:
         """Return the alarms of all members. Any user may request them, but the cluster logs the call."""
         metadata = (*_NEEDS_LEADER, *self._token)
         reply = self._call("Maintenance/Alarm", b"", metadata, within)
-        return _sorted(_ALARMS.get(each.number(2), "unknown") for each in reply.messages(2))
+        return _sorted(_ALARMS.get(alarm.number(2), "unknown") for alarm in reply.messages(2))
 
     def goodbye(self) -> None:
         """Announce the end of the HTTP/2 connection to the member."""

@@ -1,7 +1,6 @@
 """Explain why a call failed that needs a majority of the members of an etcd cluster.
 
-The messages are those of etcd's package `rpctypes` and of kine. The gate loads this module only when the
-first such call fails.
+The messages are those of etcd's package `rpctypes` and of kine.
 """
 
 from __future__ import annotations

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from service_precheck.core.frozen import Frozen
+from dataclasses import dataclass
+from typing import Self
+
 from service_precheck.targets.security import (
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
@@ -30,19 +32,21 @@ OPTIONS = (
 )
 
 
-class Spec(Frozen):
+@dataclass(frozen=True)
+class Spec:
     """The requirements of an `etcd:` target. `key` and `user` may be empty."""
 
-    __slots__ = ("alarms", "compares_clusters", "key", "member", "user")
     member: bool
     compares_clusters: bool
     alarms: bool
     key: str
     user: str
 
-    def __init__(self, target: Target) -> None:
+    @classmethod
+    def from_target(cls, target: Target) -> Self:
+        """Return the requirements of a target."""
         member = target.flag("member")
-        self._set(
+        return cls(
             member=member,
             compares_clusters=member and len(target.hosts) > 1,
             alarms=target.flag("alarms"),

@@ -20,10 +20,11 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.grpc import StatusError
 from service_precheck.net.stream import Stream
 from service_precheck.system import clock
-from service_precheck.targets import hosts
+from service_precheck.targets import credentials, hosts
 from service_precheck.targets.security import NO_LOGIN, connect, try_tls_files, wants_tls
 from service_precheck.targets.target import NOBODY, Scheme, Target
 
+from . import errors
 from .client import OWN_MESSAGE, Client
 from .options import OPTIONS, Spec, check
 
@@ -33,7 +34,7 @@ T = TypeVar("T")
 _ANY_KEY = "health"
 # Every member would report these causes. So after the first such reply, the probe does not try the other
 # members.
-_OF_THE_CLUSTER = (
+_CLUSTER_WIDE_CAUSES = (
     Cause.ALARM,
     Cause.AUTH_REQUIRED,
     Cause.AUTH_REFUSED,
@@ -54,7 +55,7 @@ _PRIORITY = (
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if one of the hosts serves. With `#member`, all hosts must serve. Raises NotReady."""
     try_tls_files(target, attempt, "h2")
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     if spec.member:
         return _check_all(target, spec, attempt)
     _, seen = hosts.first(
@@ -62,7 +63,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         attempt,
         lambda *host: _check_host(target, spec, *host),
         priority=_PRIORITY,
-        final=_OF_THE_CLUSTER,
+        final=_CLUSTER_WIDE_CAUSES,
     )
     return ready(seen)
 
@@ -77,7 +78,7 @@ def _check_all(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
         attempt,
         lambda *host: _check_host(target, spec, *host),
         priority=_PRIORITY,
-        final=_OF_THE_CLUSTER,
+        final=_CLUSTER_WIDE_CAUSES,
     )
     first, seen = found[0]
     if len(found) == 1:
@@ -153,8 +154,6 @@ def _with_majority(client: Client, attempt: Attempt, call: Callable[[float], T])
     try:
         return call(within)
     except NotReady as error:
-        from . import errors
-
         raise errors.explain(error, client, within) from error
 
 
@@ -162,8 +161,6 @@ def _log_in(target: Target, spec: Spec, client: Client, attempt: Attempt) -> str
     """Log in if the target has a user. Return a description of the result for the verdict."""
     if not spec.user:
         return ""
-    from service_precheck.targets import credentials
-
     password = credentials.password(target)
     if _with_majority(client, attempt, lambda within: client.log_in(spec.user, password, within)):
         return f"accepts the login of {printable(spec.user, 60)}"
@@ -210,7 +207,7 @@ def _version_and_alarms(spec: Spec, client: Client, attempt: Attempt) -> tuple[s
     except StatusError:
         version = ""
         alarms = _with_majority(client, attempt, client.alarms) if spec.alarms else ()
-    return printable(version, 20), " and ".join(printable(each, 20) for each in alarms)
+    return printable(version, 20), " and ".join(printable(alarm, 20) for alarm in alarms)
 
 
 def _hint(target: Target) -> str:
@@ -234,21 +231,17 @@ SCHEMES = (
         cost="one read and one status request; a login adds a bcrypt check and an entry in the cluster's log",
         logins=("password", "client certificate"),
         causes=(
-            *(
-                Cause.NO_LEADER,
-                Cause.NO_QUORUM,
-                Cause.STARTING,
-                Cause.NOT_READY,
-                Cause.OVERLOADED,
-                Cause.ALARM,
-            ),
-            *(
-                Cause.AUTH_REQUIRED,
-                Cause.AUTH_REFUSED,
-                Cause.FORBIDDEN,
-                Cause.MISSING_OBJECT,
-                Cause.UNSUPPORTED,
-            ),
+            Cause.NO_LEADER,
+            Cause.NO_QUORUM,
+            Cause.STARTING,
+            Cause.NOT_READY,
+            Cause.OVERLOADED,
+            Cause.ALARM,
+            Cause.AUTH_REQUIRED,
+            Cause.AUTH_REFUSED,
+            Cause.FORBIDDEN,
+            Cause.MISSING_OBJECT,
+            Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         options=OPTIONS,

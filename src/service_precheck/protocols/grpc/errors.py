@@ -1,7 +1,4 @@
-"""Explain why a call of the health service failed.
-
-The gate loads this module only when the first call fails.
-"""
+"""Explain why a call of the health service failed."""
 
 from __future__ import annotations
 

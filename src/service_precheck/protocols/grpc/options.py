@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+import base64
+import re
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import keep_secret
 from service_precheck.net.grpc import Metadata
+from service_precheck.system.files import read_secret
 from service_precheck.targets.security import ON_AUTH_REFUSED, mask_header
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import SECRET_PATH, TEXT, Kind, Wrong, read_secret_path
 
 # The characters that the name of a metadata entry may contain. See "Custom-Metadata" in gRPC's
 # PROTOCOL-HTTP2.md.
-_NAME_CHARACTERS = frozenset("0123456789abcdefghijklmnopqrstuvwxyz_-.")
+_METADATA_NAME = re.compile("[0-9a-z_.-]+")
 _RESERVED = frozenset(("content-type", "te", "user-agent", "connection", "host"))
 
 
@@ -31,7 +35,7 @@ def _read_metadata_file(text: str) -> str:
 
 
 def _read_authority(text: str) -> str:
-    if not (text.isascii() and text.isprintable()) or " " in text or not text:
+    if not re.fullmatch("[!-~]+", text):
         raise Wrong(f"{text!r} is not a host name; use HOST or HOST:PORT")
     return text
 
@@ -96,13 +100,9 @@ def metadata(target: Target) -> Metadata:
         name, _, value = text.partition(":")
         fields.append((name, value.strip()))
     for text in target.texts("metadata-file"):
-        from service_precheck.system.files import read_secret
-
         name, _, path = text.partition("=")
         fields.append((name, mask_header(read_secret(path))))
     if path := target.text("token-file"):
-        from service_precheck.system.files import read_secret
-
         fields.append(("authorization", f"Bearer {read_secret(path)}"))
     for name, value in fields:
         if mistake := _mistake(name, value):
@@ -114,11 +114,9 @@ def metadata(target: Target) -> Metadata:
 
 def _keep_decoded_secret(value: str) -> None:
     """Mask the bytes that a server decodes from a value in base64: as text, with escapes, and in hex."""
-    from binascii import a2b_base64
-
     try:
         # In gRPC, the padding is optional.
-        raw = a2b_base64(f"{value}==")
+        raw = base64.b64decode(f"{value}==")
     except ValueError:
         return
     for form in (raw.decode("utf-8", "replace"), repr(raw)[2:-1], raw.hex()):
@@ -130,7 +128,7 @@ def _mistake(name: str, value: str) -> str:
 
     The text never shows the value.
     """
-    if not name or not _NAME_CHARACTERS.issuperset(name):
+    if not _METADATA_NAME.fullmatch(name):
         return f"{name!r} is not a valid metadata name; use only a-z, 0-9, _, - and ."
     if name in _RESERVED or name.startswith("grpc-"):
         return f"{name} is reserved for the gRPC protocol"

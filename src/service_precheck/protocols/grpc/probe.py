@@ -18,6 +18,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.targets.security import TLS_OPTIONS, connect, try_tls_files, wants_tls
 from service_precheck.targets.target import Scheme, Target
 
+from . import errors
 from .options import OPTIONS, check, metadata
 
 _CHECK = "/grpc.health.v1.Health/Check"
@@ -60,8 +61,6 @@ def check_health(
                 _CHECK, protobuf.text(_SERVICE, service) if service else b"", fields
             )
         except grpc.StatusError as error:
-            from . import errors
-
             raise errors.explain(error, subject, logged_in=bool(fields)) from error
         number = protobuf.Message(reply, client.peer).number(_STATUS)
         state = _STATES[number] if number < len(_STATES) else f"status {number}"
@@ -94,8 +93,13 @@ _GRPC = Scheme(
     cost="one connection and one call of the health service",
     logins=("metadata", "Bearer token"),
     causes=(
-        *(Cause.NOT_READY, Cause.MISSING_OBJECT, Cause.UNSUPPORTED, Cause.OVERLOADED),
-        *(Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN),
+        Cause.NOT_READY,
+        Cause.MISSING_OBJECT,
+        Cause.UNSUPPORTED,
+        Cause.OVERLOADED,
+        Cause.AUTH_REQUIRED,
+        Cause.AUTH_REFUSED,
+        Cause.FORBIDDEN,
     ),
     # The probe reads no query, but the advice for `?service=NAME` must show the name.
     query=("service",),

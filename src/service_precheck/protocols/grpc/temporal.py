@@ -17,7 +17,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.targets.security import TLS, TLS_OPTIONS
 from service_precheck.targets.target import NOBODY, Scheme, Target
 
-from . import options
+from . import errors, options
 from .probe import check_health
 
 _WORKFLOWS = "temporal.api.workflowservice.v1.WorkflowService"
@@ -35,8 +35,6 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             _check_exists(client, fields, name)
             _check_usable(client, fields, name)
         except grpc.StatusError as error:
-            from . import errors
-
             raise errors.explain_login(error, logged_in=bool(fields)) from error
         return f"has the namespace {printable(name)}"
 
@@ -101,8 +99,13 @@ SCHEMES = (
         cost="one connection and one call of the health service; a namespace adds two calls",
         logins=("Bearer token", "metadata", "client certificate"),
         causes=(
-            *(Cause.NOT_READY, Cause.MISSING_OBJECT, Cause.UNSUPPORTED, Cause.OVERLOADED),
-            *(Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN),
+            Cause.NOT_READY,
+            Cause.MISSING_OBJECT,
+            Cause.UNSUPPORTED,
+            Cause.OVERLOADED,
+            Cause.AUTH_REQUIRED,
+            Cause.AUTH_REFUSED,
+            Cause.FORBIDDEN,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         options=(

@@ -1,7 +1,4 @@
-"""Explain an unexpected HTTP status with a cause and the first line of the page.
-
-The gate loads this module only when the first such response arrives.
-"""
+"""Explain an unexpected HTTP status with a cause and the first line of the page."""
 
 from __future__ import annotations
 
@@ -13,9 +10,11 @@ from service_precheck.net.http1 import Response
 from service_precheck.net.stream import Stream
 from service_precheck.system import clock
 
+from .options import Spec
+
 # To find the first line of a page, read at most this many bytes, for at most this many seconds.
-MOST, PATIENCE = 2048, 0.25
-LONGEST_LINE = 200
+MAX_PAGE_BYTES = 2048
+READ_TIMEOUT_SECONDS = 0.25
 
 # nginx, Go, Apache and Tomcat return these phrases if a request on their TLS port is not encrypted.
 _PLAIN_TO_TLS = (
@@ -29,14 +28,15 @@ _HINTS = {502: _BEHIND_PROXY, 504: _BEHIND_PROXY}
 
 
 def explain(
-    stream: Stream, response: Response, request: str, expected: str, logged_in: bool
+    stream: Stream, response: Response, request: str, spec: Spec, logged_in: bool
 ) -> NotReady:
-    """Return the exception for a response whose status is not one of the `expected` ones."""
-    start = _start(stream, response)
-    line = _first_line(start)
+    """Return the exception for a response with an unexpected status."""
+    stream.deadline = min(stream.deadline, clock.monotonic() + READ_TIMEOUT_SECONDS)
+    start = response.read_start(MAX_PAGE_BYTES)
+    line = http1.first_line(start)
     seen = f"{request} returned {response}{line and f' ({line})'}"
     if response.status == 400 and any(mark in start.lower() for mark in _PLAIN_TO_TLS):
-        return blocked(Cause.PROTOCOL, f"{stream.peer} requires TLS: {seen}", "use https://")
+        return blocked(Cause.PROTOCOL, f"{stream.peer} requires TLS: {seen}", spec.tls_hint)
     cause = http1.cause_of(response.status, logged_in=logged_in)
     if cause == Cause.AUTH_REFUSED:
         return blocked(cause, f"{seen}: the server refused the credentials")
@@ -47,23 +47,9 @@ def explain(
         return blocked(cause, f"{seen}{required}", hint)
     if cause == Cause.FORBIDDEN:
         return blocked(cause, seen)
-    seen = f"{seen}, expected {expected}"
+    seen = f"{seen}, expected {spec.expected_statuses()}"
     if response.status in (404, 410):
         return blocked(Cause.MISSING_OBJECT, seen, "check the path")
     if cause:
         return response.blocked(cause, seen)
     return blocked(Cause.UNEXPECTED_STATUS, seen, _HINTS.get(response.status, ""))
-
-
-def _start(stream: Stream, response: Response) -> bytes:
-    """Return the beginning of the page, as far as it arrives within PATIENCE."""
-    stream.deadline = min(stream.deadline, clock.monotonic() + PATIENCE)
-    return response.read_start(MOST)
-
-
-def _first_line(start: bytes) -> str:
-    """Return the first line of a page in plain text. For HTML and binary data, return an empty text."""
-    text = start.decode("utf-8", "replace").strip()
-    if not text or text.startswith("<") or "\ufffd" in text:
-        return ""
-    return printable(text.splitlines()[0], LONGEST_LINE)

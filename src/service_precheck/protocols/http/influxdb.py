@@ -10,6 +10,8 @@ that the login can use. This request also checks a password, which both pages ig
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -30,8 +32,6 @@ from . import probe as http
 
 _HTTP, _HTTPS = http.SCHEMES
 _DATABASES = "q=SHOW+DATABASES"
-# Hints of `http:` targets, and what to write in an `influxdb:` target instead.
-_HINTS = {"use https://": "add #tls", "use http://": "remove #tls and the other TLS options"}
 _REDIRECT = "use the address of InfluxDB itself; if the redirect leads to https://, also add #tls"
 
 
@@ -73,11 +73,18 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 def _get(
     target: Target, attempt: Attempt, page: str, *expected: tuple[str, object], query: str = ""
 ) -> Verdict:
+    http_target = _page(target, page, *expected, query=query)
+    spec = replace(
+        options.Spec.from_target(http_target),
+        tls_hint="add #tls",
+        plaintext_hint="remove #tls and the other TLS options",
+    )
     try:
-        return http.probe(_page(target, page, *expected, query=query), attempt)
+        return http.check_page(http_target, spec, attempt)
     except NotReady as error:
-        hint = _REDIRECT if error.verdict.cause == Cause.REDIRECT else error.verdict.hint
-        raise NotReady(error.verdict.replace(hint=_HINTS.get(hint, hint))) from error
+        if error.verdict.cause != Cause.REDIRECT:
+            raise
+        raise NotReady(error.verdict.replace(hint=_REDIRECT)) from error
 
 
 def _page(target: Target, page: str, *expected: tuple[str, object], query: str = "") -> Target:
@@ -118,14 +125,15 @@ SCHEMES = (
         cost="two or three requests that the server answers from memory; a user or a database adds one request",
         logins=("password", "Bearer token", "client certificate"),
         causes=(
-            *(
-                Cause.NOT_READY,
-                Cause.MISSING_OBJECT,
-                Cause.UNEXPECTED_STATUS,
-                Cause.UNEXPECTED_BODY,
-                Cause.REDIRECT,
-            ),
-            *(Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN, Cause.OVERLOADED),
+            Cause.NOT_READY,
+            Cause.MISSING_OBJECT,
+            Cause.UNEXPECTED_STATUS,
+            Cause.UNEXPECTED_BODY,
+            Cause.REDIRECT,
+            Cause.AUTH_REQUIRED,
+            Cause.AUTH_REFUSED,
+            Cause.FORBIDDEN,
+            Cause.OVERLOADED,
         ),
         options=(
             *LOGIN_OPTIONS,

@@ -2,12 +2,19 @@
 
 from __future__ import annotations
 
+import re
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import Self
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
-from service_precheck.core.frozen import Frozen
 from service_precheck.core.secrets import keep_secret
 from service_precheck.net import http1
 from service_precheck.net.http1 import Location
+from service_precheck.net.location import follow
+from service_precheck.system.files import read_secret
+from service_precheck.targets import credentials
 from service_precheck.targets.security import (
     COLON_IN_USER,
     HARMLESS_HEADERS,
@@ -32,18 +39,25 @@ from service_precheck.targets.values import (
 _METHODS = frozenset(("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"))
 
 
+class Redirects(StrEnum):
+    """The redirects that a probe follows."""
+
+    SAME_ORIGIN = "same-origin"
+    NONE = "none"
+    ANY = "any"
+
+
 def is_secret(name: str) -> bool:
     """Return True if the value of a header may be a secret."""
     return name.lower() not in HARMLESS_HEADERS
 
 
 def _read_status(text: str) -> tuple[int, int]:
-    low, dash, high = text.partition("-")
-    if len(text) == 3 and text.isascii() and text[0].isdecimal() and text[1:].lower() == "xx":
+    if re.fullmatch("[1-9]xx", text.lower()):
         low, high = f"{text[0]}00", f"{text[0]}99"
-    elif not dash:
-        high = low
-    if not all(len(x) == 3 and x.isascii() and x.isdecimal() and x >= "100" for x in (low, high)):
+    elif found := re.fullmatch("([1-9][0-9]{2})(?:-([1-9][0-9]{2}))?", text):
+        low, high = found[1], found[2] or found[1]
+    else:
         raise Wrong(f"{text!r} is not a status; use a value like 200, 2xx or 300-399")
     if low > high:
         raise Wrong(f"the range {text!r} is reversed; use {high}-{low}")
@@ -133,9 +147,9 @@ OPTIONS = (
     ),
     Option(
         "redirects",
-        choice("same-origin", "none", "any"),
+        choice(*map(str, Redirects)),
         "which redirects to follow (at most ten); credentials go only to the target's own origin",
-        "same-origin",
+        Redirects.SAME_ORIGIN.value,
     ),
     Option(
         "proxy",
@@ -147,41 +161,36 @@ OPTIONS = (
 )
 
 
-class Spec(Frozen):
+@dataclass(frozen=True)
+class Spec:
     """The requirements of an `http:` or `https:` target. For its headers, see `extra_headers`."""
 
-    __slots__ = (
-        "contains",
-        "json",
-        "location",
-        "method",
-        "proxy",
-        "proxy_login",
-        "redirects",
-        "statuses",
-        "unix_socket",
-    )
     location: Location
     method: str
     statuses: tuple[tuple[int, int], ...]
     contains: tuple[str, ...]
     json: tuple[str, ...]
-    redirects: str
+    redirects: Redirects
     proxy: Location | None
-    proxy_login: str
+    proxy_login: str = field(repr=False)
     unix_socket: str
+    # The hints if the port requires TLS, and if it does not speak TLS.
+    tls_hint: str = "use https://"
+    plaintext_hint: str = "use http://"
 
-    def __init__(self, target: Target) -> None:
+    @classmethod
+    def from_target(cls, target: Target) -> Self:
+        """Return the requirements of a target."""
         assert target.port is not None
         query = f"?{target.query}" if target.query else ""
         proxy = target.text("proxy")
-        self._set(
+        return cls(
             location=Location(target.scheme.name, target.host, target.port, target.path + query),
             method=target.text("method"),
             statuses=target.values("status"),
             contains=target.texts("contains"),
             json=target.texts("json"),
-            redirects=target.text("redirects"),
+            redirects=Redirects(target.text("redirects")),
             proxy=_proxy_location(proxy) if proxy else None,
             proxy_login=proxy.removeprefix("http://").rpartition("@")[0],
             unix_socket=target.text("unix-socket"),
@@ -193,7 +202,7 @@ class Spec(Frozen):
 
     def expected_statuses(self) -> str:
         """Return the expected statuses as a part of a sentence, such as `200, 3xx or 404`."""
-        *others, last = (_write_status(each) for each in self.statuses)
+        *others, last = map(_write_status, self.statuses)
         return f"{', '.join(others)} or {last}" if others else last
 
 
@@ -201,8 +210,6 @@ def _proxy_location(text: str) -> Location | None:
     """Return the location of a proxy, or None if `text` is not the URL of an HTTP proxy."""
     if not text.startswith("http://"):
         return None
-    from service_precheck.net.location import follow
-
     # Remove the login first. A `/` or `?` in the password would turn the user into the host.
     address = text.removeprefix("http://").rpartition("@")[2]
     return follow(Location("http", "", 80, "/"), f"http://{address}")
@@ -214,23 +221,15 @@ def extra_headers(target: Target) -> list[tuple[str, str]]:
     Each call reads the files with secrets again, because they may have changed.
     """
     headers: list[tuple[str, str]] = []
-    if not (target.given or target.user):
-        return headers
     for text in target.texts("header"):
         name, _, value = text.partition(":")
         headers.append((name, value.strip()))
     for text in target.texts("header-file"):
-        from service_precheck.system.files import read_secret
-
         name, _, path = text.partition("=")
         headers.append((name, _mask_header(name, read_secret(path))))
     if path := target.text("token-file"):
-        from service_precheck.system.files import read_secret
-
         headers.append(("Authorization", f"Bearer {read_secret(path)}"))
     if user := target.text("user") or target.user:
-        from service_precheck.targets import credentials
-
         headers.append(("Authorization", credentials.basic(user, credentials.password(target))))
     for name, value in headers:
         if mistake := http1.check_header(name, value):
@@ -246,10 +245,6 @@ def check(target: Target) -> tuple[str, ...]:
     if not target.query and target.path.endswith((",", ";", "'", '"')):
         last = target.path[-1]
         return (f"the path ends with {last!r}; remove it, or write %{ord(last):02X}",)
-    if not (target.given or target.user or target.password):
-        # Most targets are only a URL. They need none of the checks below, and each check would delay the
-        # start.
-        return ()
     mistakes = []
     names = [text.partition("=")[0].lower() for text in target.texts("header-file")]
     for text in target.texts("header"):
@@ -272,7 +267,7 @@ def check(target: Target) -> tuple[str, ...]:
         )
     if target.text("unix-socket") and target.text("proxy"):
         mistakes.append("#proxy= does not work with #unix-socket=; remove one of them")
-    if target.text("unix-socket") and target.text("redirects") == "any":
+    if target.text("unix-socket") and target.text("redirects") == Redirects.ANY:
         mistakes.append("#redirects=any does not work with #unix-socket=; remove one of them")
     if target.text("method") == "HEAD" and (target.texts("contains") or target.texts("json")):
         mistakes.append(

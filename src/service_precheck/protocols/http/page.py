@@ -9,11 +9,12 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
+from service_precheck.net import json_rules
 from service_precheck.net.http1 import Response
 
 from .options import Spec
 
-MOST = 65_536
+MAX_PAGE_BYTES = 65_536
 
 
 def check(response: Response, request: str, spec: Spec) -> str:
@@ -30,12 +31,12 @@ def check(response: Response, request: str, spec: Spec) -> str:
         before = len(page)
         page += piece
         for text, raw in tuple(missing.items()):
-            if page.find(raw, max(0, before - len(raw) + 1), MOST) >= 0:
+            if page.find(raw, max(0, before - len(raw) + 1), MAX_PAGE_BYTES) >= 0:
                 del missing[text]
-        if len(page) >= MOST or not (missing or spec.json):
+        if len(page) >= MAX_PAGE_BYTES or not (missing or spec.json):
             complete = False
             break
-    del page[MOST:]
+    del page[MAX_PAGE_BYTES:]
     if missing:
         text = printable(next(iter(missing)), 80)
         where = "the page does" if complete else f"its first {len(page)} bytes do"
@@ -52,15 +53,13 @@ def _compare(
 ) -> str:
     """Check the expected values in the page's JSON, and return a description of them. Raises NotReady."""
     if not complete:
-        long = f"{seen}, but the page is longer than {MOST >> 10} KiB"
+        long = f"{seen}, but the page is longer than {MAX_PAGE_BYTES >> 10} KiB"
         raise _unreadable(long, "use #json= with a shorter page")
-    from service_precheck.net import json_rules
-
     try:
         values = json_rules.values(page, expectations)
     except ValueError as error:
-        wrong = _unexpected(response, page, f"{seen}, but the page is not JSON").verdict
-        raise _unreadable(wrong.seen, wrong.hint) from error
+        verdict = _unexpected(response, page, f"{seen}, but the page is not JSON").verdict
+        raise _unreadable(verdict.seen, verdict.hint) from error
     found = []
     for rule, value, accepted in values:
         if value is None:

@@ -11,8 +11,6 @@ names, even if a redirect leads to another one. It ignores proxy settings in the
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked, for_shell
 from service_precheck.core.secrets import printable
@@ -21,26 +19,34 @@ from service_precheck.net import http1
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect, connect_unix
 from service_precheck.net.http1 import Location, Response
+from service_precheck.net.location import follow
 from service_precheck.net.stream import Stream
+from service_precheck.net.tls_settings import Settings
 from service_precheck.system import clock
+from service_precheck.targets import credentials
 from service_precheck.targets.security import TLS_OPTIONS, tls_settings, try_tls_files
 from service_precheck.targets.target import NOBODY, Scheme, Target
 
-from .options import OPTIONS, Spec, check, extra_headers, is_secret
+from . import errors, page
+from .options import OPTIONS, Redirects, Spec, check, extra_headers, is_secret
 
-if TYPE_CHECKING:
-    from service_precheck.net.tls import Settings
-
-MOST_REDIRECTS = 10
+MAX_REDIRECTS = 10
 # Even if only the status matters, read at most this many bytes of the page, for at most this many seconds.
 # If the probe closed the connection earlier, it would reset the connection, and servers log that.
-MOST_READ, LINGER = 65_536, 0.02
+MAX_DRAIN_BYTES = 65_536
+DRAIN_SECONDS = 0.02
+# The hints for these failures of a TLS handshake recommend options.
+_NEED_TLS_OPTIONS = (Cause.TLS_NAME, Cause.TLS_UNTRUSTED, Cause.TLS_CLIENT_CERT, Cause.CLOSED_EARLY)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the page has an expected status and the expected content. Raises NotReady."""
+    return check_page(target, Spec.from_target(target), attempt)
+
+
+def check_page(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
+    """Check the page in `spec`, with the login and the TLS options of `target`. Raises NotReady."""
     try_tls_files(target, attempt, "http/1.1")
-    spec = Spec(target)
     location, method = spec.location, spec.method
     headers = extra_headers(target)
     trusted = True
@@ -70,8 +76,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             raise blocked(
                 Cause.REDIRECT, f"the redirects form a loop: {request} leads back to {redirect}"
             )
-        if len(visited) > MOST_REDIRECTS:
-            seen = f"more than {MOST_REDIRECTS} redirects, the last one to {redirect}"
+        if len(visited) > MAX_REDIRECTS:
+            seen = f"more than {MAX_REDIRECTS} redirects, the last one to {redirect}"
             raise blocked(Cause.REDIRECT, seen)
         location = redirect
 
@@ -111,16 +117,14 @@ def _start_tls(
         hint = error.verdict.hint
         if error.verdict.cause == Cause.TLS_PLAINTEXT:
             # After a redirect, the server has chosen the scheme.
-            hint = "use http://" if trusted else ""
-        elif "#" in hint and not trusted:
+            hint = spec.plaintext_hint if trusted else ""
+        elif hint and not trusted and error.verdict.cause in _NEED_TLS_OPTIONS:
             # An http:// target has no TLS options, and most of them do not apply to another origin.
             hint = f"use {for_shell(str(location))} as the target; then, {hint}"
         raise NotReady(error.verdict.replace(hint=hint)) from error
 
 
 def _tls_settings(target: Target, trusted: bool) -> Settings:
-    from service_precheck.net.tls import Settings
-
     if target.scheme.name != "https":
         return Settings(alpn=("http/1.1",), alpn_optional=True)
     settings = tls_settings(target, "http/1.1")
@@ -148,7 +152,7 @@ def _request(
     if spec.proxy and location.scheme == "http":
         path = f"http://{location.authority}{location.path}"
         headers += _proxy_login(spec)
-    return http1.request(connection, method, path, [*headers, *extra])
+    return http1.request(connection, method, path, [*headers, *extra], spec.tls_hint)
 
 
 def _proxy_login(spec: Spec) -> list[tuple[str, str]]:
@@ -158,8 +162,6 @@ def _proxy_login(spec: Spec) -> list[tuple[str, str]]:
     """
     if not spec.proxy_login:
         return []
-    from service_precheck.targets import credentials
-
     user, _, password = spec.proxy_login.partition(":")
     return [("Proxy-Authorization", credentials.basic(user, password))]
 
@@ -180,20 +182,18 @@ def _redirect(spec: Spec, response: Response, location: Location, request: str) 
         return None
     if spec.expects(response.status):
         return None
-    from service_precheck.net.location import follow
-
     # Headers are read as Latin-1, but the next request must contain the bytes that the server sent.
     found = follow(location, reference.encode("latin-1").decode("utf-8", "surrogateescape"))
     if found is None:
         seen = f"{request} returned {response}, and its Location is not an HTTP URL"
         raise blocked(Cause.REDIRECT, seen)
-    if spec.redirects == "any":
+    if spec.redirects is Redirects.ANY:
         return found
-    if spec.redirects == "same-origin" and found.origin == spec.location.origin:
+    if spec.redirects is Redirects.SAME_ORIGIN and found.origin == spec.location.origin:
         return found
     # With `none`, the redirect may lead to a maintenance page, which must not become the target.
     hint = ""
-    if spec.redirects == "same-origin":
+    if spec.redirects is Redirects.SAME_ORIGIN:
         hint = f"use {for_shell(str(found))} as the target"
         hint += ", or add #redirects=any to follow redirects without credentials"
     raise blocked(Cause.REDIRECT, f"{request} returned {response}, a redirect to {found}", hint)
@@ -209,16 +209,12 @@ def _judge(
     if not spec.expects(response.status):
         if response.status == 407 and spec.proxy:
             raise _proxy_refusal(spec, response)
-        from . import errors
-
-        raise errors.explain(connection, response, request, spec.expected_statuses(), logged_in)
+        raise errors.explain(connection, response, request, spec, logged_in)
     if spec.contains or spec.json:
-        from . import page
-
         found = page.check(response, request, spec)
         return ready(f"{request} returned {response.status}, {found}")
-    connection.deadline = min(connection.deadline, clock.monotonic() + LINGER)
-    response.read_start(MOST_READ)
+    connection.deadline = min(connection.deadline, clock.monotonic() + DRAIN_SECONDS)
+    response.read_start(MAX_DRAIN_BYTES)
     return ready(f"{request} returned {response.status}")
 
 

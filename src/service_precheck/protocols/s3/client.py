@@ -6,9 +6,10 @@ tags replaces a parser.
 
 from __future__ import annotations
 
+from urllib.parse import quote
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
-from service_precheck.core.text import percent_encoded
 from service_precheck.net import http1
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.http1 import Response
@@ -18,10 +19,8 @@ from service_precheck.targets.target import Target
 from .login import Keys, sign
 
 # The most bytes that the client reads of a reply. A list of all buckets may be longer.
-MOST = 65_536
+MAX_REPLY_BYTES = 65_536
 _TLS_HINT = "if the server requires TLS, use s3s://"
-# The characters that need no percent-encoding in a path or a query. Signatures need exactly this set.
-_PLAIN = frozenset(b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~")
 
 
 class ServerError(Exception):
@@ -48,8 +47,6 @@ class Client:
     If there are `keys`, they sign the requests for a `region`.
     """
 
-    __slots__ = ("_attempt", "_target", "keys", "peer", "region")
-
     def __init__(self, target: Target, attempt: Attempt, keys: Keys | None, region: str) -> None:
         self._target = target
         self._attempt = attempt
@@ -72,19 +69,19 @@ class Client:
         assert target.port is not None
         tls = bool(target.scheme.plain)
         url = f"{quoted(path)}?{query}" if query else quoted(path)
-        place = http1.Location("https" if tls else "http", target.host, target.port, url)
+        location = http1.Location("https" if tls else "http", target.host, target.port, url)
         headers = (
-            ("Host", place.authority),
+            ("Host", location.authority),
             ("User-Agent", "service-precheck"),
             ("Accept-Encoding", "identity"),
             ("Connection", "close"),
-            *(sign(self.keys, self.region, method, place) if self.keys and signed else ()),
+            *(sign(self.keys, self.region, method, location) if self.keys and signed else ()),
         )
         with connect(target, self._attempt, alpn="http/1.1") as connection:
             self.peer = connection.peer
             try:
-                response = http1.request(connection, method, place.path, headers, _TLS_HINT)
-                return response, response.read_body(MOST)[0]
+                response = http1.request(connection, method, location.path, headers, _TLS_HINT)
+                return response, response.read_body(MAX_REPLY_BYTES)[0]
             except NotReady as error:
                 if tls or error.verdict.cause != Cause.CLOSED_EARLY:
                     raise
@@ -101,9 +98,9 @@ def is_region(text: str) -> bool:
     return text.isascii() and text.replace("-", "").isalnum() and len(text) < 64
 
 
-def quoted(text: str, also: bytes = b"/") -> str:
-    """Return a text as a part of a path, or with `also=b""` as a value in a query."""
-    return percent_encoded(text, _PLAIN.union(also))
+def quoted(text: str, safe: str = "/") -> str:
+    """Return a text as a part of a path, or with `safe=""` as a value in a query."""
+    return quote(text, safe, errors="surrogateescape")
 
 
 def field(body: bytes, name: str) -> str:

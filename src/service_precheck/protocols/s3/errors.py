@@ -1,7 +1,4 @@
-"""Explain errors that a store returns.
-
-The gate loads this module only when the first error occurs.
-"""
+"""Explain errors that a store returns."""
 
 from __future__ import annotations
 
@@ -13,7 +10,7 @@ from service_precheck.net import http1
 from .client import Client, ServerError, field, is_region, quoted
 from .options import Spec
 
-_LONGEST = 200
+MAX_SHOWN_CHARACTERS = 200
 # The codes of errors, with a cause and a hint for each. They come from "Error responses" in the Amazon S3 API
 # Reference, and from cmd/api-errors.go in MinIO.
 _CODES = {
@@ -44,7 +41,7 @@ def explain(error: ServerError, client: Client, spec: Spec) -> NotReady:
     """Return the exception for an error that the server returned."""
     status, code = error.response.status, error.code
     message = ": ".join(filter(None, (code, field(error.body, "Message"))))
-    seen = f"{error.seen}: {printable(message, _LONGEST)}" if message else error.seen
+    seen = f"{error.seen}: {printable(message, MAX_SHOWN_CHARACTERS)}" if message else error.seen
     if code in _CODES:
         return error.response.blocked(_CODES[code][0], seen, _CODES[code][1])
     if code == "RequestTimeTooSkewed":

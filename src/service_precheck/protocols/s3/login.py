@@ -8,29 +8,28 @@ from __future__ import annotations
 
 import hmac
 import time
+from dataclasses import dataclass, field
 from hashlib import sha256
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
-from service_precheck.core.frozen import Frozen
 from service_precheck.core.secrets import keep_secret
 from service_precheck.net import http1
 from service_precheck.net.http1 import Location
+from service_precheck.system.files import secret_from_environment
+from service_precheck.targets import credentials
 from service_precheck.targets.target import Target
 
 Headers = tuple[tuple[str, str], ...]
 
 
-class Keys(Frozen):
+@dataclass(frozen=True)
+class Keys:
     """An access key, its secret key, and the session token of temporary keys."""
 
-    __slots__ = ("access", "secret", "token")
     access: str
-    secret: str
-    token: str
-
-    def __init__(self, access: str, secret: str, token: str) -> None:
-        self._set(access=access, secret=secret, token=token)
+    secret: str = field(repr=False)
+    token: str = field(repr=False)
 
 
 def read_keys(target: Target) -> Keys | None:
@@ -41,12 +40,8 @@ def read_keys(target: Target) -> Keys | None:
     access = target.text("user") or target.user
     if not access:
         return None
-    from service_precheck.targets import credentials
-
     token = target.text("session-token-env")
     if token:
-        from service_precheck.system.files import secret_from_environment
-
         token = secret_from_environment(token)
         if error := http1.check_header("x-amz-security-token", token):
             raise blocked(Cause.LOCAL, error)

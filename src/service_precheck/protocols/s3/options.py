@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from service_precheck.core.frozen import Frozen
+from dataclasses import dataclass
+from typing import Self
+
 from service_precheck.core.text import percent_decoded
 from service_precheck.net.addresses import plain_host
 from service_precheck.targets.security import LOGIN_OPTIONS, ON_AUTH_REFUSED, check_login
@@ -20,7 +22,8 @@ OPTIONS = (
 )
 
 
-class Spec(Frozen):
+@dataclass(frozen=True)
+class Spec:
     """The requirements of an `s3:` target.
 
     `bucket` is empty if the target names none. `key` is the name of an object. It is empty for the whole bucket,
@@ -28,13 +31,14 @@ class Spec(Frozen):
     `in_host` is true, the host's name contains the bucket, so the paths of requests do not.
     """
 
-    __slots__ = ("bucket", "in_host", "key", "region")
     bucket: str
     in_host: bool
     key: str
     region: str
 
-    def __init__(self, target: Target) -> None:
+    @classmethod
+    def from_target(cls, target: Target) -> Self:
+        """Return the requirements of a target."""
         # Such as `s3.eu-central-1.amazonaws.com` or `uploads.s3.eu-central-1.amazonaws.com`.
         labels = plain_host(target.host).lower().split(".")
         at = labels.index("s3") if "s3" in labels else len(labels)
@@ -42,7 +46,7 @@ class Spec(Frozen):
         path = percent_decoded(target.path).removeprefix("/")
         bucket, _, key = (".".join(labels[:at]), "", path) if in_host else path.partition("/")
         region = labels[at + 1] if len(labels) > at + 3 else "us-east-1"
-        self._set(bucket=bucket, in_host=in_host, key=key, region=region)
+        return cls(bucket=bucket, in_host=in_host, key=key, region=region)
 
 
 def check(target: Target) -> tuple[str, ...]:
@@ -52,6 +56,7 @@ def check(target: Target) -> tuple[str, ...]:
         errors.append("#session-token-env= needs a user; add #user=ACCESS_KEY")
     if target.query:
         errors.append("the target has a query; remove it, or write %3F for a ? in an object's name")
-    if Spec(target).key and not Spec(target).bucket:
+    spec = Spec.from_target(target)
+    if spec.key and not spec.bucket:
         errors.append("the bucket is missing; write HOST:PORT/BUCKET/OBJECT")
     return tuple(errors)

@@ -15,6 +15,8 @@ refuse it. This proves that they answer.
 
 from __future__ import annotations
 
+import re
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -25,6 +27,7 @@ from service_precheck.targets.security import NO_LOGIN, TLS_OPTIONS, try_tls_fil
 from service_precheck.targets.target import NOBODY, Scheme, Target
 
 from .client import Client, ServerError, field, is_region, is_s3, quoted
+from .errors import explain
 from .login import read_keys
 from .options import OPTIONS, Spec, check
 
@@ -32,7 +35,7 @@ from .options import OPTIONS, Spec, check
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the store works, and has the bucket and the object that the target names."""
     try_tls_files(target, attempt, "http/1.1")
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     client = Client(target, attempt, read_keys(target), spec.region)
     try:
         try:
@@ -44,8 +47,6 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             client.region = region
             found = _check(client, spec)
     except ServerError as error:
-        from .errors import explain
-
         raise explain(error, client, spec) from error
     return ready(f"{client.peer}: {found}")
 
@@ -72,7 +73,7 @@ def _check_bucket(client: Client, spec: Spec) -> tuple[Response, str]:
     """Check that the bucket and the object exist, and that the user may read them."""
     bucket = "" if spec.in_host else f"/{spec.bucket}"
     shown, name = f"bucket {printable(spec.bucket, 80)}", printable(spec.key, 80)
-    listing = (bucket or "/", f"list-type=2&max-keys=1&prefix={quoted(spec.key, b'')}")
+    listing = (bucket or "/", f"list-type=2&max-keys=1&prefix={quoted(spec.key, safe='')}")
     if spec.key.endswith("/"):
         response, body = client.get(*listing)
         if b"<Key>" not in body:
@@ -105,7 +106,7 @@ def _missing(seen: str, key: str) -> NotReady:
 
 def _lists(body: bytes, key: str) -> bool:
     """Return True if a list of objects contains this one. Servers write odd characters in different ways."""
-    is_plain = all(c.isascii() and (c.isalnum() or c in "-_./") for c in key)
+    is_plain = re.fullmatch("[A-Za-z0-9_./-]*", key)
     return (f"<Key>{key}</Key>" if is_plain else "<Key>").encode() in body
 
 
