@@ -13,7 +13,6 @@ from hypothesis import strategies as st
 
 from service_precheck.core.errors import NotReady
 from service_precheck.kubernetes.list_reader import ListReader
-from service_precheck.kubernetes.long_texts import LONGEST, shortened
 from tests.kubernetes.objects import ANY_OBJECT, Object
 
 VALUES = st.none() | st.integers() | st.text(max_size=300) | ANY_OBJECT
@@ -96,20 +95,3 @@ def test_a_large_object_needs_three_times_its_size() -> None:
         tracemalloc.stop()
     assert len(objects) == 1
     assert peak < 3.5 * size
-
-
-@given(
-    texts=st.lists(st.tuples(st.text('"\\xn\n😀', max_size=6), st.sampled_from((1, 400, LONGEST)))),
-    ascii_only=st.booleans(),
-    size=st.integers(1, 5000),
-)
-def test_only_long_strings_are_left_out(
-    texts: list[tuple[str, int]], ascii_only: bool, size: int
-) -> None:
-    """A piece may end anywhere, also within an escape or a character."""
-    values = [text * times for text, times in texts]
-    written = [stdlib.dumps(value, ensure_ascii=ascii_only).encode() for value in values]
-    expected = [one if len(one) - 2 <= LONGEST else b'"..."' for one in written]
-    found = list(shortened(pieces(b"[%b]" % b", ".join(written), size)))
-    assert b"".join(found) == b"[%b]" % b", ".join(expected)
-    assert all(found)

@@ -78,7 +78,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
 
 def _rule(target: Target, namespace: str) -> Rule:
     """Return the rule that a target needs. `namespace` is the default namespace."""
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     kind = kinds.built_in(spec.kind) or _discover(target, spec.kind)
     return rule(spec.query(kind, namespace))
 

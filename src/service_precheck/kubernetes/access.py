@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Self
+from typing import Self
 
 from service_precheck.net.attempt import Kept
-
-if TYPE_CHECKING:
-    from service_precheck.net.tls import Settings
+from service_precheck.net.tls_settings import Settings
 
 
 class Access:
@@ -22,8 +20,6 @@ class Access:
     Use the access in a `with` block. At the end of the block, the files in memory that contain its
     certificates disappear.
     """
-
-    __slots__ = ("host", "in_memory", "namespace", "path", "port", "settings", "token")
 
     def __init__(
         self,

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 import ssl
+import tempfile
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
@@ -28,8 +29,6 @@ class MemoryFile:
                 self._descriptor = create("kubeconfig")
                 self.path = f"/proc/self/fd/{self._descriptor}"
             else:
-                import tempfile
-
                 self._descriptor, self.path = tempfile.mkstemp(prefix="service-precheck-")
                 cleanup.registry.files.add(self.path)
             os.write(self._descriptor, data)

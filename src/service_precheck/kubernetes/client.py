@@ -8,9 +8,10 @@ bookmark event.
 
 from __future__ import annotations
 
-import os
+import random
 from collections.abc import Callable, Iterator
 from typing import Self
+from urllib.parse import quote
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
@@ -23,7 +24,7 @@ from service_precheck.net.stream import Stream
 from service_precheck.system import clock
 
 from .access import Access
-from .kinds import Query, encoded
+from .kinds import Query
 from .list_reader import MOST, ListReader, not_an_object
 from .objects import Json, number, part, text
 
@@ -51,8 +52,6 @@ class Client:
     raise NotReady. Use the client in a `with` block.
     """
 
-    __slots__ = ("_attempt", "_stream", "_token", "access")
-
     def __init__(self, access: Access, attempt: Attempt) -> None:
         self.access = access
         self._attempt = attempt
@@ -79,8 +78,8 @@ class Client:
         more = ""
         count = 0
         while True:
-            head = self._request(path + (more and f"&continue={encoded(more)}"), accept)
-            page = ListReader(self._peer, self._body(head, query))
+            head = self._request(path + (more and f"&continue={quote(more, safe='')}"), accept)
+            page = ListReader(self._peer, head.body())
             for thing in page.items():
                 count += 1
                 if count > MOST_OBJECTS:
@@ -90,7 +89,6 @@ class Client:
                 thing.setdefault("kind", text(page.fields, "kind").removesuffix("List"))
                 thing.setdefault("apiVersion", text(page.fields, "apiVersion"))
                 take(thing)
-                del thing
             self._end_response(head)
             more = text(page.fields, "metadata", "continue")
             if not more:
@@ -101,22 +99,23 @@ class Client:
 
         Raises Gone.
         """
-        duration = WATCH + int.from_bytes(os.urandom(2), "big") % WATCH
+        duration = random.randrange(WATCH, 2 * WATCH)
         path = (
             f"{query.path()}&watch=true&allowWatchBookmarks=true&timeoutSeconds={duration}"
-            f"&resourceVersion={encoded(version)}"
+            f"&resourceVersion={quote(version, safe='')}"
         )
         head = self._request(path, _accept(query, "PartialObjectMetadata"))
         assert self._stream is not None
         self._stream.keep_alive()
         self._stream.deadline = clock.monotonic() + duration + LATE
         line = bytearray()
-        for piece in self._body(head, query):
+        for piece in head.body():
             *ends, start = piece.split(b"\n")
             for end in ends:
                 line += end
                 if line and not line.isspace():
-                    yield self._event(_drain(line))
+                    yield self._event(bytes(line))
+                    line.clear()
             line += start
             if len(line) > MOST:
                 raise blocked(
@@ -126,15 +125,6 @@ class Client:
     @property
     def _peer(self) -> str:
         return "the API server" if self._stream is None else self._stream.peer
-
-    def _body(self, head: Response, query: Query) -> Iterator[bytes]:
-        assert self._stream is not None
-        pieces = head.body()
-        if not query.short_texts:
-            return pieces
-        from .long_texts import shortened
-
-        return shortened(pieces)
 
     def _event(self, raw: bytes) -> Json:
         event = self._parse(raw)
@@ -156,7 +146,6 @@ class Client:
         return value
 
     def _read_object(self, head: Response) -> Json:
-        assert self._stream is not None
         raw, is_whole = head.read_body(MOST)
         if not is_whole:
             raise blocked(
@@ -227,7 +216,6 @@ class Client:
 
     def _refused(self, head: Response, path: str) -> NotReady:
         """Return the error for a response whose status is not 200."""
-        assert self._stream is not None
         raw = head.read_start(65_536)
         try:
             body = json.parse(raw)
@@ -264,13 +252,6 @@ class Client:
         if retry_after is None and cause == Cause.OVERLOADED:
             retry_after = 1.0
         return blocked(cause, seen, retry_after=retry_after)
-
-
-def _drain(buffer: bytearray) -> bytes:
-    """Return the content of a buffer, and free its memory."""
-    content = bytes(buffer)
-    buffer.clear()
-    return content
 
 
 def _accept(query: Query, form: str) -> str:

@@ -6,38 +6,22 @@ is written `KIND.GROUP` or `KIND.VERSION.GROUP`, as in kubectl. The module `disc
 
 from __future__ import annotations
 
-from service_precheck.core.frozen import Frozen
-from service_precheck.core.text import percent_encoded
+from dataclasses import KW_ONLY, dataclass
+from urllib.parse import quote
 
 
-class Kind(Frozen):
+@dataclass(frozen=True)
+class Kind:
     """A kind of Kubernetes object, such as `deployment`.
 
     Messages show `name`. Paths and RBAC rules contain `plural`.
     """
 
-    __slots__ = ("group", "name", "namespaced", "plural", "version")
     name: str
     plural: str
     group: str
     version: str
-    namespaced: bool
-
-    def __init__(
-        self,
-        name: str,
-        plural: str,
-        group: str,
-        version: str,
-        namespaced: bool = True,
-    ) -> None:
-        self._set(
-            name=name,
-            plural=plural,
-            group=group,
-            version=version,
-            namespaced=namespaced,
-        )
+    namespaced: bool = True
 
     def path(self, namespace: str) -> str:
         """Return the path that lists the objects of this kind, in all namespaces if `namespace` is empty.
@@ -49,44 +33,23 @@ class Kind(Frozen):
         return f"{root}{inside}/{self.plural}"
 
 
-class Query(Frozen):
+@dataclass(frozen=True)
+class Query:
     """A request for a list of objects of one kind.
 
     The list contains all objects unless `name`, the label selector `labels` or the field selector `fields`
-    restricts it. With `metadata_only`, the API server sends only the objects' metadata. With `short_texts`, the
-    client leaves out long strings. An empty `namespace` means all namespaces. For kinds without namespaces,
+    restricts it. With `metadata_only`, the API server sends only the objects' metadata.
+    An empty `namespace` means all namespaces. For kinds without namespaces,
     it is ignored.
     """
 
-    __slots__ = ("fields", "kind", "labels", "metadata_only", "name", "namespace", "short_texts")
     kind: Kind
     namespace: str
-    name: str
-    labels: str
-    fields: str
-    metadata_only: bool
-    short_texts: bool
-
-    def __init__(
-        self,
-        kind: Kind,
-        namespace: str,
-        name: str = "",
-        *,
-        labels: str = "",
-        fields: str = "",
-        metadata_only: bool = False,
-        short_texts: bool = False,
-    ) -> None:
-        self._set(
-            kind=kind,
-            namespace=namespace,
-            name=name,
-            labels=labels,
-            fields=fields,
-            metadata_only=metadata_only,
-            short_texts=short_texts,
-        )
+    name: str = ""
+    _: KW_ONLY
+    labels: str = ""
+    fields: str = ""
+    metadata_only: bool = False
 
     def path(self) -> str:
         """Return the path and the query string of the URL that lists the objects."""
@@ -97,7 +60,11 @@ class Query(Frozen):
             "fieldSelector": ",".join(filter(None, (name, self.fields))),
             "labelSelector": self.labels,
         }
-        query = [f"{key}={encoded(value)}" for key, value in selectors.items() if value]
+        query = [
+            f"{key}={quote(value, safe='', errors='surrogateescape')}"
+            for key, value in selectors.items()
+            if value
+        ]
         return f"{self.kind.path(self.namespace)}?{'&'.join(query)}"
 
 
@@ -188,11 +155,3 @@ def _is_subdomain(name: str) -> bool:
         label.strip("-") == label != "" and label.lower() == label and not set(label) & set("_:")
         for label in name.split(".")
     )
-
-
-_PLAIN = frozenset(b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~")
-
-
-def encoded(text: str) -> str:
-    """Return `text` in percent-encoding, as the query string of a URL needs it (RFC 3986 section 2.1)."""
-    return percent_encoded(text, _PLAIN)

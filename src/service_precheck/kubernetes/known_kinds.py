@@ -1,7 +1,4 @@
-"""The API groups of well-known kinds, for messages about kinds that lack their group.
-
-The gate loads this module only when a target is wrong.
-"""
+"""The API groups of well-known kinds, for messages about kinds that lack their group."""
 
 from __future__ import annotations
 

@@ -20,7 +20,7 @@ from service_precheck.net import http1
 from service_precheck.net.addresses import is_address, is_name
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.location import follow
-from service_precheck.net.tls import Settings
+from service_precheck.net.tls_settings import Settings
 from service_precheck.system.files import read_secret, read_whole
 
 from .access import Access

@@ -29,8 +29,6 @@ class Entry:
     (`local`).
     """
 
-    __slots__ = ("_fields", "_file", "_what")
-
     def __init__(self, fields: Json, what: str, file: Path) -> None:
         self._fields = fields
         self._what = what

@@ -33,8 +33,6 @@ class ListReader:
     list may have any order.
     """
 
-    __slots__ = ("_buffer", "_last", "_peer", "_pieces", "_start", "fields")
-
     def __init__(self, peer: str, pieces: Iterator[bytes]) -> None:
         self._peer = peer
         self._pieces = pieces

@@ -14,7 +14,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.net.addresses import read_port
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.tls import Settings
+from service_precheck.net.tls_settings import Settings
 from service_precheck.system.files import file_version, read_secret, read_text
 
 from .access import Access

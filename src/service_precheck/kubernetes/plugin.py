@@ -15,10 +15,11 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import closing
+from dataclasses import dataclass, field
+from datetime import datetime
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
-from service_precheck.core.frozen import Frozen
 from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.core.text import seconds
 from service_precheck.net import http1, json
@@ -42,25 +43,20 @@ EARLY = 10.0
 RETRY = 5.0
 
 
-class Login(Frozen):
+@dataclass(frozen=True)
+class Login:
     """A login that contains a token, or a certificate with its key, or both.
 
     The certificate and the key are in PEM format. Missing parts are empty.
     """
 
-    __slots__ = ("certificate", "key", "token")
+    token: str = field(repr=False)
     certificate: str
-    key: str
-    token: str
-
-    def __init__(self, token: str, certificate: str, key: str) -> None:
-        self._set(token=token, certificate=certificate, key=key)
+    key: str = field(repr=False)
 
 
 class _Waiter:
     """A target that waits for a plugin's login. It keeps waiting between its attempts."""
-
-    __slots__ = ("_plugin",)
 
     def __init__(self, plugin: Plugin) -> None:
         self._plugin = plugin
@@ -77,12 +73,6 @@ class Plugin:
     the plugin's output, for at most a second at a time. The other threads wait for the lock. `leave` ends
     the run only after the last waiter has left, so no thread can be reading the output at that moment.
     """
-
-    __slots__ = (
-        *("_arguments", "_environment", "_hint", "_path"),
-        *("_began", "_failed", "_login", "_replaced", "_replaces", "_run", "_until"),
-        *("_turn", "_waiters", "_waiters_lock"),
-    )
 
     def __init__(
         self, path: str, arguments: tuple[str, ...], environment: Environment, hint: str
@@ -303,8 +293,6 @@ def _moment(text: str) -> float:
 
     If `text` is not a valid time, return infinity.
     """
-    from datetime import datetime
-
     try:
         return datetime.fromisoformat(text).timestamp()
     except (ValueError, OverflowError):

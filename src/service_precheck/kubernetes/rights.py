@@ -7,8 +7,9 @@ for all objects of the kind.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 from service_precheck.core.errors import for_shell
-from service_precheck.core.frozen import Frozen
 
 from .kinds import Query
 
@@ -19,21 +20,18 @@ NAME = "service-precheck"
 _IN_NAMES = frozenset("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._:@")
 
 
-class Rule(Frozen):
+@dataclass(frozen=True)
+class Rule:
     """The permission to list and watch objects of one resource.
 
     If `name` is empty, the rule allows access to all objects. `namespace` is empty for kinds without
     namespaces, and for objects in all namespaces.
     """
 
-    __slots__ = ("group", "name", "namespace", "resource")
     group: str
     resource: str
     name: str
     namespace: str
-
-    def __init__(self, group: str, resource: str, name: str, namespace: str) -> None:
-        self._set(group=group, resource=resource, name=name, namespace=namespace)
 
 
 def rule(query: Query) -> Rule:

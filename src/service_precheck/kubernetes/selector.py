@@ -47,8 +47,6 @@ def _tokens(text: str) -> Iterator[str]:
 class _Reader:
     """Reads the tokens of a selector, one after the other. Raises ValueError if the syntax is wrong."""
 
-    __slots__ = ("_at", "_tokens")
-
     def __init__(self, tokens: list[str]) -> None:
         self._tokens = tokens
         self._at = 0

@@ -457,7 +457,7 @@ def _script(container: Json, stack: Stack, workload: Workload) -> str:
 def _is_own(target: Target, stack: Stack, workload: Workload) -> bool:
     """Return True if the workload's own pods are behind a host, or if a `kube:` target names one of them."""
     if target.scheme.name == "kube":
-        spec = Spec(target)
+        spec = Spec.from_target(target)
         return spec.name in workload.pods and spec.namespace in ("", workload.namespace)
     place = place_of(target.host, workload.namespace, stack)
     service = place and stack.services.get((place.namespace, place.service))
@@ -493,7 +493,7 @@ def _is_client(workload: Workload, service: Service, stack: Stack) -> bool:
     for wait in (one for one in waits(workload, stack) if one.is_sure):
         for target in targets_of(wait.node):
             if target.scheme.name == "kube":
-                spec = Spec(target)
+                spec = Spec.from_target(target)
                 is_service = built_in(spec.kind) == built_in("service")
                 named = is_service and (spec.namespace or workload.namespace, spec.name)
             else:

@@ -185,7 +185,7 @@ FIELDS = st.sampled_from(
 @given(st.dictionaries(FIELDS, RECEIVED))
 def test_any_hello(reply: dict[str, object]) -> None:
     """Whatever a reply to `hello` contains, the probe can describe the member, and can explain an error."""
-    member = Member("db:27017", ("db", 27017), reply)
+    member = Member.from_hello("db:27017", ("db", 27017), reply)
     assert str(member)
     error = explain(ServerError("hello", reply), "db:27017", "")
     assert isinstance(error, NotReady)
@@ -215,7 +215,7 @@ def test_names_in_a_configuration(name: str, address: tuple[str, int] | None) ->
 
     It ignores names that are not a valid host and port.
     """
-    member = Member("db:27017", ("db", 27017), {"setName": "rs0", "hosts": [name]})
+    member = Member.from_hello("db:27017", ("db", 27017), {"setName": "rs0", "hosts": [name]})
     assert member.listed == ((address,) if address else ())
 
 
@@ -223,7 +223,7 @@ def test_long_lists_are_cut(ask: Ask) -> None:
     """If a replica set lists more members than MongoDB allows, the probe ignores those above the limit."""
     hosts = [f"127.0.0.1:{port}" for port in range(1, 400)]
     reply = oracle.encode({"setName": "rs0", "hosts": hosts, "secondary": True, "ok": 1.0})
-    member = Member("db:27017", ("db", 27017), bson.decode(reply))
+    member = Member.from_hello("db:27017", ("db", 27017), bson.decode(reply))
     assert len(member.listed) == MOST_MEMBERS
     with Server(say(message(reply))) as server:
         verdict = ask(f"mongodb://{server.address}/#role=primary", timeout=2)
@@ -344,7 +344,7 @@ def test_connection_strings(rest: str, expected: dict[str, Any]) -> None:
 
     It ignores parameters that it does not need.
     """
-    spec = Spec(parsed(f"mongodb://app:app-secret@db{rest}"))
+    spec = Spec.from_target(parsed(f"mongodb://app:app-secret@db{rest}"))
     assert {name: getattr(spec, name) for name in expected} == expected
 
 

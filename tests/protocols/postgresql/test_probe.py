@@ -250,7 +250,7 @@ def test_no_password_in_clear_text_without_tls(step: int, ask: Ask) -> None:
 
 def state(text: str, *row: str | None) -> Verdict | str:
     try:
-        spec = Spec(target(f"postgresql://me@db/shop{text}"))
+        spec = Spec.from_target(target(f"postgresql://me@db/shop{text}"))
         return postgresql_state.check(spec, "db:5432", row)
     except NotReady as caught:
         return caught.verdict
@@ -299,7 +299,7 @@ def test_any_state(row: list[str | None]) -> None:
 
 def test_table_names_are_quoted() -> None:
     """If a table's name contains a quote, the quote does not end the SQL string."""
-    sql = postgresql_state.query(Spec(target("postgresql://me@db#table=a\\'b")))
+    sql = postgresql_state.query(Spec.from_target(target("postgresql://me@db#table=a\\'b")))
     assert r"to_regclass(E'a\\''b')" in sql
 
 
@@ -330,7 +330,7 @@ def test_tls_mode(text: str) -> None:
 
     A Unix socket never uses TLS.
     """
-    assert Spec(target(f"postgresql://me@db/x{text}")).tls == TLS_MODES[text]
+    assert Spec.from_target(target(f"postgresql://me@db/x{text}")).tls == TLS_MODES[text]
 
 
 def test_both_names_of_the_scheme() -> None:

@@ -119,7 +119,7 @@ def test_path(text: str, path: str) -> None:
     """
     leaf = grammar.parse(f"zookeeper://{text}")
     assert isinstance(leaf, Target)
-    assert Spec(leaf).path == path
+    assert Spec.from_target(leaf).path == path
 
 
 @pytest.mark.parametrize(

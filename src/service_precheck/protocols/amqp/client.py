@@ -5,6 +5,7 @@ from __future__ import annotations
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
+from service_precheck.net import unexpected
 from service_precheck.net.stream import Stream
 
 from . import messages
@@ -48,8 +49,6 @@ class Client:
 
     All methods raise ServerError when the broker closes the AMQP connection.
     """
-
-    __slots__ = ("_has_channel", "stream")
 
     def __init__(self, stream: Stream) -> None:
         self.stream = stream
@@ -134,6 +133,4 @@ class Client:
                 f"{self.peer} speaks AMQP {version}, not 0-9-1",
                 "use tcp:// or tls:// to check only that it accepts connections",
             )
-        from service_precheck.net import unexpected
-
         return unexpected.explain(self.stream, head, "AMQP", "use amqps://")

@@ -1,7 +1,6 @@
 """Explain why a broker closed the connection or a channel.
 
-The reply codes are those of the AMQP 0-9-1 specification, section 1.2. The texts are those of RabbitMQ. The
-gate loads this module only when the first error occurs.
+The reply codes are those of the AMQP 0-9-1 specification, section 1.2. The texts are those of RabbitMQ.
 """
 
 from __future__ import annotations

@@ -6,11 +6,13 @@ Connection.Start-Ok to Connection.Tune-Ok.
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
-from service_precheck.core.frozen import Frozen
 from service_precheck.core.secrets import printable
 from service_precheck.system import clock
+from service_precheck.targets import credentials
 from service_precheck.targets.target import Target
 
 from . import messages
@@ -19,16 +21,13 @@ from .messages import Broker
 from .options import Spec
 
 
-class Login(Frozen):
+@dataclass(frozen=True)
+class Login:
     """A SASL mechanism, and the only message that the client sends for it. `user` is empty for EXTERNAL."""
 
-    __slots__ = ("mechanism", "response", "user")
     mechanism: str
-    response: bytes
-    user: str
-
-    def __init__(self, mechanism: str, response: bytes = b"", user: str = "") -> None:
-        self._set(mechanism=mechanism, response=response, user=user)
+    response: bytes = field(default=b"", repr=False)
+    user: str = ""
 
     def __str__(self) -> str:
         """Return the name of the user, as messages show it."""
@@ -41,8 +40,6 @@ def read_login(target: Target, spec: Spec) -> Login | None:
         return Login("EXTERNAL")
     if not spec.user:
         return None
-    from service_precheck.targets import credentials
-
     response = messages.raw(f"\0{spec.user}\0{credentials.password(target)}")
     return Login("PLAIN", response, spec.user)
 

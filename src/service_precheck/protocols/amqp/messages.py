@@ -53,8 +53,6 @@ _WITH_LENGTH = "SAFx"
 class Broker:
     """The name, the login mechanisms and the extensions that a broker lists in Connection.Start."""
 
-    __slots__ = ("capabilities", "mechanisms", "name")
-
     def __init__(self, fields: Fields) -> None:
         fields.take(2)
         properties = Fields(fields.long(), fields.peer).pairs()
@@ -126,8 +124,6 @@ def nested(fields: dict[str, bytes]) -> bytes:
 
 class Fields:
     """Reads the fields of a method, one after the other. Error messages name the server `peer`."""
-
-    __slots__ = ("_at", "_raw", "peer")
 
     def __init__(self, raw: bytes, peer: str) -> None:
         self._raw = raw

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from service_precheck.core.frozen import Frozen
+from dataclasses import dataclass
+from typing import Self
+
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.security import (
     LOGIN_OPTIONS,
@@ -39,13 +41,13 @@ _HARMLESS = ("channel_max", "connection_timeout", "heartbeat")
 _NEED_LOGIN = ("queue", "exchange", "alarms")
 
 
-class Spec(Frozen):
+@dataclass(frozen=True)
+class Spec:
     """The requirements of an `amqp:` target.
 
     With `external`, the target logs in with the client's certificate.
     """
 
-    __slots__ = ("alarms", "exchanges", "external", "queues", "user", "vhost")
     user: str
     external: bool
     vhost: str
@@ -53,14 +55,16 @@ class Spec(Frozen):
     exchanges: tuple[str, ...]
     alarms: bool
 
-    def __init__(self, target: Target) -> None:
+    @classmethod
+    def from_target(cls, target: Target) -> Self:
+        """Return the requirements of a target."""
         # RabbitMQ's clients accept several mechanisms in a URL. One of them must be `external`.
         in_url = any(
             name.lower() in QUERY and value.lower() == "external"
             for name, value in target.parameters
         )
         secure = bool(target.scheme.plain)
-        self._set(
+        return cls(
             user=target.text("user") or target.user,
             external=secure and (in_url or target.text("mechanism") == "external"),
             # Like RabbitMQ's clients, take the path without its first slash.
@@ -76,7 +80,7 @@ def check(target: Target) -> tuple[str, ...]:
     if mistake := second_query(target.query):
         return (mistake,)
     unknown = target.note_unknown((*QUERY, *_HARMLESS))
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     mechanisms = {value.lower() for name, value in target.parameters if name.lower() in QUERY}
     if any(mechanisms) and "plain" not in mechanisms and not spec.external:
         target.add_note(

@@ -31,6 +31,7 @@ from service_precheck.targets.target import NOBODY, Scheme, Target
 
 from . import messages
 from .client import CHANNEL, Client, ServerError
+from .errors import explain, explain_channel
 from .login import Login, log_in, read_login
 from .messages import Broker
 from .options import OPTIONS, QUERY, TLS_ONLY, Spec, check
@@ -49,7 +50,7 @@ LINGER = 0.002
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the broker accepts the login, opens the vhost, and has the queues and exchanges."""
     try_tls_files(target, attempt)
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     login = read_login(target, spec)
     if isinstance(attempt.kept, Stream):
         _wait_for_alarm(attempt.kept, attempt)
@@ -58,8 +59,6 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             client = Client(connection)
             return _check(client, _start(client, target), spec, login)
     except ServerError as error:
-        from .errors import explain
-
         raise explain(error, spec.user) from error
 
 
@@ -136,8 +135,6 @@ def _find(client: Client, kind: str, name: str, opened: str) -> str:
         error = ServerError(fields)
         if error.code == messages.RESOURCE_LOCKED:
             return f"{kind} {name} exists but is exclusive to another connection"
-        from .errors import explain_channel
-
         raise explain_channel(error)
     if kind == "exchange":
         return f"exchange {name} exists"

@@ -13,6 +13,7 @@ from typing import Self
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
+from service_precheck.net import unexpected
 from service_precheck.net.fields import Reader, blob, integer, text
 from service_precheck.net.stream import Stream
 
@@ -87,8 +88,6 @@ class Client:
     other problems.
     """
 
-    __slots__ = ("_connection", "_stream", "_version")
-
     def __init__(self, connection: Stream, version: int) -> None:
         self._stream = connection
         self._connection: Stream | Frames = connection
@@ -112,8 +111,6 @@ class Client:
         self._send(STARTUP, integer(len(options), 2) + pairs)
         kind, body = self._receive({0})
         if self._version >= NEWEST:
-            from .frames import Frames
-
             self._connection = Frames(self._stream)
         if kind == READY:
             return ""
@@ -181,8 +178,6 @@ class Client:
         first = self._connection.read_exactly(1, "a reply")
         version = first[0] - _REPLY
         if not OLDEST <= version <= NEWEST:
-            from service_precheck.net import unexpected
-
             raise unexpected.explain(self._stream, first, "Cassandra", "add #tls")
         head = Reader(self._connection.read_exactly(8, "the whole reply"))
         flags, number, kind, length = (head.integer(size) for size in (1, 2, 1, 4))

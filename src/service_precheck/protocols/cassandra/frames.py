@@ -21,8 +21,6 @@ _CRC32_START = crc32(b"\xfa\x2d\x55\xca")
 class Frames:
     """Reads and writes messages in frames."""
 
-    __slots__ = ("_buffer", "_stream")
-
     def __init__(self, stream: Stream) -> None:
         self._stream = stream
         self._buffer = b""

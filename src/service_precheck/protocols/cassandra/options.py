@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from service_precheck.core.frozen import Frozen
+from dataclasses import dataclass
+from typing import Self
+
 from service_precheck.targets.security import (
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
@@ -49,17 +51,19 @@ OPTIONS = (
 )
 
 
-class Spec(Frozen):
+@dataclass(frozen=True)
+class Spec:
     """The requirements of a `cassandra:` target. All fields except `consistency` may be empty."""
 
-    __slots__ = ("consistency", "keyspace", "table", "user")
     keyspace: str
     table: str
     consistency: str
     user: str
 
-    def __init__(self, target: Target) -> None:
-        self._set(
+    @classmethod
+    def from_target(cls, target: Target) -> Self:
+        """Return the requirements of a target."""
+        return cls(
             keyspace=target.path.strip("/"),
             table=target.text("table"),
             consistency=target.text("consistency"),
@@ -69,7 +73,7 @@ class Spec(Frozen):
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     mistakes = [*check_login(target)]
     keyspace, separator, table = spec.keyspace.replace("/", ".").partition(".")
     if separator:

@@ -16,11 +16,12 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
-from service_precheck.targets import hosts
+from service_precheck.targets import credentials, hosts
 from service_precheck.targets.security import NO_LOGIN, connect, try_tls_files, wants_tls
 from service_precheck.targets.target import NOBODY, Scheme, Target
 
 from .client import INVALID, PROTOCOL_ERROR, USUAL, Client, ServerError, elements
+from .errors import explain
 from .options import OPTIONS, Spec, check
 
 # The most parts of a table that one attempt reads. A cluster of three nodes with Cassandra's default settings has
@@ -29,15 +30,18 @@ MOST_PARTS = 48
 _MOST_PEERS = 20
 # Every node would report these causes. So after the first such reply, the probe does not try the other hosts.
 _OF_THE_CLUSTER = (
-    *(Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN),
-    *(Cause.NO_SUCH_DATABASE, Cause.MISSING_OBJECT),
+    Cause.AUTH_REQUIRED,
+    Cause.AUTH_REFUSED,
+    Cause.FORBIDDEN,
+    Cause.NO_SUCH_DATABASE,
+    Cause.MISSING_OBJECT,
 )
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if one of the hosts passes all checks. Raises NotReady."""
     try_tls_files(target, attempt)
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     return ready(
         hosts.first(
             target,
@@ -64,9 +68,7 @@ def _check_host(
             return _check(target, spec, client)
         except ServerError as error:
             if error.code != PROTOCOL_ERROR or version != USUAL or error.version == version:
-                from . import errors
-
-                raise errors.explain(error, spec) from error
+                raise explain(error, spec) from error
             # The node has refused this version of the protocol, and replied in one that it supports.
             other = error.version
         except NotReady as error:
@@ -98,8 +100,6 @@ def _check(target: Target, spec: Spec, client: Client) -> str:
 
 def _log_in(target: Target, spec: Spec, client: Client, checker: str) -> str:
     """Log in if the node requires it, and return a description of the result."""
-    from service_precheck.targets import credentials
-
     password = credentials.password(target)
     if not checker:
         return "requires no login"
@@ -154,8 +154,6 @@ def _read_table(spec: Spec, client: Client, own: bytes) -> str:
     read = f'SELECT {token} FROM "{spec.keyspace}"."{spec.table}" WHERE {token} = '  # noqa: S608
     errors = client.try_all([f"{read}{part} LIMIT 1" for part in parts], spec.consistency)
     if errors:
-        from .errors import explain
-
         some = f"{len(errors)} of {len(parts)} parts of " if len(errors) < len(parts) else ""
         doing = f"read {some}{table} at the level {spec.consistency}"
         raise explain(errors[0], spec, doing) from errors[0]
@@ -199,15 +197,16 @@ SCHEMES = (
         cost="a few small reads; with `table`, up to 48 more; a login adds a bcrypt check",
         logins=("PLAIN",),
         causes=(
-            *(
-                Cause.STARTING,
-                Cause.NO_QUORUM,
-                Cause.OVERLOADED,
-                Cause.NOT_READY,
-                Cause.AUTH_REQUIRED,
-                Cause.AUTH_REFUSED,
-            ),
-            *(Cause.NO_SUCH_DATABASE, Cause.MISSING_OBJECT, Cause.FORBIDDEN, Cause.UNSUPPORTED),
+            Cause.STARTING,
+            Cause.NO_QUORUM,
+            Cause.OVERLOADED,
+            Cause.NOT_READY,
+            Cause.AUTH_REQUIRED,
+            Cause.AUTH_REFUSED,
+            Cause.NO_SUCH_DATABASE,
+            Cause.MISSING_OBJECT,
+            Cause.FORBIDDEN,
+            Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         options=OPTIONS,

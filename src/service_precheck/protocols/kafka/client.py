@@ -12,7 +12,7 @@ from typing import Self, TypeVar
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import printable
-from service_precheck.net import fields
+from service_precheck.net import fields, unexpected
 from service_precheck.net.stream import Stream
 
 from . import messages
@@ -63,8 +63,6 @@ class Client:
     send a request raise NotReady.
     """
 
-    __slots__ = ("_connection", "_count", "cluster", "required_login", "versions")
-
     def __init__(self, connection: Stream) -> None:
         self._connection = connection
         self._count = 0
@@ -106,8 +104,6 @@ class Client:
         head = self._connection.read_exactly(4, f"a reply to {name}")
         length = int.from_bytes(head, "big")
         if not _LEAST_REPLY <= length <= MOST_REPLY:
-            from service_precheck.net import unexpected
-
             raise unexpected.explain(self._connection, head, "Kafka", "add #tls")
         reader = fields.Reader(self._connection.read_exactly(length, f"the whole reply to {name}"))
         try:

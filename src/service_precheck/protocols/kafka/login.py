@@ -13,7 +13,8 @@ from service_precheck.core.secrets import printable
 from service_precheck.net import fields
 from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt
-from service_precheck.targets import hosts
+from service_precheck.net.scram import Scram
+from service_precheck.targets import credentials, hosts
 from service_precheck.targets.security import connect, wants_tls
 from service_precheck.targets.target import Target
 
@@ -31,8 +32,6 @@ class Connector:
     read the password.
     """
 
-    __slots__ = ("_password", "_spec", "_target", "_tls", "address", "mechanism")
-
     def __init__(self, target: Target, spec: Spec) -> None:
         self._target = target
         self._spec = spec
@@ -41,8 +40,6 @@ class Connector:
         self.address = target.hosts[0]
         self.mechanism = spec.mechanism
         if spec.user:
-            from service_precheck.targets import credentials
-
             self._password = credentials.password(target)
 
     def connect_first(self, attempt: Attempt) -> Client:
@@ -150,8 +147,6 @@ class Connector:
             token = f"\0{self._spec.user}\0{self._password}".encode()
             self._authenticate(client, token, others)
             return True
-        from service_precheck.net.scram import Scram
-
         scram = Scram(self.mechanism, self._spec.user, self._password, client.peer)
         challenge = self._authenticate(client, scram.first(), others)
         scram.verify(self._authenticate(client, scram.final(challenge), others))

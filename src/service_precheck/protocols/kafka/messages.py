@@ -19,8 +19,8 @@ Every function that reads a reply raises ValueError if the reply is invalid.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import dataclass
 
-from service_precheck.core.frozen import Frozen
 from service_precheck.net.fields import Reader, blob, integer, text
 
 LIST_OFFSETS, METADATA, SASL_HANDSHAKE, API_VERSIONS, SASL_AUTHENTICATE = 2, 3, 17, 18, 36
@@ -75,67 +75,49 @@ def error_name(code: int) -> str:
     return f"error {code} ({name})" if name else f"error {code}"
 
 
-class Broker(Frozen):
+@dataclass(frozen=True, slots=True)
+class Broker:
     """A broker, and the address that it advertises to clients of the listener in use."""
 
-    __slots__ = ("host", "node", "port")
     node: int
     host: str
     port: int
 
-    def __init__(self, node: int, host: str, port: int) -> None:
-        self._set(node=node, host=host, port=port)
 
-
-class Partition(Frozen):
+@dataclass(frozen=True, slots=True)
+class Partition:
     """A partition of a topic.
 
     `leader` is the ID of a broker, or -1 if the partition has no leader. `in_sync` contains the IDs of the
     brokers whose replicas are in sync.
     """
 
-    __slots__ = ("error", "in_sync", "index", "leader")
     error: int
     index: int
     leader: int
     in_sync: tuple[int, ...]
 
-    def __init__(self, error: int, index: int, leader: int, in_sync: tuple[int, ...]) -> None:
-        self._set(error=error, index=index, leader=leader, in_sync=in_sync)
 
-
-class Topic(Frozen):
+@dataclass(frozen=True, slots=True)
+class Topic:
     """A Kafka topic with its partitions."""
 
-    __slots__ = ("error", "name", "partitions")
     error: int
     name: str
     partitions: tuple[Partition, ...]
 
-    def __init__(self, error: int, name: str, partitions: tuple[Partition, ...]) -> None:
-        self._set(error=error, name=name, partitions=partitions)
 
-
-class Cluster(Frozen):
+@dataclass(frozen=True, slots=True)
+class Cluster:
     """A Kafka cluster, as one broker describes it.
 
     `controller` is the ID of a broker, or -1 if the cluster has no controller.
     """
 
-    __slots__ = ("brokers", "cluster_id", "controller", "topics")
     brokers: tuple[Broker, ...]
     cluster_id: str
     controller: int
     topics: tuple[Topic, ...]
-
-    def __init__(
-        self,
-        brokers: tuple[Broker, ...],
-        cluster_id: str,
-        controller: int,
-        topics: tuple[Topic, ...],
-    ) -> None:
-        self._set(brokers=brokers, cluster_id=cluster_id, controller=controller, topics=topics)
 
 
 def array(elements: Iterable[bytes]) -> bytes:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from service_precheck.core.frozen import Frozen
+from dataclasses import dataclass
+from typing import Self
+
 from service_precheck.targets import security
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import NUMBER, Kind, Wrong, choice
@@ -45,14 +47,14 @@ OPTIONS = (
 )
 
 
-class Spec(Frozen):
+@dataclass(frozen=True)
+class Spec:
     """The requirements of a `kafka:` target.
 
     The numbers are minimums, or 0 where the target sets none. `mechanism` is empty if the gate may choose
     the login mechanism.
     """
 
-    __slots__ = ("brokers", "mechanism", "min_isr", "partitions", "topics", "user")
     topics: tuple[str, ...]
     partitions: int
     min_isr: int
@@ -60,8 +62,10 @@ class Spec(Frozen):
     user: str
     mechanism: str
 
-    def __init__(self, target: Target) -> None:
-        self._set(
+    @classmethod
+    def from_target(cls, target: Target) -> Self:
+        """Return the requirements of a target."""
+        return cls(
             topics=target.texts("topic"),
             partitions=int(target.number("partitions") or 0),
             min_isr=int(target.number("min-isr") or 0),
@@ -73,7 +77,7 @@ class Spec(Frozen):
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     errors = [*security.check_login(target)]
     if target.query:
         errors.append(

@@ -51,7 +51,7 @@ MOST_FAILED = 8
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if a client can find the brokers and reach those that it needs."""
     try_tls_files(target, attempt)
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     connector = Connector(target, spec)
     with connector.connect_first(attempt) as client:
         if client.required_login:
@@ -213,14 +213,14 @@ SCHEMES = (
         cost="a connection to each checked broker, and a few small requests",
         logins=MECHANISMS,
         causes=(
-            *(
-                Cause.NO_LEADER,
-                Cause.NOT_READY,
-                Cause.TOO_FEW,
-                Cause.MISSING_OBJECT,
-                Cause.FORBIDDEN,
-            ),
-            *(Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.UNSUPPORTED),
+            Cause.NO_LEADER,
+            Cause.NOT_READY,
+            Cause.TOO_FEW,
+            Cause.MISSING_OBJECT,
+            Cause.FORBIDDEN,
+            Cause.AUTH_REQUIRED,
+            Cause.AUTH_REFUSED,
+            Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=("topic",),

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
@@ -29,8 +31,6 @@ def read_path(text: str) -> object:
     """Return the value of the option `jsonpath` if it is valid. Raises Wrong."""
     if ".conditions[?(" not in text:
         return JSON.read(text)
-    import re
-
     # A condition says nothing about its other fields, such as the reason.
     status = r"""type *== *['"]?([\w./-]+)['"]?\)\]\.status(?:.*[=:]['"]?(False|Unknown))?"""
     found = re.search(status, text)

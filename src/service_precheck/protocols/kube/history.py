@@ -20,8 +20,6 @@ MOST_RECORDS = 10_000
 class Record:
     """What a target knows about one job or pod. All times are the API server's texts."""
 
-    __slots__ = ("created", "failed", "owner", "result", "slot")
-
     def __init__(self, name: str, thing: Json) -> None:
         self.created = text(thing, "metadata", "creationTimestamp")
         # A controller replaces a pod with one that has the same owner and slot. Other objects are their own owners.
@@ -34,8 +32,6 @@ class Record:
 
 class History:
     """The records of a target's objects, by name. They pass from one attempt to the next."""
-
-    __slots__ = ("_records",)
 
     def __init__(self, records: dict[str, Record]) -> None:
         self._records = records

@@ -13,7 +13,7 @@ from service_precheck.kubernetes.known_kinds import group_of
 from service_precheck.net.json_rules import Rule
 from service_precheck.targets.target import quoted
 
-from .mistakes import full_kind
+from .paths import full_kind
 
 # The options of kubectl that a target can express, and their short forms.
 _VALUES = {

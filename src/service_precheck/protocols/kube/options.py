@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from service_precheck.core.frozen import Frozen
-from service_precheck.kubernetes import kinds
+from dataclasses import dataclass
+from enum import Enum, auto
+from typing import Self
+
 from service_precheck.kubernetes.kinds import Kind, Query, built_in
 from service_precheck.kubernetes.locate import own_namespace
 from service_precheck.kubernetes.rules import has_rule
@@ -13,17 +15,18 @@ from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import FLAG, JSON, NUMBER, PATH, TEXT, Wrong, choice
 
 from .fields import read_condition, read_path
+from .paths import read_names
 
 
 def _read_selector(text: str) -> str:
     try:
         check_selector(text)
     except ValueError as error:
-        wrong = f"{text!r} is not a label selector: {error}; write it like app=web,tier!=db"
+        message = f"{text!r} is not a label selector: {error}; write it like app=web,tier!=db"
         if text.count("(") > text.count(")"):
             # The target is probably in a group. There, a comma or a closing parenthesis ends the target.
-            wrong += "; in a group, write %2C for a comma and %29 for a )"
-        raise Wrong(wrong) from error
+            message += "; in a group, write %2C for a comma and %29 for a )"
+        raise Wrong(message) from error
     return text
 
 
@@ -75,51 +78,40 @@ OPTIONS = (
     ),
 )
 
-# The ways to judge whether an object is ready. RULES stands for the rules of its kind. Options can replace
-# these rules.
-ABSENT = "absent"
-EXISTS = "exists"
-FIELDS = "fields"
-KEYS = "keys"
-ENDPOINTS = "endpoints"
-RULES = "rules"
-# The options that do so for objects of any kind.
+
+class Criterion(Enum):
+    """The ways to judge an object. Options can replace RULES, the rules of the object's kind."""
+
+    ABSENT = auto()
+    EXISTS = auto()
+    FIELDS = auto()
+    KEYS = auto()
+    ENDPOINTS = auto()
+    RULES = auto()
+
+
+# These options replace the rules of any kind.
 _REPLACE_RULES = {"exists", "absent", "condition", "jsonpath"}
 _ENDPOINT_SLICES = Kind("endpointslice", "endpointslices", "discovery.k8s.io", "v1")
 _PODS = Kind("pod", "pods", "", "v1")
 
 
-class Spec(Frozen):
+@dataclass(frozen=True)
+class Spec:
     """The requirements of a `kube:` target.
 
     `kind` is the kind as the target writes it. `namespace` is empty if the target names none. Without a
     `name`, the target is about all objects that match `selector`, or about all objects of its kind if
-    `selector` is empty, too. `least` is the number of objects or endpoints that must be ready, or 0 if the
-    target does not set one. With `every`, all of them must be ready, even if `least` is smaller.
+    `selector` is empty, too. `min_ready` is the number of objects or endpoints that must be ready, or 0 if the
+    target does not set one. With `needs_all`, all of them must be ready, even if `min_ready` is smaller.
     """
 
-    __slots__ = (
-        "absent",
-        "all_namespaces",
-        "conditions",
-        "every",
-        "exists",
-        "failed",
-        "keys",
-        "kind",
-        "least",
-        "name",
-        "namespace",
-        "paths",
-        "same_node",
-        "selector",
-    )
     namespace: str
     kind: str
     name: str
     selector: str
-    least: int
-    every: bool
+    min_ready: int
+    needs_all: bool
     conditions: tuple[str, ...]
     paths: tuple[str, ...]
     keys: tuple[str, ...]
@@ -130,16 +122,17 @@ class Spec(Frozen):
     # The value of `#failed=`, or "" for the default of the kind.
     failed: str
 
-    def __init__(self, target: Target) -> None:
-        """Raise Wrong if the target's path does not name objects."""
-        namespace, kind, name = _read_names(target)
-        self._set(
+    @classmethod
+    def from_target(cls, target: Target) -> Self:
+        """Return the requirements of a target. Raises Wrong if its path does not name objects."""
+        namespace, kind, name = read_names(target)
+        return cls(
             namespace=namespace,
             kind=kind,
             name=name,
             selector=target.text("selector"),
-            least=int(target.number("min") or 0),
-            every=target.flag("all") or target.flag("all-namespaces"),
+            min_ready=int(target.number("min") or 0),
+            needs_all=target.flag("all") or target.flag("all-namespaces"),
             conditions=target.texts("condition"),
             paths=target.texts("jsonpath"),
             keys=target.texts("key"),
@@ -150,19 +143,19 @@ class Spec(Frozen):
             failed=target.text("failed"),
         )
 
-    def judged_by(self, kind: Kind) -> str:
-        """Return the way to judge objects of this kind, which is one of the constants above."""
+    def judged_by(self, kind: Kind) -> Criterion:
+        """Return the way to judge objects of this kind."""
         if self.absent:
-            return ABSENT
+            return Criterion.ABSENT
         if self.exists:
-            return EXISTS
+            return Criterion.EXISTS
         if self.conditions or self.paths:
-            return FIELDS
+            return Criterion.FIELDS
         if self.keys:
-            return KEYS
+            return Criterion.KEYS
         if kind.plural == "services" and not kind.group and self.name:
-            return ENDPOINTS
-        return RULES if has_rule(kind) else EXISTS
+            return Criterion.ENDPOINTS
+        return Criterion.RULES if has_rule(kind) else Criterion.EXISTS
 
     def query(self, kind: Kind, namespace: str, node: str = "") -> Query:
         """Return the query for the objects that decide whether the target is ready.
@@ -172,7 +165,7 @@ class Spec(Frozen):
         """
         namespace = "" if self.all_namespaces else self.namespace or namespace
         rule = self.judged_by(kind)
-        if rule == ENDPOINTS:
+        if rule == Criterion.ENDPOINTS:
             labels = f"kubernetes.io/service-name={self.name}"
             return Query(_ENDPOINT_SLICES, namespace, labels=labels)
         if self.same_node:
@@ -182,103 +175,63 @@ class Spec(Frozen):
             namespace,
             self.name,
             labels=self.selector,
-            metadata_only=rule in (EXISTS, ABSENT),
-            short_texts=rule == KEYS,
+            metadata_only=rule in (Criterion.EXISTS, Criterion.ABSENT),
         )
-
-
-def _read_names(target: Target) -> tuple[str, str, str]:
-    """Return the namespace, the kind and the name in the path `[NAMESPACE/]KIND/NAME`. Raises Wrong.
-
-    If the target is about several objects, its path is only `[NAMESPACE/]KIND`, and the name is empty.
-    """
-    parts = target.path.split("/")
-    several = bool(target.text("selector") or target.flag("all") or target.flag("all-namespaces"))
-    name = "" if several else parts.pop()
-    word = parts.pop() if parts else ""
-    namespace = parts.pop() if parts else ""
-    if parts or not all(map(is_word, target.path.split("/"))) or not is_kind(word):
-        from .mistakes import explain_path
-
-        raise Wrong(explain_path(target, several=several))
-    kind = built_in(word)
-    if namespace and not kinds.is_namespace(namespace):
-        characters = "up to 63 lower-case letters and digits, with - between them"
-        raise Wrong(f"{namespace!r} is not a valid namespace; use {characters}")
-    if kind is not None and name and not kinds.is_object_name(kind, name):
-        characters = "lower-case letters and digits, with - and . between them"
-        raise Wrong(f"{name!r} is not a valid name for a {kind.name}; use {characters}")
-    if kind is not None and namespace and not kind.namespaced:
-        raise Wrong(f"a {kind.name} has no namespace; write kube://{word}{name and f'/{name}'}")
-    return namespace, word.lower(), name
-
-
-def is_word(text: str) -> bool:
-    """Return whether a text can be a part of the path. Names may have further rules."""
-    # In a URL, . and .. would lead to another path.
-    allowed = all(c.isascii() and (c.isalnum() or c in "-._:") for c in text)
-    return allowed and 0 < len(text) <= 253 and text not in (".", "..")
-
-
-def is_kind(word: str) -> bool:
-    """Return whether a word names a built-in kind, or has the form of a custom kind."""
-    group = word.lower().partition(".")[2]
-    return built_in(word) is not None or (group not in ("", "v1") and all(word.split(".")))
 
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target, such as a wrong name, or an option that does not fit the kind."""
     try:
-        spec = Spec(target)
-    except Wrong as wrong:
-        return (str(wrong),)
+        spec = Spec.from_target(target)
+    except Wrong as error:
+        return (str(error),)
     known = built_in(spec.kind)
     kind = known.name if known is not None else spec.kind
     given = {option for option, value in target.given if value is not False}
     where = f"kube://{spec.namespace and f'{spec.namespace}/'}{spec.kind}"
-    wrong_ones = []
+    mistakes = []
     if {"exists", "absent"} <= given:
-        wrong_ones.append("#exists and #absent contradict each other; remove one")
+        mistakes.append("#exists and #absent contradict each other; remove one")
     for flag in ("exists", "absent"):
         others = given & {"condition", "jsonpath", "key", "same-node", "min"}
         if flag in given and others:
             names = ", ".join(f"#{name}" for name in sorted(others))
-            wrong_ones.append(f"#{flag} ignores the object's content; remove it or {names}")
+            mistakes.append(f"#{flag} ignores the object's content; remove it or {names}")
     if "all-namespaces" in given and spec.namespace:
         right = f"write kube://{spec.kind}#all-namespaces"
-        wrong_ones.append(f"#all-namespaces contradicts the namespace {spec.namespace}; {right}")
+        mistakes.append(f"#all-namespaces contradicts the namespace {spec.namespace}; {right}")
     if "all-namespaces" in given and known is not None and not known.namespaced:
-        wrong_ones.append(f"a {kind} has no namespace; write {where}#all")
+        mistakes.append(f"a {kind} has no namespace; write {where}#all")
     if kind == "pod" and not spec.name and not spec.selector and _is_among(target, spec):
         right = f"write {where}#selector=..."
-        wrong_ones.append(f"the gate would wait for its own pod, which is one of these; {right}")
+        mistakes.append(f"the gate would wait for its own pod, which is one of these; {right}")
     if kind == "service" and not spec.name and not given & _REPLACE_RULES:
         right = f"write {where}/NAME, or add #exists"
-        wrong_ones.append(f"the gate counts the endpoints of only one service; {right}")
+        mistakes.append(f"the gate counts the endpoints of only one service; {right}")
     if kind in ("endpoints", "endpointslice") and not given & _REPLACE_RULES:
         service = spec.name if kind == "endpoints" and spec.name else "NAME"
         right = f"write {where.removesuffix(spec.kind)}service/{service}, or add #exists"
-        wrong_ones.append(f"an {kind} object exists even if no endpoint is ready; {right}")
+        mistakes.append(f"an {kind} object exists even if no endpoint is ready; {right}")
     if "key" in given and kind not in ("configmap", "secret"):
-        wrong_ones.append(f"a {kind} has no keys; use #key= with a configmap or a secret")
+        mistakes.append(f"a {kind} has no keys; use #key= with a configmap or a secret")
     if "key" in given and given & {"condition", "jsonpath"}:
-        wrong_ones.append(
+        mistakes.append(
             "#key= cannot be combined with #condition= or #jsonpath=; write a target for each"
         )
     if "min" in given and spec.name and kind != "service":
         right = "use it with a service, #selector= or #all"
-        wrong_ones.append(f"#min= needs several objects; {right}")
+        mistakes.append(f"#min= needs several objects; {right}")
     if "same-node" in given and kind != ("daemonset" if spec.name else "pod"):
         right = "write kube://daemonset/NAME#same-node or kube://pod#selector=...#same-node"
-        wrong_ones.append(f"#same-node needs a daemonset or pods; {right}")
+        mistakes.append(f"#same-node needs a daemonset or pods; {right}")
     if "failed" in given and kind not in ("job", "deployment"):
-        wrong_ones.append(f"#failed= is for jobs and deployments, not for a {kind}; remove it")
+        mistakes.append(f"#failed= is for jobs and deployments, not for a {kind}; remove it")
     elif "failed" in given and (replacing := given & _REPLACE_RULES):
         names = " and ".join(f"#{name}" for name in sorted(replacing))
         goal = "the job to complete" if kind == "job" else "the rollout"
         right = f"remove #failed=, or remove {names} to wait for {goal}"
-        wrong_ones.append(f"#failed= has no effect with {names}; {right}")
-    return tuple(wrong_ones)
+        mistakes.append(f"#failed= has no effect with {names}; {right}")
+    return tuple(mistakes)
 
 
 def _is_among(target: Target, spec: Spec) -> bool:

@@ -20,6 +20,7 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import seconds
 from service_precheck.core.verdict import Verdict
+from service_precheck.kubernetes import rights
 from service_precheck.kubernetes.access import Access
 from service_precheck.kubernetes.client import Client, Gone
 from service_precheck.kubernetes.discovery import forget, kind_of, missing_kind
@@ -90,14 +91,9 @@ class _Objects:
     `version` is the newest version that the server has sent, or an empty text before the first list.
     """
 
-    __slots__ = (
-        *("_address", "_last_contact", "_last_news", "_namespace", "_query", "_spec", "_view"),
-        *("_history", "version"),
-    )
-
     def __init__(self, target: Target, namespace: str, attempt: Attempt) -> None:
         self._address = target.address()
-        self._spec = Spec(target)
+        self._spec = Spec.from_target(target)
         self._namespace = namespace
         self._history = History(attempt.memory)
         self._query: Query | None = None
@@ -209,8 +205,6 @@ class _Objects:
 
         `refusal` is the server's message, which contains the name of the user.
         """
-        from service_precheck.kubernetes import rights
-
         if self._query is None:
             return ""
         user = refusal.partition('User "')[2].partition('"')[0] or "USER"

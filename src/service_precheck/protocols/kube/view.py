@@ -17,7 +17,7 @@ from service_precheck.kubernetes.rules import is_past_deadline, judge
 
 from .fields import compare_fields, compare_keys
 from .history import History
-from .options import ABSENT, ENDPOINTS, EXISTS, FIELDS, KEYS, RULES, Spec
+from .options import Criterion, Spec
 
 # Somebody may have deleted a missing job while it ran, or Kubernetes may have deleted it after its time to live.
 _MISSING_JOB = (
@@ -30,8 +30,6 @@ MOST_NAMED = 5
 
 class View:
     """The current state of a target's objects, as far as the API server has sent it."""
-
-    __slots__ = ("_ending", "_history", "_judged_by", "_kind", "_query", "_seen", "_spec")
 
     def __init__(self, spec: Spec, kind: Kind, query: Query, history: History) -> None:
         self._spec = spec
@@ -67,11 +65,11 @@ class View:
     def _goal(self) -> str:
         """The end of a sentence about the objects that pass, such as `are ready` or `match Ready=false`."""
         spec = self._spec
-        if self._judged_by == KEYS:
+        if self._judged_by == Criterion.KEYS:
             return (
                 f"have the key{'s' * (len(spec.keys) > 1)} {printable(', '.join(spec.keys), 200)}"
             )
-        if self._judged_by != FIELDS:
+        if self._judged_by != Criterion.FIELDS:
             return "exist" if spec.exists else "are ready"
         if self._kind.plural == "secrets":
             return "have the expected fields"
@@ -95,10 +93,10 @@ class View:
         self._history.forget(name, thing)
         if gone:
             self._seen.pop(name, None)
-        elif ends and self._judged_by != ABSENT and not self._spec.name:
+        elif ends and self._judged_by != Criterion.ABSENT and not self._spec.name:
             self._seen.pop(name, None)
             self._ending.add(name)
-        elif self._judged_by == ENDPOINTS:
+        elif self._judged_by == Criterion.ENDPOINTS:
             self._seen[name] = _ready_endpoints(thing)
         elif ends and self._spec.exists:
             self._seen[name] = ready("exists, but is being deleted")
@@ -106,7 +104,7 @@ class View:
             self._seen[name] = Verdict(Cause.NOT_READY, "is being deleted")
         else:
             self._seen[name] = verdict = self._judge(thing)
-            kind = self._query.kind.name if self._judged_by == RULES else ""
+            kind = self._query.kind.name if self._judged_by == Criterion.RULES else ""
             if kind == "job":
                 self._history.note_job(name, thing, verdict)
             elif kind == "pod" and not self._spec.name:
@@ -118,12 +116,12 @@ class View:
             self._seen.pop(name, None)
 
     def _judge(self, thing: Json) -> Verdict:
-        if self._judged_by == ABSENT:
+        if self._judged_by == Criterion.ABSENT:
             return Verdict(Cause.NOT_READY, "still exists")
-        if self._judged_by == EXISTS:
+        if self._judged_by == Criterion.EXISTS:
             return ready("exists")
-        if self._judged_by in (FIELDS, KEYS):
-            if self._judged_by == KEYS:
+        if self._judged_by in (Criterion.FIELDS, Criterion.KEYS):
+            if self._judged_by == Criterion.KEYS:
                 return compare_keys(thing, self._spec.keys)
             hidden = self._kind.plural == "secrets"
             return compare_fields(thing, self._spec.conditions, self._spec.paths, hidden=hidden)
@@ -146,14 +144,14 @@ class View:
 
     def verdict(self) -> Verdict:
         """Return the verdict on all objects together."""
-        if self._judged_by == ENDPOINTS:
+        if self._judged_by == Criterion.ENDPOINTS:
             return self._endpoints()
         seen = {name: one for name, one in self._seen.items() if isinstance(one, Verdict)}
         for name, one in self._history.results():
             # A complete job does not count while Kubernetes is deleting it.
             if not (one.ready and name in self._ending):
                 seen.setdefault(name, one)
-        if self._judged_by == ABSENT:
+        if self._judged_by == Criterion.ABSENT:
             for name, one in seen.items():
                 return one.replace(seen=f"{self._named(name)} {one.seen}")
             return ready(f"there {self._are} no {self.what}")
@@ -177,8 +175,8 @@ class View:
         be ready, too.
         """
         good = [name for name, one in seen.items() if one.ready]
-        least = self._spec.least
-        all_of_them = len(seen) if self._spec.every or not least else 0
+        least = self._spec.min_ready
+        all_of_them = len(seen) if self._spec.needs_all or not least else 0
         counted = f"{len(good)} of {len(seen)} {self.what} {self._goal}"
         if len(good) >= max(least, all_of_them):
             ended = all(seen[name].final for name in good)
@@ -226,7 +224,7 @@ class View:
             return Verdict(Cause.MISSING_OBJECT, f"{self.what} has no endpoints", hint)
         count = len(frozenset().union(*slices))
         seen = f"{self.what} has {count} ready endpoint{'s' * (count != 1)}"
-        least = self._spec.least or 1
+        least = self._spec.min_ready or 1
         if count >= least:
             return ready(seen)
         return Verdict(Cause.TOO_FEW, f"{seen}, but needs {least}")

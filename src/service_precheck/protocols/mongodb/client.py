@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import printable
+from service_precheck.net import unexpected
 from service_precheck.net.stream import Stream
 
 from . import bson
@@ -49,8 +50,6 @@ class Client:
     Raises ServerError if a command fails, and NotReady for other problems.
     """
 
-    __slots__ = ("stream",)
-
     def __init__(self, stream: Stream) -> None:
         self.stream = stream
 
@@ -79,8 +78,6 @@ class Client:
         start = self.stream.read_exactly(4, "a reply")
         length = int.from_bytes(start, "little")
         if not _LEAST <= length <= MOST:
-            from service_precheck.net import unexpected
-
             raise unexpected.explain(self.stream, start, "MongoDB", "add #tls")
         rest = self.stream.read_exactly(length - 4, "the whole reply")
         _, request, opcode, flags = (

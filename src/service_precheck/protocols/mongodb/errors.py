@@ -1,7 +1,6 @@
 """Explain the errors of MongoDB, each with a cause.
 
-The codes are those of MongoDB's `error_codes.yml`. The gate loads this module only when the first error
-occurs.
+The codes are those of MongoDB's `error_codes.yml`.
 """
 
 from __future__ import annotations

@@ -7,8 +7,9 @@ specifications for MongoDB drivers.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Self
 
-from service_precheck.core.frozen import Frozen
 from service_precheck.core.secrets import printable
 from service_precheck.net.addresses import is_address, read_port
 
@@ -24,7 +25,8 @@ _IN_NAMES = frozenset("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ01234
 HostPort = tuple[str, int]
 
 
-class Member(Frozen):
+@dataclass(frozen=True)
+class Member:
     """A MongoDB server, as it describes itself in its reply to `hello`.
 
     `kind` is one of the constants above. `peer` is the server's address, as messages show it. `address` is
@@ -35,17 +37,6 @@ class Member(Frozen):
     login mechanisms that the server offers the user, or is None if the server does not report them.
     """
 
-    __slots__ = (
-        "address",
-        "info",
-        "kind",
-        "listed",
-        "mechanisms",
-        "peer",
-        "primary",
-        "set_name",
-        "writable",
-    )
     kind: str
     peer: str
     address: HostPort
@@ -56,14 +47,16 @@ class Member(Frozen):
     info: str
     mechanisms: tuple[str, ...] | None
 
-    def __init__(self, peer: str, address: HostPort, reply: Mapping[str, object]) -> None:
+    @classmethod
+    def from_hello(cls, peer: str, address: HostPort, reply: Mapping[str, object]) -> Self:
+        """Return the server that a reply to `hello` describes."""
         names = [*_texts(reply.get("hosts")), *_texts(reply.get("passives"))][:MOST_MEMBERS]
         listed = (_parse(name) for name in names)
         mechanisms = reply.get("saslSupportedMechs")
         writable = (reply.get("isWritablePrimary") or reply.get("ismaster")) is True
         # For a moment after its election, a primary reports itself as the primary, but takes no writes yet.
         is_ready = writable or reply.get("primary") != reply.get("me")
-        self._set(
+        return cls(
             kind=_kind(reply, writable),
             peer=peer,
             address=address,

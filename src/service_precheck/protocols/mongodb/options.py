@@ -7,7 +7,9 @@ connect, such as `w`.
 
 from __future__ import annotations
 
-from service_precheck.core.frozen import Frozen
+from dataclasses import dataclass
+from typing import Self
+
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets import security
 from service_precheck.targets.target import Option, Target, second_query
@@ -69,7 +71,8 @@ _PREFERENCES = {
 }
 
 
-class Spec(Frozen):
+@dataclass(frozen=True)
+class Spec:
     """The requirements of a `mongodb:` target. Texts are empty and numbers are 0 where the target sets none.
 
     `hosts` contains the hosts in the target. If `direct` is true, the probe connects only to the target's
@@ -80,18 +83,6 @@ class Spec(Frozen):
     from the read preference, and does not apply to other servers.
     """
 
-    __slots__ = (
-        "direct",
-        "has_role_option",
-        "hosts",
-        "mechanism",
-        "min_members",
-        "role",
-        "set_name",
-        "source",
-        "tls",
-        "user",
-    )
     hosts: tuple[HostPort, ...]
     set_name: str
     role: str
@@ -103,7 +94,9 @@ class Spec(Frozen):
     mechanism: str
     tls: bool
 
-    def __init__(self, target: Target) -> None:
+    @classmethod
+    def from_target(cls, target: Target) -> Self:
+        """Return the requirements of a target."""
         query = _parameters(target)
         mechanism = query.get("authmechanism", "").upper()
         # Like drivers, use authSource, or else the database in the path, or else the default of the
@@ -114,7 +107,7 @@ class Spec(Frozen):
         direct = query.get("directconnection") == "true" or bool(target.text("unix-socket"))
         # With a login, the target requires the same as a driver. A direct connection has no preference.
         preference = query.get("readpreference", "primary") if user and not direct else ""
-        self._set(
+        return cls(
             hosts=tuple(comparable(*host) for host in target.hosts),
             set_name=target.text("replica-set") or query.get("replicaset", ""),
             role=target.text("role") or _PREFERENCES.get(preference, ""),
@@ -151,7 +144,7 @@ def check(target: Target) -> tuple[str, ...]:
     if mistake := second_query(target.query):
         return (mistake,)
     unknown = target.note_unknown((*QUERY, *_HARMLESS, *_REPLACED))
-    spec, query = Spec(target), _parameters(target)
+    spec, query = Spec.from_target(target), _parameters(target)
     # If the gate does not support the login mechanism, the user may not need a password.
     supported = spec.mechanism in ("", *MECHANISMS)
     wrong = [*security.check_login(target, user_alone=not supported)]

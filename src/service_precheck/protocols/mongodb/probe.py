@@ -17,10 +17,13 @@ from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.system import clock
+from service_precheck.targets import credentials
 from service_precheck.targets.security import NO_LOGIN, connect, try_tls_files
 from service_precheck.targets.target import NOBODY, Scheme, Target
 
+from . import errors, obstacles
 from .client import Client, ServerError
+from .login import log_in
 from .member import (
     PORT,
     PRIMARY,
@@ -33,6 +36,7 @@ from .member import (
     serving,
 )
 from .options import OPTIONS, QUERY, Spec, check
+from .seedlist import resolved
 
 # If the target already seems ready, wait at most this many seconds for each remaining host. Such a host
 # could still belong to another replica set.
@@ -50,11 +54,9 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     try_tls_files(target, attempt)
     source = ""
     if target.flag("srv"):
-        from .seedlist import resolved
-
         source = f"the SRV record of {target.host}"
         target = resolved(target, attempt)
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     attempt.several_hosts = len(spec.hosts) > 1
     waiting = list(spec.hosts)
     tried: set[HostPort] = set()
@@ -83,8 +85,6 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
                     if not proof and _is_suitable(member, spec):
                         proof = _prove(target, spec, client, member)
                 except ServerError as error:
-                    from . import errors
-
                     database = spec.source if spec.user else ""
                     raise errors.explain(error, client.peer, database) from error
         except NotReady as error:
@@ -113,7 +113,7 @@ def _hello(client: Client, address: HostPort, spec: Spec) -> Member:
             raise
         # Old servers know the command `hello` only by the name `isMaster`.
         reply = client.run({"isMaster": 1, **request})
-    member = Member(client.peer, address, reply)
+    member = Member.from_hello(client.peer, address, reply)
     if spec.set_name not in ("", member.set_name) and member.kind != UNCONFIGURED:
         seen = f"{member.peer} is {member}, not a member of {spec.set_name}"
         # The other hosts may be members of the set.
@@ -147,10 +147,6 @@ def _prove(target: Target, spec: Spec, client: Client, member: Member) -> str:
         role, "answers commands"
     )
     if spec.user:
-        from service_precheck.targets import credentials
-
-        from .login import log_in
-
         mechanism = log_in(client, spec, credentials.password(target), member)
         proof = f"{client.peer} is {member}, {does} and accepts the login ({mechanism})"
     else:
@@ -180,8 +176,6 @@ def _judge(
         if not spec.min_members:
             return ready(proof)
         return ready(f"{proof}; {count} member{' serves' if count == 1 else 's serve'} clients")
-    from . import obstacles
-
     if proof:
         raise obstacles.too_few(spec, members, failures)
     raise obstacles.explain(spec, members, failures)

@@ -8,12 +8,13 @@ comes the payload. Numbers are little-endian.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Self
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
-from service_precheck.core.frozen import Frozen
 from service_precheck.core.secrets import printable
+from service_precheck.net import unexpected
 from service_precheck.net.stream import Stream
 
 if TYPE_CHECKING:
@@ -62,20 +63,17 @@ class ServerError(Exception):
         self.state = state
 
 
-class Greeting(Frozen):
+@dataclass(frozen=True)
+class Greeting:
     """The server's first message.
 
     `plugin` is the server's default login method. `nonce` is the random data that a login must include.
     """
 
-    __slots__ = ("capabilities", "nonce", "plugin", "version")
     version: str
     capabilities: int
     nonce: bytes
     plugin: str
-
-    def __init__(self, version: str, capabilities: int, nonce: bytes, plugin: str) -> None:
-        self._set(version=version, capabilities=capabilities, nonce=nonce, plugin=plugin)
 
     @property
     def mariadb(self) -> bool:
@@ -98,8 +96,6 @@ class Greeting(Frozen):
 
 class Fields:
     """Reads the fields of a payload in order. Raises ValueError if the payload ends too early."""
-
-    __slots__ = ("_data", "_position")
 
     def __init__(self, payload: bytes) -> None:
         self._data = payload
@@ -161,8 +157,6 @@ class Client:
     Use the client in a `with` block, which sends COM_QUIT at its end. All methods that read from the server
     raise ServerError if the server returns an error, and NotReady for other problems.
     """
-
-    __slots__ = ("_idle", "_logged_in", "_sequence", "_stream", "greeting")
 
     def __init__(self, stream: Stream) -> None:
         self._stream = stream
@@ -359,8 +353,6 @@ class Client:
 
         `_read_header` took these bytes for the header of a packet that has `size` bytes.
         """
-        from service_precheck.net import unexpected
-
         first = size.to_bytes(3, "little") + bytes((self._sequence - 1 & 0xFF,))
         return unexpected.explain(self._stream, first, "MySQL")
 

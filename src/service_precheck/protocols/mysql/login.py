@@ -95,18 +95,6 @@ class Login:
     `any_key` allows the client to encrypt the password with any RSA key that the server sends.
     """
 
-    __slots__ = (
-        "_any_key",
-        "_nonce",
-        "_obstacle",
-        "_password",
-        "_plugin",
-        "_private",
-        "_server",
-        "_trusted",
-        "_user",
-    )
-
     def __init__(
         self,
         server: Client,

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from service_precheck.core.frozen import Frozen
+from dataclasses import dataclass
+from typing import Self
+
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.security import (
     LOGIN_OPTIONS,
@@ -60,24 +62,14 @@ OPTIONS = (
 NEED_LOGIN = ("role", "max-lag", "table", "query", "galera")
 
 
-class Spec(Frozen):
+@dataclass(frozen=True)
+class Spec:
     """The requirements of a `mysql:` target.
 
     `user` and `database` are empty if the target does not name them. `max_lag` is in seconds. `tls` is
     the value of `#tls=`, which is "off" by default on a Unix socket.
     """
 
-    __slots__ = (
-        "database",
-        "galera",
-        "max_lag",
-        "query",
-        "role",
-        "socket",
-        "tables",
-        "tls",
-        "user",
-    )
     user: str
     database: str
     role: str
@@ -88,9 +80,11 @@ class Spec(Frozen):
     socket: str
     tls: str
 
-    def __init__(self, target: Target) -> None:
+    @classmethod
+    def from_target(cls, target: Target) -> Self:
+        """Return the requirements of a target."""
         max_lag = target.number("max-lag")
-        self._set(
+        return cls(
             user=target.text("user") or target.user,
             database=percent_decoded(target.path.removeprefix("/")),
             role=target.text("role") or ("" if max_lag is None else "replica"),
@@ -113,7 +107,7 @@ def _tls(target: Target) -> str:
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     wrong = [
         *check_login(target, user_alone=True),
         *check_needs_login(target, NEED_LOGIN, "a database" if spec.database else ""),

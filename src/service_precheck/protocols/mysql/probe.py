@@ -28,11 +28,14 @@ from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import stream
 from service_precheck.net.attempt import Attempt
+from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
 from service_precheck.system import clock
+from service_precheck.targets import credentials
 from service_precheck.targets.security import BEHIND_PROXY, NO_LOGIN, connect, try_tls_files
 from service_precheck.targets.target import NOBODY, Scheme, Target
 
+from . import errors, state, tls
 from .client import Client, ServerError
 from .login import LOGINS, UNKNOWN_USER, Login, log_in_as_unknown_user
 from .options import OPTIONS, Spec, check
@@ -61,11 +64,9 @@ DELAYED = (
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Check that the server accepts the login and passes the checks that the options add."""
     try_tls_files(target, attempt)
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     password = ""
     if spec.user:
-        from service_precheck.targets import credentials
-
         password = credentials.password(target)
     with _connect(target, attempt) as connection:
         login_finished = False
@@ -78,8 +79,6 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
                 proven = _check(spec, server, attempt)
                 return ready(f"{server.peer} {proven} ({server.greeting.product})")
         except ServerError as error:
-            from . import errors
-
             login_finished = True
             raise errors.explain(error, tls_off=spec.tls == "off") from error
         except NotReady as error:
@@ -134,8 +133,6 @@ def _check_without_login(target: Target, spec: Spec, server: Client) -> Verdict:
         _start_tls(target, spec, server)
     refusal = log_in_as_unknown_user(server, _unknown_user(target))
     if refusal is not None:
-        from . import errors
-
         if not errors.refuses_login(refusal):
             raise refusal
         if "ProxySQL Error" in str(refusal):
@@ -174,8 +171,6 @@ def _start_tls(target: Target, spec: Spec, server: Client) -> bool:
     """
     if spec.tls == "off" or (spec.tls == "prefer" and not server.greeting.tls):
         return False
-    from . import tls
-
     tls.start_tls(target, server, checked=spec.tls == "require")
     return True
 
@@ -186,8 +181,6 @@ def _check(spec: Spec, server: Client, attempt: Attempt) -> str:
     if spec.database:
         server.use(spec.database)
     if spec.galera or spec.role:
-        from . import state
-
         primary = spec.role == "primary"
         variables = state.read_variables(server) if spec.galera or primary else {}
         if spec.galera:
@@ -218,20 +211,14 @@ def _check_table(server: Client, table: str) -> None:
     try:
         server.query(f"SELECT 1 FROM {_quoted(table)} LIMIT 1")  # noqa: S608 it is quoted
     except ServerError as error:
-        from . import errors
-
         raise errors.explain(error, of_table=True) from error
 
 
 def _check_query(server: Client, query: str, limit: float) -> None:
-    from service_precheck.net.sql import check_row
-
     started = clock.monotonic()
     try:
         row = server.first_row(query)
     except ServerError as error:
-        from . import errors
-
         raise errors.explain(error, of_query=True) from error
     # If the limit interrupts SLEEP() or GET_LOCK(), the server may return a value instead of an error. The
     # server's clock may run slightly faster than this one.
@@ -276,21 +263,19 @@ SCHEMES = (
         cost="one connection and one login",
         logins=(*LOGINS, "auth_socket", "unix_socket"),
         causes=(
-            *(
-                Cause.AUTH_REFUSED,
-                Cause.AUTH_REQUIRED,
-                Cause.FAILED,
-                Cause.FORBIDDEN,
-                Cause.MISSING_OBJECT,
-            ),
-            *(
-                Cause.NO_QUORUM,
-                Cause.NO_SUCH_DATABASE,
-                Cause.NOT_READY,
-                Cause.OVERLOADED,
-                Cause.READ_ONLY,
-            ),
-            *(Cause.REPLICA_LAG, Cause.STARTING, Cause.UNSUPPORTED),
+            Cause.AUTH_REFUSED,
+            Cause.AUTH_REQUIRED,
+            Cause.FAILED,
+            Cause.FORBIDDEN,
+            Cause.MISSING_OBJECT,
+            Cause.NO_QUORUM,
+            Cause.NO_SUCH_DATABASE,
+            Cause.NOT_READY,
+            Cause.OVERLOADED,
+            Cause.READ_ONLY,
+            Cause.REPLICA_LAG,
+            Cause.STARTING,
+            Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=("table",),

@@ -6,15 +6,12 @@ Formats" and "Error and Notice Message Fields". A server may send notices and it
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
+from service_precheck.net import unexpected
 from service_precheck.net.stream import Stream
-
-if TYPE_CHECKING:
-    from service_precheck.net.tls import Settings
+from service_precheck.net.tls_settings import Settings
 
 PROTOCOL, SSL_REQUEST = 196_608, 80_877_103
 # The longest message that the client keeps, and the longest row or notice that it skips, in bytes. A session
@@ -90,8 +87,6 @@ class Client:
     version of TLS, or an empty text if the connection does not use TLS. All methods that read from the
     server raise ServerError if the server returns an error, and NotReady for other problems.
     """
-
-    __slots__ = ("_messages_left", "_stream", "tls", "version")
 
     def __init__(self, stream: Stream) -> None:
         self._stream = stream
@@ -264,8 +259,6 @@ class Client:
 
     def _other_protocol(self, first: bytes) -> NotReady:
         """Return the error for a server whose reply starts with bytes of another protocol."""
-        from service_precheck.net import unexpected
-
         return unexpected.explain(self._stream, first, "PostgreSQL")
 
 

@@ -5,7 +5,9 @@ See "Connection URIs" under "Database Connection Control Functions" in PostgreSQ
 
 from __future__ import annotations
 
-from service_precheck.core.frozen import Frozen
+from dataclasses import dataclass
+from typing import Self
+
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.security import (
     LOGIN_OPTIONS,
@@ -63,24 +65,14 @@ OPTIONS = (
 NEED_LOGIN = ("role", "max-lag", "table", "query")
 
 
-class Spec(Frozen):
+@dataclass(frozen=True)
+class Spec:
     """The requirements of a `postgresql:` target.
 
     `user` is empty if the target does not name one. `max_lag` is in seconds. `tls` is the value of `#tls=`.
     `session` contains further parameters for the start of the session.
     """
 
-    __slots__ = (
-        "database",
-        "max_lag",
-        "query",
-        "role",
-        "session",
-        "socket",
-        "table",
-        "tls",
-        "user",
-    )
     user: str
     database: str
     role: str
@@ -91,9 +83,11 @@ class Spec(Frozen):
     socket: str
     tls: str
 
-    def __init__(self, target: Target) -> None:
+    @classmethod
+    def from_target(cls, target: Target) -> Self:
+        """Return the requirements of a target."""
         user = target.text("user") or target.user
-        self._set(
+        return cls(
             user=user,
             # As in libpq, the default is the database with the user's name.
             database=percent_decoded(target.path.removeprefix("/")) or user,
@@ -128,7 +122,7 @@ def _tls(target: Target) -> str:
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     path = "a database" if target.path not in ("", "/") else ""
     wrong = [
         *check_login(target, user_alone=True),

@@ -17,8 +17,6 @@ or with a request for a password, and the probe closes the connection. The serve
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -26,7 +24,9 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import stream
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect_unix
+from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
+from service_precheck.net.tls_settings import Settings
 from service_precheck.system import clock
 from service_precheck.targets.security import (
     BEHIND_PROXY,
@@ -37,12 +37,9 @@ from service_precheck.targets.security import (
 )
 from service_precheck.targets.target import NOBODY, Scheme, Target
 
-from . import login, state
+from . import errors, login, state
 from .client import Client, ServerError
 from .options import OPTIONS, Spec, check
-
-if TYPE_CHECKING:
-    from service_precheck.net.tls import Settings
 
 NAME = "service-precheck"
 # The user's query may take this share of the remaining time. If the query takes longer, the server ends it,
@@ -61,7 +58,7 @@ SILENT = (
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Check that the server accepts the login and passes the checks that the options add."""
     try_tls_files(target, attempt)
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     if isinstance(attempt.kept, stream.Stream):
         attempt.kept.close_after_reply(attempt, LONGEST_KEPT)
     try:
@@ -114,8 +111,6 @@ def _start_tls(target: Target, spec: Spec, server: Client) -> None:
 def _tls_settings(target: Target, spec: Spec) -> Settings:
     if spec.tls == "require":
         return tls_settings(target)
-    from service_precheck.net.tls import Settings
-
     return Settings(server_name=target.text("server-name"), insecure=True)
 
 
@@ -171,8 +166,6 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verd
 
 
 def _check_query(spec: Spec, server: Client, attempt: Attempt) -> None:
-    from service_precheck.net.sql import check_row
-
     left = attempt.deadline - clock.monotonic()
     try:
         row = server.first_row(spec.query, left * QUERY_SHARE)
@@ -182,8 +175,6 @@ def _check_query(spec: Spec, server: Client, attempt: Attempt) -> None:
 
 
 def _explain(spec: Spec, error: ServerError, *, of_query: bool = False) -> NotReady:
-    from . import errors
-
     return errors.explain(error, tls_off=spec.tls == "off", of_query=of_query)
 
 

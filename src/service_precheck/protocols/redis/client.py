@@ -11,6 +11,7 @@ from __future__ import annotations
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
+from service_precheck.net import unexpected
 from service_precheck.net.stream import Stream
 
 # The most bytes of a line, the most bytes of a bulk string, and the most members of an array. The longest
@@ -43,8 +44,6 @@ class Client:
 
     Raises ServerError for an error reply, and NotReady for other problems.
     """
-
-    __slots__ = ("stream",)
 
     def __init__(self, stream: Stream) -> None:
         self.stream = stream
@@ -136,6 +135,4 @@ def _text(raw: bytes) -> str:
 
 
 def _not_redis(stream: Stream, start: bytes) -> NotReady:
-    from service_precheck.net import unexpected
-
     return unexpected.explain(stream, start, "Redis", "use rediss://")

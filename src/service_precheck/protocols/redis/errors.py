@@ -1,6 +1,6 @@
 """Explain the errors of Redis. The first word of an error determines its cause.
 
-Redis 2.8 to 8 and Valkey use the same words. The gate loads this module only when the first error occurs.
+Redis 2.8 to 8 and Valkey use the same words.
 """
 
 from __future__ import annotations

@@ -22,8 +22,6 @@ class Info:
     The fields stay in one text, because a dictionary of a long reply would take up thirty times as much memory.
     """
 
-    __slots__ = ("_reply",)
-
     def __init__(self, reply: str) -> None:
         self._reply = "\r\n" + reply + "\r\n"
 

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from service_precheck.core.frozen import Frozen
+from dataclasses import dataclass
+from typing import Self
+
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.security import (
     LOGIN_OPTIONS,
@@ -38,14 +40,14 @@ OPTIONS = (
 )
 
 
-class Spec(Frozen):
+@dataclass(frozen=True)
+class Spec:
     """The requirements of a `redis:` target. Fields are empty or false where the target sets none.
 
     `database` is None if the URL contains an invalid database number. With `sentinel`, the other fields apply
     to the primary that the sentinel watches under this name.
     """
 
-    __slots__ = ("cluster", "database", "has_login", "key", "link", "role", "sentinel", "user")
     cluster: bool
     database: int | None
     has_login: bool
@@ -55,12 +57,14 @@ class Spec(Frozen):
     sentinel: str
     user: str
 
-    def __init__(self, target: Target) -> None:
+    @classmethod
+    def from_target(cls, target: Target) -> Self:
+        """Return the requirements of a target."""
         text = percent_decoded(target.path.strip("/")) or "0"
         is_number = text.isascii() and text.isdecimal() and len(text) < 10
         user = target.text("user") or target.user
         password = target.password or target.text("password-file") or target.text("password-env")
-        self._set(
+        return cls(
             cluster=target.flag("cluster"),
             database=int(text) if is_number else None,
             has_login=bool(user or password),
@@ -75,7 +79,7 @@ class Spec(Frozen):
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     wrong = [*check_login(target, user_alone=True, password_alone=True)]
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     if spec.database is None:
         wrong.append(
             "the database is not a number; use a number, as in redis://cache/3, or remove the path if it is a prefix for keys"

@@ -23,7 +23,9 @@ from service_precheck.net.stream import Stream
 from service_precheck.targets.security import TLS_OPTIONS_BESIDE_KEY, connect, try_tls_files
 from service_precheck.targets.target import NOBODY, Scheme, Target
 
+from . import cluster, errors, sentinel, state
 from .client import Client, ServerError
+from .login import log_in
 from .options import OPTIONS, Spec, check
 
 # The most redirections to follow for one key. A slot that moves between two nodes needs two.
@@ -33,7 +35,7 @@ MOST_REDIRECTIONS = 3
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the server, or the primary that a sentinel names, meets the target's options."""
     try_tls_files(target, attempt)
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     if not spec.sentinel:
         with connect(target, attempt) as connection:
             return ready(_check_server(target, spec, Client(connection), target.host))
@@ -67,8 +69,6 @@ def _connect_to_sentinel(target: Target, attempt: Attempt) -> Stream:
 
 def _find_primary(target: Target, spec: Spec, client: Client) -> tuple[str, int]:
     """Return the host and port of the primary that the sentinel watches."""
-    from . import sentinel
-
     try:
         return sentinel.find_primary(client, spec.sentinel)
     except ServerError as error:
@@ -104,15 +104,11 @@ def _prove(target: Target, spec: Spec, client: Client, host: str) -> list[str]:
             raise
         proofs.append(f"rejects writes for now ({printable(error.message, 100)})")
     if spec.role or spec.link:
-        from . import state
-
         if spec.role == "primary":
             proofs.append(state.check_primary(client))
         else:
             proofs.append(state.check_replica(client, link=spec.link))
     if spec.cluster:
-        from . import cluster
-
         proofs.append(cluster.check(client, every_slot=True))
     if spec.key:
         owner = _find_key(target, spec, client, host)
@@ -133,15 +129,11 @@ def _find_key(
     except ServerError as error:
         if error.code not in ("MOVED", "ASK") or redirections == MOST_REDIRECTIONS:
             raise
-        from . import cluster
-
         next_host, port = cluster.redirection(client, error)
         next_host = next_host or host
         is_moving = error.code == "ASK"
     else:
         if reply == 0:
-            from . import state
-
             doubt = state.why_outdated(client)
             seen = f"{client.peer} has no key {printable(spec.key, 100)}{doubt}"
             raise NotReady(Verdict(Cause.MISSING_OBJECT, seen, inconclusive=bool(doubt)))
@@ -162,14 +154,10 @@ def _find_key(
 
 
 def _log_in(target: Target, spec: Spec, client: Client) -> str:
-    from .login import log_in
-
     return log_in(target, spec.user, client)
 
 
 def _explain(error: ServerError, client: Client, spec: Spec) -> NotReady:
-    from . import errors
-
     return errors.explain(error, client, spec.user)
 
 

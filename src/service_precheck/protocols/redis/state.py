@@ -10,6 +10,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.text import seconds
 
+from . import cluster
 from .client import Client, ServerError
 from .info import Info
 
@@ -43,8 +44,6 @@ def check_primary(client: Client) -> str:
     if in_sync >= 0:
         _check_replicas(client, in_sync)
     if info.text("cluster_enabled") == "1":
-        from . import cluster
-
         cluster.check(client, every_slot=False)
         cluster.check_own_slots(client)
     return f"takes writes ({info.version})"

@@ -8,9 +8,10 @@ The length of a text comes before the text.
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
-from service_precheck.core.frozen import Frozen
 from service_precheck.net.stream import Stream
 
 _EXISTS, _GET_DATA, _AUTH, _CLOSE = 3, 4, 100, -11
@@ -55,21 +56,16 @@ class ServerError(Exception):
         self.code = code
 
 
-class Session(Frozen):
+@dataclass(frozen=True)
+class Session:
     """A session that a server opened. Other servers of the ensemble can take it over.
 
     `read_only` is true if the server has no quorum and serves only reads.
     """
 
-    __slots__ = ("number", "password", "read_only")
-    number: int
-    password: bytes
-    read_only: bool
-
-    def __init__(
-        self, number: int = 0, password: bytes = bytes(16), read_only: bool = False
-    ) -> None:
-        self._set(number=number, password=password, read_only=read_only)
+    number: int = 0
+    password: bytes = field(default=bytes(16), repr=False)
+    read_only: bool = False
 
     @property
     def server_id(self) -> int:
@@ -82,8 +78,6 @@ class Client:
 
     Raises ServerError for an error code, and NotReady for other problems.
     """
-
-    __slots__ = ("stream",)
 
     def __init__(self, stream: Stream) -> None:
         self.stream = stream

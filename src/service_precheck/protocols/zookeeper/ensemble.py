@@ -38,8 +38,6 @@ class Server:
     `peer` is the server's address, as messages show it. `mode` is empty until the server reports its mode.
     """
 
-    __slots__ = ("address", "host", "mode", "peer", "port")
-
     def __init__(self, host: str, address: str, port: int, peer: str) -> None:
         self.host = host
         self.address = address
@@ -114,8 +112,6 @@ class SharedSession:
     The connections stay open until the session has ended and the servers close them. If the gate closed
     them first, each server would log a warning with a stack trace.
     """
-
-    __slots__ = ("_attempt", "_clients", "_ids", "_session", "_target", "servers")
 
     def __init__(self, target: Target, attempt: Attempt) -> None:
         self._target = target

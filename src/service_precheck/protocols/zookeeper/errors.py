@@ -1,7 +1,4 @@
-"""Explain the errors that ZooKeeper returns for a znode or a login.
-
-The gate loads this module only when the first error occurs.
-"""
+"""Explain the errors that ZooKeeper returns for a znode or a login."""
 
 from __future__ import annotations
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
+from service_precheck.net import unexpected
 from service_precheck.net.stream import Stream
 from service_precheck.system import clock
 
@@ -46,8 +47,6 @@ def mode(connection: Stream) -> str:
             f'{connection.peer} is up but does not serve: "{first}"',
             "check that more than half of the ensemble is up, and that the servers reach each other",
         )
-    from service_precheck.net import unexpected
-
     raise unexpected.explain(connection, reply, "ZooKeeper", "add #tls")
 
 

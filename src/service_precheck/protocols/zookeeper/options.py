@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from service_precheck.core.frozen import Frozen
+from dataclasses import dataclass
+from typing import Self
+
 from service_precheck.core.text import percent_decoded
 from service_precheck.net.addresses import is_address
 from service_precheck.targets.security import (
@@ -32,18 +34,20 @@ OPTIONS = (
 )
 
 
-class Spec(Frozen):
+@dataclass(frozen=True)
+class Spec:
     """The requirements of a `zookeeper:` target. `path` and `user` may be empty, and `voters` may be 0."""
 
-    __slots__ = ("mode", "path", "user", "voters")
     mode: str
     path: str
     user: str
     voters: int
 
-    def __init__(self, target: Target) -> None:
+    @classmethod
+    def from_target(cls, target: Target) -> Self:
+        """Return the requirements of a target."""
         after_hosts = percent_decoded(target.path) if target.path != "/" else ""
-        self._set(
+        return cls(
             mode=target.text("mode"),
             path=target.text("path") or after_hosts,
             user=target.text("user") or target.user,
@@ -54,7 +58,7 @@ class Spec(Frozen):
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     wrong = list(check_login(target))
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     if target.text("path") and target.path not in ("", "/"):
         wrong.append("the target has two paths: after the hosts and as #path=; remove one of them")
     elif spec.path:

@@ -18,10 +18,11 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
-from service_precheck.targets import hosts
+from service_precheck.targets import credentials, hosts
 from service_precheck.targets.security import NO_LOGIN, try_tls_files
 from service_precheck.targets.target import NOBODY, Scheme, Target
 
+from . import errors
 from .client import Client, ServerError
 from .ensemble import Server, SharedSession, find_servers
 from .options import OPTIONS, Spec, check
@@ -45,7 +46,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     With `voters`, that many servers must share the session.
     """
     try_tls_files(target, attempt)
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     obstacles: list[Verdict] = []
     refusals: list[Verdict] = []
     serving: list[Server] = []
@@ -100,8 +101,6 @@ def _password(target: Target, spec: Spec) -> str:
     """Return the user's password, or an empty text if the target has no user. Raises NotReady (`local`)."""
     if not spec.user:
         return ""
-    from service_precheck.targets import credentials
-
     return credentials.password(target)
 
 
@@ -139,8 +138,6 @@ def _check_znode(spec: Spec, client: Client, password: str) -> str:
             client.check_exists(path)
             return f", and {printable(path)} exists"
     except ServerError as error:
-        from . import errors
-
         raise errors.explain(error, client.peer, path, user) from error
     return "; the login was not checked, because the target has no path" if user else ""
 

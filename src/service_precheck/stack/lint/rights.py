@@ -27,7 +27,7 @@ def missing_right(workload: Workload, target: Target, stack: Stack) -> Rule | No
     A role that is not in the manifests may grant everything. The plural of a custom kind is unknown, so its
     permission has no `resource`, and a rule for any resource of its API group is enough.
     """
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     kind = built_in(spec.kind)
     if kind is None:
         if target.text("kubeconfig") or target.text("context"):

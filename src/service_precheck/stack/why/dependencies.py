@@ -180,7 +180,7 @@ class Dependencies:
     def _blockers(self, target: Target, line: Line | None) -> list[Subject | Cause]:
         if target.scheme.name == "kube":
             return kube_targets.blockers(
-                self._cluster, Spec(target), self._waiter, waits=bool(line)
+                self._cluster, Spec.from_target(target), self._waiter, waits=bool(line)
             )
         # Other programs may connect to a host although nobody can see the port.
         is_gate = self._container.is_gate or self._lines

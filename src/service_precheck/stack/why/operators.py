@@ -76,8 +76,8 @@ def target_verdicts(cluster: Cluster, spec: Spec, namespace: str) -> dict[Object
 
 def has_enough(spec: Spec, verdicts: dict[Object, Verdict]) -> bool:
     """Return True if these verdicts open a gate."""
-    every = len(verdicts) if spec.every or not spec.least else 0
-    return sum(verdict.ready for verdict in verdicts.values()) >= max(1, spec.least, every)
+    every = len(verdicts) if spec.needs_all or not spec.min_ready else 0
+    return sum(verdict.ready for verdict in verdicts.values()) >= max(1, spec.min_ready, every)
 
 
 def _blockers(cluster: Cluster, resource: Object, verdict: Verdict) -> list[Subject | Cause]:

@@ -408,7 +408,7 @@ class Symptoms:
 
     def _object(self, target: Target, cause: str, words: str) -> Cause:
         """Return the cause for a `kube:` target."""
-        cluster, spec, name = self._cluster, Spec(target), described(target)
+        cluster, spec, name = self._cluster, Spec.from_target(target), described(target)
         namespace = spec.namespace or self._waiter.namespace
         if cause == "forbidden":
             pod = self._container.pod

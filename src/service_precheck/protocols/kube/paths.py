@@ -1,22 +1,56 @@
-"""Explain why the path of a `kube:` target names no object, and show the right target in full.
-
-The gate loads this module only when a target is wrong.
-"""
+"""Read the path of a `kube:` target. If it names no object, show the right target in full."""
 
 from __future__ import annotations
+
+import re
 
 from service_precheck.core.errors import closest, suggestion
 from service_precheck.core.secrets import printable
 from service_precheck.kubernetes import kinds
 from service_precheck.kubernetes.known_kinds import group_of
 from service_precheck.targets.target import Target
-
-from .options import is_kind, is_word
+from service_precheck.targets.values import Wrong
 
 _FORM = "kube://[NAMESPACE/]KIND"
 
 
-def explain_path(target: Target, *, several: bool) -> str:
+def read_names(target: Target) -> tuple[str, str, str]:
+    """Return the namespace, the kind and the name in the path `[NAMESPACE/]KIND/NAME`. Raises Wrong.
+
+    If the target is about several objects, its path is only `[NAMESPACE/]KIND`, and the name is empty.
+    """
+    parts = target.path.split("/")
+    several = bool(target.text("selector") or target.flag("all") or target.flag("all-namespaces"))
+    name = "" if several else parts.pop()
+    word = parts.pop() if parts else ""
+    namespace = parts.pop() if parts else ""
+    if parts or not all(map(is_word, target.path.split("/"))) or not is_kind(word):
+        raise Wrong(_explain_path(target, several=several))
+    kind = kinds.built_in(word)
+    if namespace and not kinds.is_namespace(namespace):
+        characters = "up to 63 lower-case letters and digits, with - between them"
+        raise Wrong(f"{namespace!r} is not a valid namespace; use {characters}")
+    if kind is not None and name and not kinds.is_object_name(kind, name):
+        characters = "lower-case letters and digits, with - and . between them"
+        raise Wrong(f"{name!r} is not a valid name for a {kind.name}; use {characters}")
+    if kind is not None and namespace and not kind.namespaced:
+        raise Wrong(f"a {kind.name} has no namespace; write kube://{word}{name and f'/{name}'}")
+    return namespace, word.lower(), name
+
+
+def is_word(text: str) -> bool:
+    """Return whether a text can be a part of the path. Names may have further rules."""
+    # In a URL, . and .. would lead to another path.
+    return bool(re.fullmatch(r"[A-Za-z0-9._:-]{1,253}", text)) and text not in (".", "..")
+
+
+def is_kind(word: str) -> bool:
+    """Return whether a word names a built-in kind, or has the form of a custom kind."""
+    group = word.lower().partition(".")[2]
+    return kinds.built_in(word) is not None or (group not in ("", "v1") and all(word.split(".")))
+
+
+def _explain_path(target: Target, *, several: bool) -> str:
     """Return what is wrong with a target's path, and what to write instead.
 
     A target for `several` objects has the path `[NAMESPACE/]KIND`. Any other one ends with a name.
@@ -26,23 +60,18 @@ def explain_path(target: Target, *, several: bool) -> str:
     if parts[0] == "*" and len(parts) == 2 and (kind := full_kind(parts[1])):
         options = options.replace("#all", "", 1) if target.flag("all") else options
         return "'*' is not a namespace; " + suggestion(f"kube://{kind}#all-namespaces{options}")
-    if " " in target.path:
-        from .kubectl import translate
-
-        if right := translate(target.path):
-            return f"this is written for kubectl; {suggestion(right + options)}"
     for part in filter(None, parts):
         if not is_word(part):
             characters = "letters, digits, hyphens, dots and colons"
             return f"{printable(part)!r} is not a valid name; use {characters}"
     # The place of the kind in the path. A namespace may precede it.
-    at = next((i for i, part in enumerate(parts[:2]) if full_kind(part)), None)
-    if not all(parts) or len(parts) > 3 or (at is None and len(parts) < 2):
+    kind_index = next((i for i, part in enumerate(parts[:2]) if full_kind(part)), None)
+    if not all(parts) or len(parts) > 3 or (kind_index is None and len(parts) < 2):
         what, form = ("a kind", "#selector=...") if several else ("an object", "/NAME")
         return f"the target does not name {what}; write {_FORM}{form}"
-    if at is None:
+    if kind_index is None:
         return _unknown(parts, options, several=several)
-    before, word, names = parts[:at], parts[at], parts[at + 1 :]
+    before, word, names = parts[:kind_index], parts[kind_index], parts[kind_index + 1 :]
     kind = full_kind(word)
     where = "/".join((*before, kind))
     if several and names:
@@ -71,14 +100,14 @@ def full_kind(word: str) -> str:
 
 def _unknown(parts: list[str], options: str, *, several: bool) -> str:
     """Explain a path in which no part is a known kind."""
-    at = len(parts) - (1 if several else 2)
-    word = parts[at]
-    wrong = f"there is no built-in kind {word!r}"
+    kind_index = len(parts) - (1 if several else 2)
+    word = parts[kind_index]
+    problem = f"there is no built-in kind {word!r}"
     # Make no suggestion for a shorter word, because it resembles too many short names.
     if "." not in word and len(word) > 3 and (near := closest(word, kinds.names())):
-        parts[at] = near
-        return f"{wrong}; " + suggestion(f"kube://{'/'.join(parts)}{options}")
+        parts[kind_index] = near
+        return f"{problem}; " + suggestion(f"kube://{'/'.join(parts)}{options}")
     right = "write other kinds as KIND.GROUP, such as certificate.cert-manager.io"
     if len(parts) == 2 and not several:
         right = f"write kube://{word}/KIND/{parts[1]} if it is a namespace, and {right[6:]}"
-    return f"{wrong}; {right}"
+    return f"{problem}; {right}"
