@@ -6,11 +6,18 @@ Values from Secrets are unknown. So are values from a ConfigMap that is not in t
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 
 from service_precheck.kubernetes.objects import Json, part, parts, text
 
 from .objects import Stack, Workload
+from .shell.expansion import SECRET_NAME
+from .shell.script import SHELLS, Command, commands_of
 
+VARIABLE = re.compile(r"\$\(([A-Za-z_.-][\w.-]*)\)")
+# The images whose entrypoint is a known tool.
+_TOOL_IMAGE = re.compile(r"dockerize|wait4x|(?:k8s-)?wait-for|(?:curl|kubectl)(?=[:@]|$)")
+_NAMESPACE_FILE = "/run/secrets/kubernetes.io/serviceaccount/namespace"
 # The container runtime sets these variables.
 _AUTOMATIC = ("HOME", "HOSTNAME", "PATH")
 # Kubernetes sets these variables, the service links, for each Service. Those that match `url` contain `tcp://IP:PORT`.
@@ -24,6 +31,39 @@ def command(container: Json) -> list[str]:
     """Return the command of a container, followed by its arguments."""
     lists = (container.get("command"), container.get("args"))
     return [str(word) for words in lists if isinstance(words, list) for word in words]
+
+
+def as_started(word: str, values: Mapping[str, str]) -> str:
+    """Return a text as Kubernetes passes it on: it replaces `$(NAME)`, but not `$$(NAME)`."""
+    pieces = word.split("$$(")
+    return "$(".join(
+        VARIABLE.sub(lambda use: values.get(use[1], use[0]), piece) for piece in pieces
+    )
+
+
+def commands_run(container: Json, workload: Workload, stack: Stack) -> list[Command]:
+    """Return the commands that a container runs, including those in scripts from ConfigMaps."""
+    values = links(workload, stack)
+    given = variables(container, workload, stack)
+    public = {name: value for name, value in given.items() if not SECRET_NAME.search(name)}
+    values |= {name: as_started(value, values | public) for name, value in public.items()}
+    words = [as_started(word, values).replace("$${", "${") for word in command(container)]
+    if words and not container.get("command"):
+        # If an image has no entrypoint, the arguments start with the program.
+        tool = _TOOL_IMAGE.search(text(container, "image"))
+        if tool and words[0] not in (*SHELLS, tool[0]) and not words[0].startswith(("/", "./")):
+            words.insert(0, tool[0])
+        elif words[0] == "-c":
+            words.insert(0, "sh")
+        elif not re.fullmatch(r"[\w./][\w./-]*", words[0]):
+            words.insert(0, "entrypoint")
+    names = (text(variable, "name") for variable in parts(container, "env"))
+    return commands_of(
+        words,
+        {name: f"${{{name}}}" for name in names} | values,
+        files(container, workload, stack) | {_NAMESPACE_FILE: workload.namespace},
+        lambda name: may_set(name, container, workload, stack),
+    )
 
 
 def variables(container: Json, workload: Workload, stack: Stack) -> dict[str, str]:

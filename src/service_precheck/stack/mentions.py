@@ -1,13 +1,10 @@
-"""Find hosts and objects in the commands and variables of other people's programs.
-
-This module does not parse shell. It looks for names in the places where a host or an object can be.
-"""
+"""Match the hosts and objects in other people's commands and variables with those of a stack."""
 
 from __future__ import annotations
 
 import re
-from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.kubernetes.kinds import built_in
@@ -15,353 +12,177 @@ from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
 
-from .names import LOCAL, place_of
+from .containers import as_started
+from .names import place_of
 from .objects import Stack, Workload
+from .shell.expansion import SECRET_NAME
+from .shell.script import Command
+from .shell.tools import DEPENDENCY_KINDS, INERT, UNKNOWN_TOOL, Role
+from .shell.waits import Address, Arguments, Resource, Wait, parse_address, waits_of
 
-# `$NAME`, `$(NAME)`, `${NAME}` and `${NAME:-default}`
-_VARIABLE = re.compile(r"\$(?:(\w+)|\((\w+)\)|\{(\w+)(?::?[-=]([^{}]*))?\})")
-_ASSIGNMENT = re.compile(r"""(?<![\w-])(\w+)=["']?([\w.:/${}-]+)["']?(?=[;\n]| &&)""")
-# Each way to set a variable, except for `NAME=$NAME` and `NAME=${NAME:-default}`.
-_SETS = re.compile(
-    r"""(?<![\w-])(?:(\w+)(?:\+=|=(?!"?\$(?:\1|\{\1(?::?-[^{}]*)?\})"?(?![^\s;,])))"""
-    r"|for (\w+) in\b|(?:read|unset) (?=([\w -]*)))"
-)
-_SECRET = re.compile(r"PASS|PWD|SECRET|TOKEN|KEY$", re.IGNORECASE)
+_DEFAULT_PORTS = {"http": "80", "https": "443"}
 _HOST_VARIABLE = re.compile(r"(\w*?)(?:HOST|HOSTNAME|SERVER|ADDR|ADDRESS)")
-# What to replace in a text before the search, in this order.
-_REWRITES = tuple(
-    (re.compile(pattern), replacement)
-    for pattern, replacement in (
-        (r"\\\n", " "),
-        # Comments and messages
-        (r"(?m)(?:^|\s)#.*", ""),
-        (r"(?<![\w-])(?:echo|printf|print|info|warn|error|log)[ (](?:(?!\$\()[^\n;|&>`])*", ";"),
-        (r"[\"']", ""),
-        (r"(\|\||&&)\s+", r"\1 "),
-        (r"[ \t]+", " "),
-        # Logins, which may look like a host and a port
-        (r"://\S*@", "://"),
-        (r"(?<!\S)(?:[^\s@]+@|(?:-u|--user|--pass\w*)[ =]\S+ ?)", ""),
-        # `-hdb` is the same as `-h db`.
-        (r"((?:pg_isready|psql|(?<!lib/)mysql|mariadb)[^\n;|&]*? -h)(?=[a-z\d])", r"\1 "),
-        # The owner of a file, which may look like this, too
-        (r"chown(?: -\S+)*[ =]\S+", "chown"),
-        (r"/dev/(?:tcp|udp)/([\w.-]+)/", r" /dev/tcp \1:"),
-    )
-)
-# `for i in 0 1 2`, `for i in $(seq 0 2)` and `for i in {0..2}`
-_COUNTER = re.compile(
-    r"\bfor (\w+) in (?:(\d+(?: \d+){0,99})|(?:\$\(seq |\{)(\d\d?)(?: |\.\.)(\d\d?)[)}]) ?[;\n]"
-)
-# `db-$i.db`, a pod of the Service `db`
-_SOME_POD = re.compile(r"(?<![\w.-])[\w-]+-\$\{?\w+\}?\.([\w-]+)")
-_NAME = r"[a-z0-9][a-z0-9-]*(?:\.[a-z0-9][a-z0-9-]*)*"
+# `db-${i}.db`, a pod of the Service `db`
+_SOME_POD = re.compile(r"[\w-]+-\$\{[\w?]+\}\.(([\w-]+).*)")
+_NAME = r"[a-z0-9][a-z0-9-]*+(?:\.[a-z0-9][a-z0-9-]*+)*"
+# A name in any text, with its scheme and its port.
 _HOST = re.compile(
-    rf"(?:\b(?P<scheme>\w+)://|(?<![\w./$}})%*-]))(?P<host>{_NAME})\.?"
-    r"(?:[: ](?P<port>\d{2,5})(?![\w.:-])|(?![\w.$%{*=-])(?(scheme)|(?!/|:/)))"
+    rf"(?:\b(\w+)://|(?<![\w./$}})%*-]))({_NAME})\.?"
+    r"(?::(\d{2,5}|\$)(?![\w.:-])|(?![\w.$%{*=-])(?(1)|(?!/|:/)))"
 )
-_OPTIONS = r"(?: -[\w=-]+(?: \d+)?)*"
-# These texts come before a host, even if the stack has no such Service.
-_BEFORE_HOST = re.compile(
-    rf"(?<![\w-])(?:(?:nslookup|getent a?hosts|nc -\w*z\w*){_OPTIONS} |--host(?:name)?[ =]"
-    r"|(?:pg_isready|psql|mysql|mariadb|redis-cli)[^\n;|&]* -h ?)\Z"
-)
-# These texts come before a host, or before something else.
-_BEFORE_SERVICE = re.compile(
-    rf"(?:\b(?:curl|dig|host|nc|ncat|ping|wget){_OPTIONS} |(?: -[hH]|-server) |(?i:host)=)\Z"
-)
-# These texts come before `NAME PORT`. In `--state=open 6379`, the number belongs to the next argument.
-_BEFORE_PAIR = re.compile(
-    r"(?:^|(?:\bn(?:et)?c(?:at)?\b|telnet|until|wait|check|connect)[^\n;|&]* )\Z"
-)
-# These words may come before the name of a program.
-_BEFORE_PROGRAM = (
-    r"(?>(?:[!{]|until|while|if|elif|then|else|do|exec|env|retry\w*|timeout|[-\d]\S*|\w+=\S*"
-    r"|(?:\S*/)?(?:ba|da|a)?sh|pipefail) )*(?:\w+=)?(?:\S*/)?"
-)
-_DATABASE_CLIENTS = (
-    r"pg_isready|psql|mysql\w*|mariadb[\w-]*|(?:redis|valkey)-cli|mongo(?:sh)?|clickhouse-client|cqlsh"
-    r"|cockroach|etcdctl|influx|kafka-[\w.-]+|pulsar|zk\w+\.sh|temporal|tctl|grpc.health.probe"
-)
-_HOST_OPTION = r"(?:-h|--?(?:host|hostname|addr|address|endpoints|server|bootstrap-server))[ =]"
-# The commands of known clients and waiters, up to their target.
-_CLIENTS = (
-    # The first URL, unless it is a part of the request
-    r"(?:curl|wget)(?!.*(?:://|(?::| -[deFH]| --(?:\S*data\S*|form|header|referer)) $)).*(?: |--url=)",
-    r"(?:nc|ncat|netcat|telnet|nslookup|dig|host|ping|getent \w+)(?: [-+\d]\S*)* ",
-    rf"(?:{_DATABASE_CLIENTS})(?:(?: .*)? {_HOST_OPTION}|(?: -(?![ce] )\S+(?: [^-\s]\S*)?)* )",
-    r"dockerize(?: -\S+(?: [^-\s]\S*)?)* --?wait[ =]",
-    # A script such as wait-for-it.sh. The first other word starts the command that it runs afterwards.
-    rf"wait[\w.-]*(?: (?=[-\d]|\S+:)\S+)* (?:{_HOST_OPTION})?",
-    r"(?:wait4x|service-precheck|precheck (?:check|wait))(?: .*)? ",
-)
-_BEFORE_TARGET = re.compile(rf"{_BEFORE_PROGRAM}(?:{'|'.join(_CLIENTS)})|.*/dev/tcp ")
-# `while nc -z db 80` waits until the host is gone. The `;` is what remains of an `echo`.
-_UNTIL_GONE = re.compile(r"\b(?:while|until !) (?!!)[( ]*;?[^\n;|&(`]*\Z")
-# The end of a list of commands. In `;>` and `;|`, the `;` is what remains of an `echo`.
-_LIST_END = re.compile(r"\n|;(?![>|])")
-# `A || B` and `while ! A && ! B` need only one of the two. `A || exit 1` and `while ! A || ! B` need A.
-_ALTERNATIVES = re.compile(
-    r"\|\|[ ({]*+(?!$|!|;>&|(?:continue|exit|false|return|sleep)\b)|\bwhile .*&&"
-)
-# The commands that start a loop, leave it early, or close it. A loop with `while true` has no condition that ends it.
-_LOOP_COMMAND = re.compile(
-    r"(?:^|[\n;&|({]|(?<= )(?:-\w*c|do|then|else) ) ?(?:(?P<endless>for|while (?:true|:|sleep \S+|\[ 1 \])(?= ?[;\n]))"
-    r"|(?P<condition>while|until)|(?P<way_out>break|exit 0|return 0)|done)(?![\w=.-])"
-)
-# With these options, curl connects to another address than the one in its URL. A `&` may be a part of this URL.
-_DETOUR = re.compile(
-    r"\bcurl(?=(?:[^\n;|&]|&\w)* (?:-[a-zA-Z]*x|--(?:connect-to|resolve|\S*unix-socket|(?:pre)?proxy|socks)))"
-    r"[^\n;|&]*"
-)
-# An init container may run a database in the background to fill it.
-_STARTS_SERVER = re.compile(r"(?<![&<>|])&(?![&>])|start|--fork|daemon")
-# The port in a later argument of the same command. For the clients of MySQL and MongoDB, -p is the password.
-_LATER_PORT = re.compile(r"[^\n;|&]*? (?:--port[ =]|port=|-P ?|(-p ?))(\d{2,5})(?!\S*[\w.])")
-# Words that a number may follow, although it is not a port.
-_NOT_HOSTS = frozenset(
-    (
-        *("after", "chgrp", "chmod", "chown", "count", "exit", "for", "head", "in", "kill"),
-        *("limit", "port", "retries", "return", "seq", "sleep", "status", "tail", "timeout", "to"),
-        *("ulimit", "umask", "usleep", "wait"),
-    )
-)
-_KINDS = r"jobs?|deploy(?:ments?)?|statefulsets?|sts|daemonsets?|ds|services?|svc|endpoints|pods?"
-# `job/migrate`, `job migrate` and `pod -l app=db`. k8s-wait-for also has `job-wr` and `job-we`.
-_OBJECT = re.compile(
-    rf"(?<![\w.-])({_KINDS})(?:\.apps|\.batch|-w[re])?"
-    rf"(?:[/ ]({_NAME})(?![\w$-])| [^\n;|&]*?(?<= )(?:-l ?|--selector[ =])([\w./=,-]+))"
-)
-# A pod may meet such a condition of `kubectl wait` long before it is ready.
-_NOT_FOR_READY = re.compile(r"(?i)--for[ =](?!condition=(?:containers)?ready(?:=true)?(?![\w=]))")
-_NAMESPACE = re.compile(r"(?: -n | --namespace[ =]|/namespaces/)([^\s/;)]+)")
+# Logins and the owners of files look like a host and a port.
+_LOGIN = re.compile(r"(?<=://)\S*@|(?<!\S)(?:[^\s/]+@|(?:-u|--user|--pass\w*|--chown)[ =]\S+)")
+# `job/migrate`, also in the path of a request to the API server
+_OBJECT = re.compile(rf"(?:/namespaces/([\w-]+)/)?(?<![\w.-])([a-z]+)/(?=({_NAME})(?![\w$-]))")
+_KINDS = ("daemonset", "deployment", "job", "pod", "service", "statefulset")
+# A pod may meet any other condition of `kubectl wait` long before it is ready.
+_READY = re.compile(r"(?:condition=(?:containers)?ready(?:=true)?)?", re.IGNORECASE)
 
 
-def expanded(words: str, values: Mapping[str, str]) -> str:
-    """Return a text with the values of its variables. Unknown variables and secrets keep their names."""
-    known: dict[str, str] = {**dict(_ASSIGNMENT.findall(words)), **values}
-    unknown = changed(words, values)
+class Mentions:
+    """Finds targets inside the cluster, from the point of view of a workload."""
 
-    def value(found: re.Match[str]) -> str:
-        name = found[1] or found[2] or found[3]
-        # Kubernetes replaces `$(NAME)` before the script runs.
-        if _SECRET.search(name) or (name in unknown and not found[2]):
-            return found[0]
-        return known.get(name, str(found[4] or found[0]))
+    def __init__(self, stack: Stack, workload: Workload) -> None:
+        self._stack = stack
+        self._workload = workload
 
-    # The value of a variable may contain another one.
-    return _VARIABLE.sub(value, _VARIABLE.sub(value, words))
-
-
-def changed(words: str, values: Mapping[str, str]) -> set[str]:
-    """Return the variables that may have several values in a script, or a value that the script computes."""
-    known = {**dict(_ASSIGNMENT.findall(words)), **values}
-    counts = Counter(name for one in _SETS.findall(words) for name in " ".join(one).split())
-    # A plain assignment does no harm if it gives a variable its only value.
-    counts.subtract(name for name, value in _ASSIGNMENT.findall(words) if value == known[name])
-    return {name for name, count in counts.items() if count > 0}
-
-
-def in_command(words: str, stack: Stack, workload: Workload) -> list[Target]:
-    """Return the objects and hosts in a command."""
-    words = _rewritten(words, stack, workload)
-    hosts = (host for host, _ in _hosts(words, stack, workload))
-    return _targets([*_objects(words, stack, workload), *hosts])
-
-
-def of_clients(words: str, stack: Stack, workload: Workload) -> list[Target]:
-    """Return the objects and hosts in a command that a known client or waiter takes as its target."""
-    words = _only_certain(_rewritten(words, stack, workload))
-    requests = re.findall(r"\b(?:kubectl|oc|curl|wget|wait[-_]for\S*) [^\n;|&]*", words)
-    hosts = (host for host, start in _hosts(words, stack, workload) if _is_target(words[:start]))
-    return _targets([*_objects("\n".join(requests), stack, workload), *hosts])
-
-
-def on_localhost(words: str, stack: Stack, workload: Workload) -> list[Target]:
-    """Return the targets of known clients and waiters in their own pod, unless the command may start a server."""
-    words = _rewritten(words, stack, workload)
-    if _STARTS_SERVER.search(words):
+    def of_wait(self, wait: Wait) -> list[Target]:
+        """Return the targets of a known client or waiter."""
+        if isinstance(wait.subject, Resource):
+            is_explicit = wait.arguments.values[Role.OBJECT][:1] != ["get"]
+            return self._objects(wait.subject, may_be_missing=is_explicit)
+        if isinstance(wait.subject, Address):
+            is_api = wait.subject.path.startswith(("/api/v1/namespaces/", "/apis/"))
+            return self._named_objects(wait.subject.path) if is_api else self.server(wait.subject)
         return []
-    words = _only_certain(words)
-    return _targets(
-        f"{one['host']}:{port}"
-        for one in _HOST.finditer(words)
-        if one["host"] in LOCAL and _is_target(before := words[: one.start()])
-        if (
-            port := one["port"]
-            or _implied_port(one["scheme"], before[-120:], words[one.end() :][:200])
-        )
-    )
+
+    def in_command(self, command: Command) -> list[Target]:
+        """Return all that looks like a host or an object in the arguments of any program."""
+        is_request = command.program in ("kubectl", "oc")
+        objects = [] if is_request else self._named_objects(_text(command))
+        return objects + self._likely_servers(addresses_in(command))
+
+    def in_variables(self, variables: Mapping[str, str]) -> list[Target]:
+        """Return the hosts in the values of variables. `DB_HOST` and `DB_PORT` belong together."""
+        targets: list[Target] = []
+        public = {name: value for name, value in variables.items() if not SECRET_NAME.search(name)}
+        for name, given in public.items():
+            if "\n" in given or name in DEPENDENCY_KINDS:
+                continue
+            value = as_started(given, public)
+            if stem := _HOST_VARIABLE.fullmatch(name):
+                port = public.get(f"{stem[1]}PORT") or public.get(f"{stem[1]}PORT_NUMBER")
+                if port and value and ":" not in value:
+                    value = ",".join(f"{host}:{port}" for host in value.split(","))
+            if (self._workload.namespace, value) in self._stack.services:
+                # Users and databases often have the name of a Service.
+                if not re.search(r"USER|(?<!HOST)NAME|DATABASE$|DB$", name):
+                    targets += _targets([value])
+            elif " " not in value.replace(", ", ",") or "://" in value:
+                targets += self._likely_servers(_addresses_in_text(value))
+        return targets
+
+    def services_in(self, commands: Iterable[Command]) -> list[Target]:
+        """Return the Services whose names appear in any argument, and are not ordinary words."""
+        names = re.findall(r"(?<![\w./-])\w+(?:-\w+)+(?![\w./-])", " ".join(map(_text, commands)))
+        namespace = self._workload.namespace
+        return _targets(name for name in names if (namespace, name) in self._stack.services)
+
+    def server(self, address: Address) -> list[Target]:
+        """Return the target for an address, if it is in the cluster."""
+        namespace = self._workload.namespace
+        if pod := _SOME_POD.fullmatch(address.host):
+            # Any pod of a Service needs this Service. Among peers, the number of the pod matters.
+            service = self._stack.services.get((namespace, pod[2]))
+            if service and not service.selects(self._workload):
+                address = replace(address, host=pod[1])
+        place = place_of(address.host, namespace, self._stack)
+        # A request to the API server is only the means to wait for something else.
+        return targets_at(address) if place and place.service != "kubernetes" else []
+
+    def _likely_servers(self, addresses: Iterable[Address]) -> list[Target]:
+        """Return the targets for those addresses that are unlikely to be other words."""
+        targets = []
+        for address in addresses:
+            host, port = address.host, address.port
+            place = place_of(host, self._workload.namespace, self._stack)
+            service = place and self._stack.services.get((place.namespace, place.service))
+            is_service = service and ("." in host or port in map(str, service.ports))
+            is_usual_port = port in _DEFAULT_PORTS.values() or len(port) > 3
+            if address.scheme or ".svc" in host or is_service or is_usual_port:
+                targets += self.server(address)
+        return targets
+
+    def _named_objects(self, text: str) -> list[Target]:
+        resources = (Resource(kind, name, where) for where, kind, name in _OBJECT.findall(text))
+        return [target for resource in resources for target in self._objects(resource)]
+
+    def _objects(self, resource: Resource, *, may_be_missing: bool = False) -> list[Target]:
+        """Return the targets for the workloads or the Service in a request."""
+        kind = built_in("service" if resource.kind in ("endpoints", "ep") else resource.kind)
+        if not kind or kind.name not in _KINDS or resource.condition == "delete":
+            return []
+        own = self._workload.namespace
+        namespace = own if "$" in resource.namespace else resource.namespace or own
+        paths = []
+        if kind.name == "pod" and resource.selector:
+            paths = [str(workload) for workload in self._selected(resource.selector, namespace)]
+        elif may_be_missing or self._stack.named(kind.name, namespace, resource.name):
+            paths = [f"{kind.name}/{resource.name}"]
+        start = "kube://" if namespace == own else f"kube://{namespace}/"
+        only_exists = kind.name == "pod" and not _READY.fullmatch(resource.condition)
+        return _targets(start + path + ("#exists" if only_exists else "") for path in paths)
+
+    def _selected(self, selector: str, namespace: str) -> Iterator[Workload]:
+        """Yield the workloads whose pods have the labels of a selector such as `app=db,tier=a`."""
+        labels = [pair.partition("=") for pair in selector.split(",")]
+        for workload in self._stack.workloads:
+            is_owner = workload.kind in ("DaemonSet", "Deployment", "StatefulSet")
+            matches = all(workload.labels.get(key) == value.lstrip("=") for key, _, value in labels)
+            if is_owner and matches and workload.namespace == namespace:
+                yield workload
 
 
-def _only_certain(words: str) -> str:
-    """Return a script without the commands that may succeed although the hosts in them are down."""
-    lists = _LIST_END.split(_DETOUR.sub("curl", _without_open_loops(words)))
-    return "\n".join(one for one in lists if not _ALTERNATIVES.search(one))
+def addresses_in(command: Command) -> list[Address]:
+    """Return all that may be an address in a command, inside or outside the cluster."""
+    if not (text := _text(command)):
+        return []
+    addresses = [wait.subject for wait in waits_of(command) if isinstance(wait.subject, Address)]
+    if not addresses:
+        arguments = Arguments(UNKNOWN_TOOL, command.arguments)
+        if address := parse_address(arguments.last(Role.ADDRESS)):
+            port = address.port or arguments.last(Role.PORT)
+            addresses.append(replace(address, scheme=address.scheme or "tcp", port=port))
+    return addresses + _addresses_in_text(text)
 
 
-def _without_open_loops(words: str) -> str:
-    """Return a script without the loops that have several ways out, as in `A && break; B && break`."""
-    # The start of each loop around the current command, and its number of ways out.
-    loops: list[list[int]] = []
-    for found in _LOOP_COMMAND.finditer(words):
-        if found["endless"] or found["condition"]:
-            loops.append([found.start(), 1 if found["condition"] else 0])
-        elif loops and found["way_out"]:
-            loops[-1][1] += 1
-        elif loops:
-            start, ways_out = loops.pop()
-            if ways_out > 1:
-                # Keep the length, so that the positions remain valid.
-                words = words[:start] + ";" * (found.end() - start) + words[found.end() :]
-    return words
-
-
-def _is_target(before: str) -> bool:
-    """Return True if the host after this text is the target of a known client or waiter."""
-    before = re.sub(r"\$\([^()]*\)", "$", before[-500:])
-    command = re.split(r"[\n;|&(`]| -- ", before)[-1].lstrip()
-    return bool(_BEFORE_TARGET.fullmatch(command)) and not _UNTIL_GONE.search(before)
-
-
-def _rewritten(words: str, stack: Stack, workload: Workload) -> str:
-    """Return a command without the parts that would mislead the search."""
-    words = re.sub(r"\$\(cat \S+/serviceaccount/namespace\)", workload.namespace, words)
-    for pattern, replacement in _REWRITES:
-        words = pattern.sub(replacement, words)
-
-    def without_pod(found: re.Match[str]) -> str:
-        # Any pod of a Service needs this Service. Among peers, the wait depends on the number of the pod.
-        service = stack.services.get((workload.namespace, found[1]))
-        return found[1] if service and not service.selects(workload) else found[0]
-
-    return _SOME_POD.sub(without_pod, _unrolled(words))
-
-
-def _unrolled(words: str) -> str:
-    """Repeat each command that names a pod such as `db-$i.db`, once for each number of its `for` loop."""
-    for name, listed, *ends in _COUNTER.findall(words):
-        if words.count(f"for {name} in ") > 1:
-            continue
-        numbers = listed.split() or range(int(ends[0]), int(ends[1]) + 1)
-        ordinal = re.compile(rf"(?<=\w-)\$(?:{name}|\{{{name}\}})(?=\.)")
-        words = "".join(
-            ";".join(ordinal.sub(str(one), piece) for one in numbers)
-            if ordinal.search(piece)
-            else piece
-            for piece in re.split(r"([\n;|&])", words)
-        )
-    return words
-
-
-def in_variables(values: Mapping[str, str], stack: Stack, workload: Workload) -> list[Target]:
-    """Return the hosts in the values of variables. `DB_HOST` and `DB_PORT` belong together."""
-    found: list[str] = []
-    for name, given in values.items():
-        if _SECRET.search(name) or "\n" in given:
-            continue
-        value = re.sub(r"(?<!\S)(\w\S*://)?\S*@", r"\1", expanded(given, values))
-        if name in ("DEPENDENCY_SERVICE", "DEPENDENCY_JOBS", "DEPENDENCY_DAEMONSET"):
-            # kubernetes-entrypoint: `name` or `namespace:name`, with commas between them
-            kind = name.removeprefix("DEPENDENCY_").lower().removesuffix("s")
-            for one in filter(None, value.split(",")):
-                namespace, _, bare = one.strip().rpartition(":")
-                found.append(_kube(kind, namespace or workload.namespace, bare, workload))
-            continue
-        if host := _HOST_VARIABLE.fullmatch(name):
-            port = values.get(f"{host[1]}PORT") or values.get(f"{host[1]}PORT_NUMBER")
-            if port and value and ":" not in value:
-                value = ",".join(f"{one}:{port}" for one in value.split(","))
-        if (workload.namespace, value) in stack.services:
-            # Users and databases often have the name of a Service.
-            found += [] if re.search(r"USER|(?<!HOST)NAME|DATABASE$|DB$", name) else [value]
-        elif " " not in value.replace(", ", ",") or "://" in value:
-            found += (one for one, _ in _hosts(value, stack, workload))
-    return _targets(found)
-
-
-def services_in(words: str, stack: Stack, workload: Workload) -> list[Target]:
-    """Return the Services whose names appear anywhere in a text, and are not ordinary words."""
-    names = re.findall(r"(?<![\w./-])\w+(?:-\w+)+(?![\w./-])", words)
-    return _targets(name for name in names if (workload.namespace, name) in stack.services)
-
-
-def _hosts(words: str, stack: Stack, workload: Workload) -> Iterator[tuple[str, int]]:
-    """Yield each host in a text, with its port if the text shows it, and the position where it starts."""
-    for found in _HOST.finditer(words):
-        scheme, host, port = found["scheme"], found["host"], found["port"] or ""
-        place = place_of(host, workload.namespace, stack)
-        if place is None or host in _NOT_HOSTS or not re.search("[a-z]{2}|^[a-z]", host):
-            continue
-        if place.service == "kubernetes":
-            # A request to the API server is only the means to wait for something else.
-            continue
-        service = stack.services.get((place.namespace, place.service))
-        before = words[max(0, found.start() - 120) : found.start()]
-        is_host = scheme or ".svc" in host or _BEFORE_HOST.search(before)
-        if is_host or (service and ("." in host or _BEFORE_SERVICE.search(before))):
-            port = port or _implied_port(scheme, before, words[found.end() :][:200])
-            yield f"{host}:{port}" if port else host, found.start()
-        elif port:
-            is_pair = ":" in found[0] or _BEFORE_PAIR.search(before)
-            is_usual = port in ("80", "443") or len(port) > 3
-            if (is_pair and is_usual) or (service and int(port) in service.ports):
-                yield f"{host}:{port}", found.start()
-
-
-def _implied_port(scheme: str | None, before: str, after: str) -> str:
-    """Return the port of a host that no port follows directly, or "" if it is unknown."""
-    if after.startswith(":"):
-        return ""
-    if scheme:
-        return {"http": "80", "https": "443"}.get(scheme, "")
-    later = _LATER_PORT.match(after)
-    if not later or (later[1] and re.search(r"(?:mysql|mariadb|mongo)[^\n;|&]*\Z", before)):
-        return ""
-    return later[2]
-
-
-def _objects(words: str, stack: Stack, workload: Workload) -> Iterator[str]:
-    """Yield the objects that kubectl or k8s-wait-for waits for."""
-    for line in re.split(r"[\n;|&]", words):
-        if re.search(r"\b(?:annotate|apply|create|delete|label|patch|restart|scale)\b", line):
-            continue
-        given = _NAMESPACE.search(line)
-        namespace = given[1] if given and "$" not in given[1] else workload.namespace
-        is_wait = re.search(r"kubectl.* (?:wait|rollout status) |wait[-_]for\S* (?:job|serv)", line)
-        for word, name, selector in _OBJECT.findall(line):
-            kind = "service" if word == "endpoints" else getattr(built_in(word), "name", "")
-            option = "#exists" if kind == "pod" and _NOT_FOR_READY.search(line) else ""
-            if selector and kind == "pod":
-                for one in _selected(selector, namespace, stack):
-                    yield _kube(one.kind.lower(), namespace, one.name, workload) + option
-            elif name and (is_wait or stack.named(kind, namespace, name)):
-                yield _kube(kind, namespace, name, workload) + option
-
-
-def _selected(selector: str, namespace: str, stack: Stack) -> Iterator[Workload]:
-    """Yield the workloads whose pods have the labels of a selector such as `app=db,tier=main`."""
-    labels = [pair.partition("=") for pair in selector.split(",")]
-    for one in stack.workloads:
-        is_owner = one.kind in ("DaemonSet", "Deployment", "StatefulSet")
-        matches = all(one.labels.get(name) == value.lstrip("=") for name, _, value in labels)
-        if is_owner and matches and one.namespace == namespace:
-            yield one
-
-
-def _kube(kind: str, namespace: str, name: str, workload: Workload) -> str:
-    where = "" if namespace == workload.namespace else f"{namespace}/"
-    return f"kube://{where}{kind}/{name}"
-
-
-def _targets(texts: Iterable[str]) -> list[Target]:
-    return [one for one in valid_targets(texts) if isinstance(one, Target)]
+def targets_at(address: Address) -> list[Target]:
+    """Return the target for a host and its port, or nothing if the host is unknown or invalid."""
+    host, port = address.host.removesuffix("."), address.port
+    port = port or _DEFAULT_PORTS.get(address.scheme, "")
+    if not re.fullmatch(_NAME, host) or host.isdecimal():
+        return []
+    return _targets([f"{host}:{port}" if port.isdecimal() else host])
 
 
 def valid_targets(texts: Iterable[str]) -> Iterator[Node]:
     """Yield the texts that are valid targets or groups, each once."""
-    for one in dict.fromkeys(texts):
+    for text in dict.fromkeys(texts):
         try:
-            yield parse(one)
+            yield parse(text)
         except OperatorError:
             continue
+
+
+def _targets(texts: Iterable[str]) -> list[Target]:
+    known = (text for text in texts if "$" not in text)
+    return [node for node in valid_targets(known) if isinstance(node, Target)]
+
+
+def _text(command: Command) -> str:
+    """Return the arguments of a command, or "" if they cannot name a dependency."""
+    return "" if command.program in (*INERT, "chown") else " ".join(command.arguments)
+
+
+def _addresses_in_text(text: str) -> list[Address]:
+    return [Address(*parts) for parts in _HOST.findall(_LOGIN.sub("", text))]

@@ -5,7 +5,8 @@ See "DNS for Services and Pods" in the Kubernetes documentation.
 
 from __future__ import annotations
 
-from service_precheck.core.frozen import Frozen
+from dataclasses import dataclass
+
 from service_precheck.net.addresses import is_address
 
 from .objects import Stack
@@ -13,16 +14,13 @@ from .objects import Stack
 LOCAL = ("localhost", "127.0.0.1")
 
 
-class Place(Frozen):
+@dataclass(frozen=True)
+class Place:
     """A Service, or one pod of it, that a host name means. `pod` is "" for the whole Service."""
 
-    __slots__ = ("namespace", "pod", "service")
     service: str
     namespace: str
-    pod: str
-
-    def __init__(self, service: str, namespace: str, pod: str = "") -> None:
-        self._set(service=service, namespace=namespace, pod=pod)
+    pod: str = ""
 
     @property
     def host(self) -> str:

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
-from service_precheck.core.frozen import Frozen
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes.kinds import Kind, built_in
 from service_precheck.kubernetes.objects import Json, number, part, parts, text
@@ -55,28 +54,23 @@ class Reference:
         return is_kind and (self.namespace, self.name) == (other.namespace, other.name)
 
 
-class Object(Frozen):
+@dataclass(init=False, unsafe_hash=True)
+class Object:
     """An object of Kubernetes. `source` is the file that contains it, with a line number, or ""."""
 
-    __slots__ = ("kind", "name", "namespace", "source", "thing")
     kind: str
     name: str
     namespace: str
-    thing: Json
-    source: str
+    thing: Json = field(compare=False, repr=False)
+    source: str = field(compare=False)
 
     def __init__(self, thing: Json, namespace: str = "", source: str = "") -> None:
         """`namespace` is for objects that do not name one."""
-        self._set(
-            kind=text(thing, "kind"),
-            name=text(thing, "metadata", "name") or text(thing, "metadata", "generateName"),
-            namespace=text(thing, "metadata", "namespace") or namespace,
-            thing=thing,
-            source=source,
-        )
-
-    def _values(self) -> tuple[object, ...]:
-        return self.kind, self.namespace, self.name
+        self.kind = text(thing, "kind")
+        self.name = text(thing, "metadata", "name") or text(thing, "metadata", "generateName")
+        self.namespace = text(thing, "metadata", "namespace") or namespace
+        self.thing = thing
+        self.source = source
 
     def __str__(self) -> str:
         """Return the kind and the name, as kubectl accepts them: `deployment/shop`."""
@@ -108,8 +102,6 @@ class Object(Frozen):
 
 class Workload(Object):
     """An object that creates pods, or a single pod."""
-
-    __slots__ = ()
 
     @property
     def template(self) -> Json:
@@ -189,8 +181,6 @@ class Workload(Object):
 class Service(Object):
     """A Service."""
 
-    __slots__ = ()
-
     @property
     def selector(self) -> Json:
         """The labels of the pods behind the Service."""
@@ -248,8 +238,6 @@ class Backend:
 
 class Ingress(Object):
     """An Ingress."""
-
-    __slots__ = ()
 
     @property
     def class_name(self) -> str:

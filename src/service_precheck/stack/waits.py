@@ -9,10 +9,11 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from contextlib import suppress
+from dataclasses import dataclass
+from operator import attrgetter
 
 from service_precheck.cli.gate import OPTIONS, explained, information, read_words
 from service_precheck.core.errors import Masked, Mistake, OperatorError, similar
-from service_precheck.core.frozen import Frozen
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import Json, number, part, parts, text
 from service_precheck.protocols.kube.options import Spec
@@ -21,58 +22,38 @@ from service_precheck.targets.grammar import TARGETS_VARIABLE, leaves, lines, pa
 from service_precheck.targets.groups import Node
 from service_precheck.targets.target import COMMON, Target
 
-from .containers import command, files, is_url_link, links, may_have, may_set, variables
-from .mentions import (
-    changed,
-    expanded,
-    in_command,
-    in_variables,
-    of_clients,
-    on_localhost,
-    services_in,
+from .containers import (
+    VARIABLE,
+    as_started,
+    command,
+    commands_run,
+    files,
+    is_url_link,
+    links,
+    may_have,
+    variables,
 )
-from .names import place_of
+from .mentions import Mentions, targets_at
+from .names import LOCAL, place_of
 from .objects import Service, Stack, Workload
+from .shell.script import Command
+from .shell.waits import Address, is_waiting, waits_in_variables, waits_of
 
 GATES = ("precheck", "service-precheck")
 # The verbs of `precheck` that do not hold anything back.
 _NO_GATE = frozenset(("causes", "completion", "demo", "explain", "lint", "monitor", "rbac", "why"))
 INIT, MAIN, SIDECAR = "init container", "container", "sidecar"
 PROBE, STARTUP = "readiness probe", "startup probe"
-_VARIABLE = re.compile(r"\$\(([A-Za-z_.-][\w.-]*)\)")
 # A variable in the place of a port, in a target without its options.
 _PORT_VARIABLE = re.compile(r":\$\((\w+)\)(?!@)")
 # The value of an option such as `#password-env=`.
 _NAMED_VARIABLE = re.compile(r"-env=([^#,)\s]+)")
-# Signs that a program waits, or at least fails without the hosts in its command.
-_WAITS = re.compile(r"wait|until|while|retry|precheck", re.IGNORECASE)
-_CONNECTS = re.compile(r"\b(?:curl|wget|nc|nslookup|pg_isready|psql|mysql\w*|redis-cli|rollout)\b")
-_WAITER_IMAGE = re.compile(r"dockerize|wait4x|wait-for(?:-it)?|curl(?=[:@]|$)")
-_KUBECTL_IMAGE = re.compile(r"kubectl(?:[:@][^/]*)?$")
-# If an image has no entrypoint, the arguments start with the program.
-_PROGRAM = re.compile(r"\.?/|(?:(?:ba|da|a)?sh|kubectl) ")
-# The clients of PostgreSQL read PGHOST, unless their arguments may name another host.
-_USES_PGHOST = re.compile(r"\b(?:pg_isready|psql)\b(?![^\n;|&]*(?: -h|host|://|\$))")
-# With these variables, HTTP clients connect to a proxy, which may know other hosts than the pod does.
-_PROXY_VARIABLE = re.compile(r"\b(?:https?|all)_proxy\b", re.IGNORECASE)
-_HTTP_REQUEST = re.compile(r"\b(?:curl|wget) |https?://[^\s;|&]*")
-# A command that may set any variable.
-_LOADS_VARIABLES = re.compile(
-    r"(?:^|[\n;&|({]|\s(?:-\w*c|then|else|do)\s)[ \t]*(?:(?:\.|source|eval) |export \"?[$`])"
-)
-LOOKS_UP = re.compile(r"\b(?:nslookup|getent|dig) |(?:until|!) (?:host|ping) ")
-# Signs that a script may skip its wait, or continue after it has failed.
-# A loop over fixed numbers that starts with `until` skips nothing.
-_BRANCHES = re.compile(
-    r"(?<![\w-])(?:if |case |for \w+ in (?![\d ]+[;\n]\s*do\s+until )|for \(\(|exit 0)|\|\||[^&>]&\s"
-)
-_GOES_ON = re.compile(
-    r"\|\| *(?:true|:|echo|exit 0)|\A(?!.*(?:until|while|exit [1-9])).*\bfor \w+ in .*break",
-    re.DOTALL,
-)
+# An init container may run a database in the background to fill it.
+_STARTS_SERVER = re.compile(r"start|--fork|daemon")
 
 
-class Wait(Frozen):
+@dataclass(frozen=True)
+class Wait:
     """Something that must be ready before a pod can start, or before it is ready itself.
 
     node: the target or group.
@@ -83,53 +64,27 @@ class Wait(Frozen):
     connects: True if that program connects to a host, although the target has no port.
     """
 
-    __slots__ = ("connects", "container", "is_gate", "is_sure", "node", "where")
     node: Node
     where: str
     container: str
     is_gate: bool
-    is_sure: bool
-    connects: bool
-
-    def __init__(
-        self,
-        node: Node,
-        where: str,
-        container: str,
-        *,
-        is_gate: bool,
-        is_sure: bool = True,
-        connects: bool = False,
-    ) -> None:
-        self._set(node=node, where=where, container=container, is_gate=is_gate)
-        self._set(is_sure=is_sure, connects=connects)
+    is_sure: bool = True
+    connects: bool = False
 
 
-class Gate(Frozen):
+@dataclass(frozen=True)
+class Gate:
     """A container with a gate: its options, its targets, and the mistakes in them.
 
     `unknown` contains the variables in its targets that may be set, but whose values are unknown. `partial`
     contains the targets with such variables whose hosts and ports are known anyway.
     """
 
-    __slots__ = ("mistakes", "options", "partial", "targets", "unknown")
     options: dict[str, object]
     targets: tuple[Node, ...]
     mistakes: tuple[Mistake, ...]
     unknown: tuple[str, ...]
     partial: tuple[Node, ...]
-
-    def __init__(
-        self,
-        options: dict[str, object],
-        targets: tuple[Node, ...],
-        mistakes: tuple[Mistake, ...],
-        unknown: tuple[str, ...],
-        partial: tuple[Node, ...],
-    ) -> None:
-        self._set(
-            options=options, targets=targets, mistakes=mistakes, unknown=unknown, partial=partial
-        )
 
 
 def waits(workload: Workload, stack: Stack) -> Iterator[Wait]:
@@ -139,8 +94,8 @@ def waits(workload: Workload, stack: Stack) -> Iterator[Wait]:
         if is_gate(container):
             for node in _gate_targets(container, workload, stack):
                 yield Wait(node, where, name, is_gate=True)
-        elif where == INIT or (where == MAIN and _starts_with_wait(container, stack, workload)):
-            yield from _guessed(container, where, stack, workload)
+        elif where != SIDECAR:
+            yield from _of_program(container, where, stack, workload)
         if where != INIT:
             yield from _of_probe(container, "startupProbe", STARTUP, stack, workload)
             yield from _of_probe(container, "readinessProbe", PROBE, stack, workload)
@@ -181,16 +136,6 @@ def late_listener(workload: Workload, waiter: str, port: int | None) -> tuple[st
     return wrong, f"make {name} a native sidecar: {move}"
 
 
-def _starts_with_wait(container: Json, stack: Stack, workload: Workload) -> bool:
-    """Return True if the command of a main container, or its script, waits before it does its work."""
-    script = re.sub(r"(?m)^[ \t]*#.*", "", _script(container, stack, workload))
-    # Workloads often share a script, and each takes its own branch.
-    words = " ".join(command(container)) if _BRANCHES.search(script) else script
-    if workload.kind == "Job":
-        return bool(_WAITS.search(words))
-    return bool(re.search(r"\buntil |\bwhile ! |wait-for|dockerize|precheck (?!monitor)", words))
-
-
 def _of_probe(
     container: Json, field: str, where: str, stack: Stack, workload: Workload
 ) -> Iterator[Wait]:
@@ -198,8 +143,8 @@ def _of_probe(
     name, probe = text(container, "name"), part(container, field)
     for action in (part(probe, "httpGet"), part(probe, "tcpSocket")):
         if text(action, "host"):
-            address = f"tcp://{action['host']}:{number(action, 'port') or ''}"
-            for target in in_command(address, stack, workload):
+            address = Address("tcp", text(action, "host"), str(number(action, "port") or ""))
+            for target in Mentions(stack, workload).server(address):
                 yield Wait(target, where, name, is_gate=False, connects=True)
     # The probe's command runs with the variables and files of its container.
     program = {**container, "args": [], "image": "", "command": part(probe, "exec").get("command")}
@@ -207,7 +152,7 @@ def _of_probe(
         for node in _gate_targets(program, workload, stack):
             yield Wait(node, where, name, is_gate=True)
     elif program["command"]:
-        yield from _guessed(program, where, stack, workload)
+        yield from _of_program(program, where, stack, workload)
 
 
 def is_gate(container: Json) -> bool:
@@ -252,7 +197,7 @@ def read_arguments(
     mistakes: list[Mistake] = []
     rows = {option.name: option for option in OPTIONS}
     end = arguments.index("--") if "--" in arguments else len(arguments)
-    words = [_as_started(word, values) for word in arguments[:end]]
+    words = [as_started(word, values) for word in arguments[:end]]
     options, texts = read_words(words, rows, "service-precheck", mistakes)
     mistakes = [one for one in mistakes if "$(" not in one.given]
     paths = options.get("from")
@@ -262,7 +207,7 @@ def read_arguments(
     is_literal = any(
         text(one, "name") == TARGETS_VARIABLE and "value" in one for one in parts(container, "env")
     )
-    listed = _as_started(given.get(TARGETS_VARIABLE, ""), values if is_literal else {})
+    listed = as_started(given.get(TARGETS_VARIABLE, ""), values if is_literal else {})
     texts += lines(listed, TARGETS_VARIABLE)
 
     addresses = " ".join(re.sub(r"#[^,]*", "", word) for word, _ in texts)
@@ -281,8 +226,8 @@ def read_arguments(
             )
         )
 
-    unknown = unknown_in(_VARIABLE)
-    known = [one for one in texts if set(_VARIABLE.findall(one[0])).isdisjoint(unknown)]
+    unknown = unknown_in(VARIABLE)
+    known = [one for one in texts if set(VARIABLE.findall(one[0])).isdisjoint(unknown)]
     targets: list[Node] = []
     partial: list[Node] = []
     for one in texts:
@@ -330,12 +275,6 @@ def _with_known_hosts(
     return found.members if all(one.host for one in leaves(found)) else ()
 
 
-def _as_started(word: str, values: dict[str, str]) -> str:
-    """Return a text as Kubernetes passes it on. It inserts values unchanged, and turns `$$(NAME)` into `$(NAME)`."""
-    pieces = word.split("$$(")
-    return "$(".join(_VARIABLE.sub(lambda one: values.get(one[1], one[0]), each) for each in pieces)
-
-
 def _unset_variables(texts: list[tuple[str, str]], values: dict[str, str]) -> list[Mistake]:
     """Return the mistakes about variables that are not set. Others do not count, because some values are made up."""
     try:
@@ -362,7 +301,7 @@ def _unknown_options(target: str, place: str) -> list[Mistake]:
         return []
     known = {f"#{option.name}" for option in (*scheme.options, *COMMON)}
     try:
-        parse_all([(_VARIABLE.sub(r"___\1___", target), place)], probed=False)
+        parse_all([(VARIABLE.sub(r"___\1___", target), place)], probed=False)
     except OperatorError as error:
         # The text in question of a mistake in an option is this option.
         return [
@@ -381,77 +320,82 @@ def _words(container: Json) -> list[str]:
     return words[: words.index("--")] if "--" in words else words
 
 
-def _guessed(container: Json, where: str, stack: Stack, workload: Workload) -> Iterator[Wait]:
-    """Yield the waits of another program. Other variables count only if its command names no host.
-
-    A wait is sure only if a known client or waiter takes the host or the object as its target.
-    """
-    name, values = text(container, "name"), variables(container, workload, stack)
-    # The image belongs to the command, because it may contain the program.
-    title = f"{name} {text(container, 'image')}" if where == INIT else ""
-    script = _script(container, stack, workload)
-    program = ""
-    if not container.get("command") and (waiter := _WAITER_IMAGE.search(title.partition(" ")[2])):
-        program = f"{waiter[0]} "
-    elif "k8s-wait-for" in title:
-        program = "wait-for "
-    # A value from a Secret is unknown, but it replaces the default in `${NAME:-default}`.
-    defaults = re.findall(r"\$\{(\w+):?[-=]", script)
-    hidden = {key: f"${{{key}}}" for key in defaults if may_set(key, container, workload, stack)}
-    given = links(workload, stack) | hidden | values
-    words = program + expanded(script, given)
-    if _LOADS_VARIABLES.search(script):
-        certain, replaced = program + _as_started(script, given), set(values)
-    else:
-        certain, replaced = words, changed(script, values)
-    names = (*values, *(text(one, "name") for one in parts(container, "env")))
-    if _PROXY_VARIABLE.search(" ".join((script, *names))):
-        certain = _HTTP_REQUEST.sub("proxied ", certain)
-    found, targets = in_command(words, stack, workload), of_clients(certain, stack, workload)
-    kept = {key: value for key, value in values.items() if key not in replaced}
-    does_wait = bool(_WAITS.search(f"{title} {script}") or _CONNECTS.search(script))
-    listed = {key: value for key, value in kept.items() if re.match("WAIT|DEPENDENC", key)}
-    if where == INIT and (more := in_variables(listed, stack, workload)):
-        found, targets, does_wait = found + more, targets + more, True
-    if not found and where == INIT:
-        found = in_variables(values, stack, workload) or services_in(words, stack, workload)
-        found = [one for one in found if not _is_own(one, stack, workload)]
-        if _USES_PGHOST.search(script):
-            own = {key: value for key, value in kept.items() if key in ("PGHOST", "PGPORT")}
-            targets = in_variables(own, stack, workload)
+def _of_program(container: Json, where: str, stack: Stack, workload: Workload) -> Iterator[Wait]:
+    """Yield the waits of another program than the gate, each once."""
+    name, commands = text(container, "name"), commands_run(container, workload, stack)
+    checks = [check for step in commands for check in waits_of(step)]
+    if where == MAIN:
+        if any(path in " ".join(command(container)) for path in files(container, workload, stack)):
+            # Workloads often share a script, and each takes its own branch.
+            commands = [step for step in commands if not step.context.is_conditional]
+        is_waiting_job = workload.kind == "Job" and any(check.is_retried for check in checks)
+        if not is_waiting_job and not any(map(is_waiting, commands)):
+            return
+    elif where != INIT and not checks:
+        return
+    found = list(_in_commands(commands, name, where, stack, workload))
     if where == INIT:
-        local = [
-            one
-            for one in on_localhost(certain, stack, workload)
-            if late_listener(workload, name, one.port)
+        mentions, values = Mentions(stack, workload), variables(container, workload, stack)
+        listed = [
+            target for check in waits_in_variables(values) for target in mentions.of_wait(check)
         ]
-        found, targets = found + local, targets + local
-    does_wait = does_wait and not _GOES_ON.search(script)
-    connects = not LOOKS_UP.search(script)
-    for target in dict.fromkeys(found):
-        others = targets if target in targets else found
-        if target.port is None and any(one.port and one.host == target.host for one in others):
-            continue
-        # The first pod of a cluster often skips the wait for its peers.
-        may_skip = bool(_BRANCHES.search(script)) and _is_own(target, stack, workload)
-        is_likely = does_wait and not may_skip
-        if is_likely or where == INIT:
-            is_sure = is_likely and target in targets
+        listed += mentions.in_variables(
+            {key: value for key, value in values.items() if key.startswith(("WAIT", "DEPENDENC"))}
+        )
+        guesses = []
+        if not found and not listed:
+            guesses = mentions.in_variables(values) or mentions.services_in(commands)
+            guesses = [target for target in guesses if not _is_own(target, stack, workload)]
+        listed += _later_ports(commands, name, workload)
+        found += (
+            Wait(target, where, name, is_gate=False, is_sure=target in listed, connects=True)
+            for target in guesses + listed
+        )
+    yield from _strongest(found)
+
+
+def _in_commands(
+    commands: list[Command], name: str, where: str, stack: Stack, workload: Workload
+) -> Iterator[Wait]:
+    """Yield the waits in commands. Only the target of a known client or waiter is sure."""
+    mentions = Mentions(stack, workload)
+    for step in dict.fromkeys(commands):
+        checks = {target: check for check in waits_of(step) for target in mentions.of_wait(check)}
+        for target in (*checks, *mentions.in_command(step)):
+            # The first pod of a cluster often skips the wait for its peers.
+            may_skip = step.context.is_conditional and _is_own(target, stack, workload)
+            if may_skip and where != INIT:
+                continue
+            check = None if may_skip else checks.get(target)
+            is_sure = check is not None and check.is_certain and not check.is_inverted
+            connects = target not in checks or checks[target].scheme != "dns"
             yield Wait(target, where, name, is_gate=False, is_sure=is_sure, connects=connects)
 
 
-def _script(container: Json, stack: Stack, workload: Workload) -> str:
-    """Return the command of a container, and the scripts from ConfigMaps that it names."""
-    words = " ".join(command(container))
-    runs_kubectl = not container.get("command") and _KUBECTL_IMAGE.search(text(container, "image"))
-    if runs_kubectl and not _PROGRAM.match(words):
-        words = f"kubectl {words}"
-    scripts = [
-        content
-        for path, content in files(container, workload, stack).items()
-        if path in words and (path.endswith(".sh") or re.match(r"#!.*sh\b", content))
-    ]
-    return "\n".join((words, *scripts, ""))
+def _later_ports(commands: list[Command], name: str, workload: Workload) -> Iterator[Target]:
+    """Yield the ports of later containers that an init container waits for."""
+    for step in commands:
+        words = "" if step.program == "echo" else " ".join((step.program, *step.arguments))
+        if step.context.is_background or _STARTS_SERVER.search(words):
+            return
+        for check in waits_of(step):
+            if isinstance(check.subject, Address) and check.is_certain and not check.is_inverted:
+                for target in targets_at(check.subject):
+                    if target.host in LOCAL and late_listener(workload, name, target.port):
+                        yield target
+
+
+def _strongest(found: list[Wait]) -> Iterator[Wait]:
+    """Yield the surest wait for each target. A wait for a port replaces that for its host."""
+    best: dict[Node, Wait] = {}
+    for wait in found:
+        rival = best.get(wait.node, wait)
+        best[wait.node] = max(rival, wait, key=attrgetter("is_sure", "connects"))
+    targets = {node: wait for node, wait in best.items() if isinstance(node, Target)}
+    with_port = {(target.host, wait.is_sure) for target, wait in targets.items() if target.port}
+    for target, wait in targets.items():
+        if target.port or with_port.isdisjoint({(target.host, True), (target.host, wait.is_sure)}):
+            yield wait
 
 
 def _is_own(target: Target, stack: Stack, workload: Workload) -> bool:

@@ -6,9 +6,9 @@ when everything that it needs is reached. Stages that are never reached belong t
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 
-from service_precheck.core.frozen import Frozen
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import text
 from service_precheck.protocols.kube.options import Spec
@@ -26,16 +26,13 @@ ADDRESS, STARTED, READY = "address", "started", "ready"
 _READY = frozenset(("containersready", "containersready=true", "ready", "ready=true"))
 
 
-class Stage(Frozen):
+@dataclass(frozen=True)
+class Stage:
     """A stage of a workload's pods. For a StatefulSet, `pod` is the name of one pod."""
 
-    __slots__ = ("name", "pod", "workload")
     workload: Workload
     name: str
-    pod: str
-
-    def __init__(self, workload: Workload, name: str, pod: str = "") -> None:
-        self._set(workload=workload, name=name, pod=pod)
+    pod: str = ""
 
 
 def stages(workload: Workload, name: str) -> list[Stage]:
@@ -43,27 +40,18 @@ def stages(workload: Workload, name: str) -> list[Stage]:
     return [Stage(workload, name, pod) for pod in workload.pods or ("",)]
 
 
-class Need(Frozen):
+@dataclass(frozen=True)
+class Need:
     """What a stage needs: at least `count` of its `parts`, which are stages or further needs.
 
     `reason` is the wait of a container, or a sentence about an order that Kubernetes or Helm keeps. It is None for the
     stages of the same pod. `remedy` is the way to change the order of Helm or Argo CD.
     """
 
-    __slots__ = ("count", "parts", "reason", "remedy")
-    parts: tuple[Need | Stage, ...]
-    count: int
-    reason: Wait | str | None
-    remedy: str
-
-    def __init__(
-        self,
-        parts: Iterable[Need | Stage],
-        count: int = 1,
-        reason: Wait | str | None = None,
-        remedy: str = "",
-    ) -> None:
-        self._set(parts=tuple(parts), count=count, reason=reason, remedy=remedy)
+    parts: Sequence[Need | Stage]
+    count: int = 1
+    reason: Wait | str | None = None
+    remedy: str = ""
 
     def is_met(self, reached: set[Stage]) -> bool:
         """Return True if enough of the parts are reached."""
@@ -139,7 +127,7 @@ class Graph:
             return Need(stages) if stages else _MET
         if node.kind == "not" or node.option("optional"):
             return _MET
-        return Need((self._of_node(one, wait, workload) for one in node.members), node.need)
+        return Need([self._of_node(member, wait, workload) for member in node.members], node.need)
 
     def _stages(self, target: Target, wait: Wait, workload: Workload) -> list[Stage]:
         """Return the stages of which a target needs one. The list is empty if the files do not show this."""

@@ -1,4 +1,4 @@
-"""Read Kubernetes objects from files, folders and standard input. This needs PyYAML."""
+"""Read Kubernetes objects from files, folders and standard input."""
 
 from __future__ import annotations
 
@@ -7,7 +7,8 @@ import re
 import sys
 from collections.abc import Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING
+
+import yaml
 
 from service_precheck.core.errors import Masked, Mistake, OperatorError
 from service_precheck.stack.objects import Object, Stack, classified
@@ -15,12 +16,22 @@ from service_precheck.targets.masking import mask
 
 from .sizes import check_size
 
-if TYPE_CHECKING:
-    from yaml import Node
-
 SUFFIXES = (".yaml", ".yml", ".json")
 # JSON writes an emoji as two escapes, which libyaml rejects.
 _SURROGATE_PAIR = re.compile(r"\\u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}", re.ASCII)
+
+
+# libyaml is about ten times as fast, but not every PyYAML has it.
+class _Loader(getattr(yaml, "CSafeLoader", yaml.SafeLoader)):  # type: ignore[misc]
+    """Reads values with unknown tags, dates and a bare `=` as text, as kubectl does."""
+
+    def construct_text(self, node: yaml.Node) -> object:
+        """Return the text of a scalar, or None for a collection."""
+        return node.value if isinstance(node, yaml.ScalarNode) else None
+
+
+_Loader.add_constructor(None, _Loader.construct_text)
+_Loader.add_constructor("tag:yaml.org,2002:timestamp", _Loader.construct_text)
 
 
 class Manifests:
@@ -63,25 +74,13 @@ class Manifests:
             raise OperatorError((Mistake(mask(path), f"cannot read the file: {why}"),)) from error
 
     def _objects(self, text: str, source: str) -> Iterator[Object]:
-        try:
-            import yaml
-        except ModuleNotFoundError:
-            right = "run pip install PyYAML, or pipx inject service-precheck PyYAML"
-            raise OperatorError((Mistake("", "this needs PyYAML", right),)) from None
-
-        # libyaml is about ten times as fast, but not every PyYAML has it.
-        class Loader(getattr(yaml, "CSafeLoader", yaml.SafeLoader)):  # type: ignore[misc]
-            """Reads values with unknown tags, dates and a bare `=` as text, as kubectl does."""
-
-        for tag in (None, "tag:yaml.org,2002:timestamp"):
-            Loader.add_constructor(tag, lambda _, node: node.value if node.id == "scalar" else None)
         text = _SURROGATE_PAIR.sub(lambda pair: json.loads(f'"{pair[0]}"'), text)
         try:
-            check_size(yaml.parse(text, Loader), source, len(text))
-            loader = Loader(text)
+            check_size(yaml.parse(text, _Loader), source, len(text))
+            loader = _Loader(text)
             while loader.check_node():
                 node = loader.get_node()
-                yield from self._things(loader.construct_document(node), node, source)
+                yield from self._objects_in(loader.construct_document(node), node, source)
         except (yaml.YAMLError, ValueError, LookupError) as error:
             mark = getattr(error, "problem_mark", None)
             place = f"{source}:{mark.line + 1}" if mark else source
@@ -90,13 +89,13 @@ class Manifests:
             )
             raise OperatorError((Mistake("", wrong, "correct it", place),)) from error
 
-    def _things(self, thing: object, node: Node, source: str) -> Iterator[Object]:
+    def _objects_in(self, thing: object, node: yaml.Node, source: str) -> Iterator[Object]:
         """Yield the objects in a value. `node` is the value's YAML, which has the line numbers."""
         if not isinstance(thing, dict):
             return
         if thing.get("kind") == "List" and isinstance(thing.get("items"), list):
             nodes = [value for key, value in node.value if key.value == "items"][-1].value
             for item, own in zip(thing["items"], nodes, strict=True):
-                yield from self._things(item, own, source)
+                yield from self._objects_in(item, own, source)
         elif "apiVersion" in thing and thing.get("kind", "List") != "List":
             yield classified(thing, self._namespace, f"{source}:{node.start_mark.line + 1}")

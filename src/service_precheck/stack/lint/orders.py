@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from dataclasses import dataclass
 from itertools import product
 
-from service_precheck.core.frozen import Frozen
 from service_precheck.stack.objects import HOOK, Workload
 
 WEIGHT = "helm.sh/hook-weight"
@@ -17,17 +17,14 @@ ARGO_HOOK, WAVE = "argocd.argoproj.io/hook", "argocd.argoproj.io/sync-wave"
 BEFORE, DURING, AFTER = range(3)
 
 
-class Order(Frozen):
+@dataclass(frozen=True)
+class Order:
     """A tool creates `then` only after `first` is ready. `why` describes this, and `remedy` how to change it."""
 
-    __slots__ = ("first", "remedy", "then", "why")
     first: Workload
     then: Workload
     why: str
     remedy: str
-
-    def __init__(self, first: Workload, then: Workload, why: str, remedy: str) -> None:
-        self._set(first=first, then=then, why=why, remedy=remedy)
 
 
 def orders(workloads: list[Workload]) -> Iterator[Order]:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from dataclasses import dataclass
 
 from service_precheck.core.errors import similar
-from service_precheck.core.frozen import Frozen
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import Json, part, parts
 from service_precheck.kubernetes.objects import text as text_of
@@ -44,34 +44,27 @@ _EXPECTED = ("daemonset", "deployment", "job", "service", "statefulset")
 _SHELLS = ("ash", "bash", "dash", "sh")
 
 
-class Finding(Frozen):
+@dataclass(frozen=True)
+class Finding:
     """A mistake in a stack: what is wrong with an object, and what to write instead.
 
     `rule` is the name of the rule, and `level` is ERROR or WARNING. `cause` is the same for findings that differ
     only in the wait that they name.
     """
 
-    __slots__ = ("cause", "level", "right", "rule", "subject", "wrong")
     level: str
     rule: str
     subject: Object
     wrong: str
     right: str
-    cause: str
-
-    def __init__(
-        self, level: str, rule: str, subject: Object, wrong: str, right: str, cause: str = ""
-    ) -> None:
-        self._set(
-            level=level, rule=rule, subject=subject, wrong=wrong, right=right, cause=cause or wrong
-        )
+    cause: str = ""
 
 
 def findings(graph: Graph) -> Iterator[Finding]:
     """Yield all mistakes in a stack, each once, unless their object has an annotation that ignores them."""
     seen = set()
     for finding in _all(graph):
-        key = finding.level, finding.rule, finding.subject, finding.cause
+        key = finding.level, finding.rule, finding.subject, finding.cause or finding.wrong
         ignored = text_of(finding.subject.annotations, IGNORE).replace(",", " ").split()
         if key not in seen and finding.rule not in ignored:
             seen.add(key)

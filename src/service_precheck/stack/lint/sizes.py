@@ -7,16 +7,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+
+import yaml
 
 from service_precheck.core.errors import Mistake, OperatorError
 
-if TYPE_CHECKING:
-    from yaml import Event
-
-DEEPEST = 200
-# Aliases may make a text this many times as long. A short text may grow to SMALL characters.
-GROWTH, SMALL = 20, 1_000_000
+MAX_DEPTH = 200
+# Aliases may make a text this many times as long. A short text may grow to FREE_LENGTH characters.
+MAX_GROWTH, FREE_LENGTH = 20, 1_000_000
 
 
 @dataclass
@@ -28,10 +26,8 @@ class _Value:
     is_open: bool = False
 
 
-def check_size(events: Iterable[Event], source: str, length: int) -> None:
+def check_size(events: Iterable[yaml.Event], source: str, length: int) -> None:
     """Raise OperatorError if a text with `length` characters is too large or too deep."""
-    import yaml
-
     anchors: dict[str | None, _Value] = {}
     path, total = [_Value()], 0
     for event in events:
@@ -50,16 +46,16 @@ def check_size(events: Iterable[Event], source: str, length: int) -> None:
                 raise _mistake("an alias is inside its own anchor", "remove it", source, event)
         else:
             continue
-        if total > max(SMALL, GROWTH * length):
+        if total > max(FREE_LENGTH, MAX_GROWTH * length):
             raise _mistake("the aliases repeat too much text", "use fewer", source, event)
-        if len(path) + value.depth > DEEPEST:
-            wrong = f"the YAML has more than {DEEPEST} levels"
+        if len(path) + value.depth > MAX_DEPTH:
+            wrong = f"the YAML has more than {MAX_DEPTH} levels"
             raise _mistake(wrong, "use fewer", source, event)
         if not value.is_open:
             path[-1].size += value.size
             path[-1].depth = max(path[-1].depth, value.depth + 1)
 
 
-def _mistake(wrong: str, right: str, source: str, event: Event) -> OperatorError:
+def _mistake(wrong: str, right: str, source: str, event: yaml.Event) -> OperatorError:
     place = f"{source}:{event.start_mark.line + 1}" if event.start_mark else source
     return OperatorError((Mistake("", wrong, right, place),))

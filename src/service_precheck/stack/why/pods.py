@@ -10,9 +10,11 @@ from functools import cached_property
 
 from service_precheck.kubernetes.masking import SECRET_NAME, masked
 from service_precheck.kubernetes.objects import Json, number, part, parts, text
-from service_precheck.stack.containers import command
-from service_precheck.stack.objects import HOOK, Workload
-from service_precheck.stack.waits import LOOKS_UP, is_gate
+from service_precheck.stack.containers import commands_run
+from service_precheck.stack.objects import HOOK, Stack, Workload
+from service_precheck.stack.shell.script import Command
+from service_precheck.stack.shell.waits import is_waiting, waits_of
+from service_precheck.stack.waits import is_gate
 
 # A container that ran for longer than this before it ended is not in a crash loop.
 LONG_RUN = 3600
@@ -213,16 +215,26 @@ class Container:
         """True if the container runs the gate."""
         return is_gate(self.spec)
 
+    @cached_property
+    def commands(self) -> list[Command]:
+        """The commands that the container runs, as far as its own spec shows them."""
+        return commands_run(self.spec, self.pod, Stack(()))
+
+    @property
+    def _schemes(self) -> set[str]:
+        return {wait.scheme for step in self.commands for wait in waits_of(step)}
+
     @property
     def is_looping(self) -> bool:
         """True if the container's name or command suggests that it waits for something."""
-        words = " ".join((self.name if self.is_init else "", *command(self.spec)))
-        return bool(re.search(r"\buntil\b|\bwhile +!|wait[-_4]|dockerize|^wait", words))
+        if self.is_init and re.search(r"^wait|wait[-4]|dockerize", self.name):
+            return True
+        return any(map(is_waiting, self.commands))
 
     @property
     def only_looks_up(self) -> bool:
         """True if the container's command waits for names, and does not connect."""
-        return bool(LOOKS_UP.search(" ".join(command(self.spec))))
+        return "dns" in self._schemes
 
     @property
     def is_ready(self) -> bool:
@@ -232,13 +244,12 @@ class Container:
     @property
     def only_connects(self) -> bool:
         """True if the container's command waits for an open port, and for nothing more."""
-        words = " ".join(command(self.spec))
-        return bool(re.search(r"\bnc |/dev/tcp/|wait-for-it", words)) and "grep" not in words
+        return "tcp" in self._schemes and all(step.program != "grep" for step in self.commands)
 
     @property
     def uses_http(self) -> bool:
         """True if the container's command runs an HTTP client."""
-        return bool(re.search(r"\b(?:curl|wget) ", " ".join(command(self.spec))))
+        return not self._schemes.isdisjoint(("http", "https"))
 
     @property
     def has_succeeded(self) -> bool:

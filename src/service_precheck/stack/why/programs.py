@@ -11,8 +11,8 @@ from dataclasses import replace
 
 from service_precheck.kubernetes.objects import number, part
 from service_precheck.net.addresses import is_address
-from service_precheck.stack.containers import command, variables
-from service_precheck.stack.mentions import expanded, valid_targets
+from service_precheck.stack.containers import command, commands_run
+from service_precheck.stack.mentions import addresses_in, targets_at, valid_targets
 from service_precheck.stack.names import Place
 from service_precheck.stack.waits import PROBE, STARTUP
 from service_precheck.targets.groups import leaves
@@ -53,13 +53,7 @@ _UNKNOWN_HOST = re.compile(
 # A script that prints the host from a variable, and the line that it prints.
 _PRINTS_HOST = re.compile(r"[Ww]aiting for \$[{(]?\w*HOST\b")
 _AWAITED = re.compile(rf"^[Ww]aiting for ({_LABEL}){_END}")
-# A name with a dot in a command, and its port.
-_REMOTE = re.compile(
-    rf"(?:\b(?P<scheme>\w{{1,20}})://(?:\S{{1,200}}@)?|(?<![\w./$@}})-]))(?P<host>{_LABEL}(?:\.{_LABEL})+|localhost)\.?[\"']?"
-    r"(?:(?::| | -[pP] ?| --port[ =])[\"']?(?P<port>\d{2,5})(?![\w.]))?"
-)
 _NO_COMMAND = re.compile(r"sh: .*: (?:command )?not found$|: (?:invalid|unrecognized) option")
-_PORTS = {"http": "80", "https": "443"}
 
 
 def waiting(cluster: Cluster, container: Container) -> list[Step]:
@@ -238,12 +232,16 @@ def _targets(cluster: Cluster, container: Container) -> list[Target]:
     """Return what a command probably waits for, including hosts in other namespaces and outside the cluster."""
     waits = (one for one in cluster.waits(container) if one.where not in (PROBE, STARTUP))
     targets = [target for wait in waits for target in leaves(wait.node)]
-    values = variables(container.spec, container.pod, cluster.stack)
-    words = expanded(" ".join(command(container.spec)), values) if container.is_looping else ""
-    for found in _REMOTE.finditer(words):
-        host, port = found["host"], found["port"] or _PORTS.get(found["scheme"])
-        if (port or ".svc" in host) and all(one.host != host for one in targets):
-            targets += _target(host, port)
+    if not container.is_looping:
+        return targets
+    commands = commands_run(container.spec, container.pod, cluster.stack)
+    addresses = (address for step in commands for address in addresses_in(step))
+    for address in addresses:
+        if "." in address.host or address.host == "localhost":
+            for target in targets_at(address):
+                is_new = all(known.host != target.host for known in targets)
+                if is_new and (target.port or ".svc" in target.host):
+                    targets.append(target)
     return targets
 
 

@@ -1,0 +1,465 @@
+"""Walk through a script, and list the commands that it runs.
+
+The walk follows called functions, `for` lists, variables and other shells. It takes every branch,
+and passes through a `while` loop once.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field, replace
+from enum import Enum, auto
+from itertools import dropwhile, takewhile, zip_longest
+from posixpath import basename
+
+from tree_sitter import Node
+
+from .expansion import MAX_VALUE_LENGTH, SECRET_NAME, Scope, sequence
+from .syntax import UNKNOWN, TooComplex, children, parse, redirects, source
+
+# A step is a visit to a node, or about 20 characters of text.
+MAX_STEPS = 20_000
+MAX_DEPTH = 60
+SHELLS = ("ash", "bash", "dash", "ksh", "sh", "zsh")
+# The program of the command that stands in for a redirection to /dev/tcp/HOST/PORT.
+DEV_TCP = "/dev/tcp"
+
+# These programs run the command that follows their own options.
+_WRAPPER = re.compile(r"busybox|dumb-init|env|exec|nohup|npx|retry\w*|sudo|time|timeout|tini")
+_WRAPPER_OPTION = re.compile(r"[-\d$]|\w+=|[A-Z]+$")
+_ENDLESS = re.compile(r"true|:|sleep \S+|\[ (?:1|true) \]")
+_LOOPS = ("c_style_for_statement", "for_statement", "while_statement")
+_EXPRESSIONS = ("binary_expression", "test_command", "unary_expression")
+
+
+@dataclass(frozen=True)
+class Context:
+    """The place of a command in its script.
+
+    goal: True if the script needs the command to succeed, False to fail, and None if unknown.
+    is_certain: False if the script may go on without that, or if the words may be wrong.
+    is_retried: True in a loop that repeats the command.
+    is_conditional: True in a branch that the script may skip.
+    is_background: True before a `&`.
+    is_inspected: True if a pipe or `$(...)` takes the command's output.
+    stdin: the text on standard input.
+    """
+
+    goal: bool | None = True
+    is_certain: bool = True
+    is_retried: bool = False
+    is_conditional: bool = False
+    is_background: bool = False
+    is_inspected: bool = False
+    stdin: str = field(default=UNKNOWN, repr=False)
+
+    def negated(self) -> Context:
+        """Return the context after a `!`."""
+        return self if self.goal is None else replace(self, goal=not self.goal)
+
+    def doubted(self, has_doubt: bool = True) -> Context:
+        """Return a context that is not certain if there is a doubt."""
+        return replace(self, is_certain=False) if has_doubt else self
+
+
+@dataclass(frozen=True)
+class Command:
+    """A program with its expanded arguments. For an assignment, `program` is ""."""
+
+    program: str = field(repr=False)
+    arguments: tuple[str, ...] = field(default=(), repr=False)
+    context: Context = field(default_factory=Context)
+    variables: Mapping[str, str] = field(default_factory=dict, repr=False, compare=False)
+
+
+class _Jump(Enum):
+    """What a command such as `break` or `exit 1` does to a wait."""
+
+    LEAVE = auto()
+    FAIL = auto()
+    RETRY = auto()
+
+
+def commands_of(
+    words: Sequence[str],
+    variables: Mapping[str, str] | None = None,
+    files: Mapping[str, str] | None = None,
+    may_be_set: Callable[[str], bool] = lambda _: False,
+) -> list[Command]:
+    """Return the commands that a command line runs, such as `["sh", "-c", SCRIPT]`.
+
+    `files` contains the known files by their paths. See `Scope` for `may_be_set`. If the script is
+    too complex, one unknown command takes the place of its rest.
+    """
+    walk = _Walk(dict(variables or {}), dict(files or {}), may_be_set)
+    try:
+        walk.run(list(words), Context())
+    except (TooComplex, RecursionError):
+        walk.commands.append(Command(UNKNOWN))
+    return walk.commands
+
+
+class _Walk:
+    """The state of a shell during the walk. A method that returns text returns standard output."""
+
+    def __init__(
+        self, variables: dict[str, str], files: dict[str, str], may_be_set: Callable[[str], bool]
+    ) -> None:
+        self.commands: list[Command] = []
+        self._scope = Scope(variables, may_be_set, self._substitute)
+        self._files = files
+        self._functions: dict[str, Node] = {}
+        self._contexts: list[Context] = []
+        self._steps = 0
+        # True after a command that may have set any variable, such as `source`.
+        self._has_loaded_variables = False
+
+    def run(self, words: list[str], context: Context) -> str:
+        """Follow a command whose words are expanded."""
+        self._spend(1 + (sum(map(len, words)) + len(self._scope.variables)) // 20)
+        if not words:
+            return ""
+        name, *arguments = words
+        program = name if name == DEV_TCP else basename(name)
+        if name in self._functions:
+            return self._call(words, context)
+        if _WRAPPER.fullmatch(program):
+            wrapped = list(dropwhile(_WRAPPER_OPTION.match, arguments))
+            assigned = (word.split("=", 1) for word in arguments[: -len(wrapped)] if "=" in word)
+            with self._assigning(dict(assigned)):
+                return self.run(wrapped, context)
+        if program in SHELLS:
+            return self._run_shell(arguments, context)
+        script = self._files.get(name, "")
+        if script and (name.endswith(".sh") or re.match(r"#!.*sh\b", script)):
+            self._run_script(script, words, context)
+        variables = {} if self._has_loaded_variables else dict(self._scope.variables)
+        end = arguments.index("--") if "--" in arguments and "wait" in program else len(arguments)
+        self.commands.append(Command(program, tuple(arguments[:end]), context, variables))
+        self.run(arguments[end + 1 :], context)
+        self._apply_builtin(program, arguments, context)
+        return self._output(program, arguments, context.stdin)
+
+    def _call(self, words: list[str], context: Context) -> str:
+        """Follow a function. It is undefined meanwhile, which ends any recursion."""
+        body = self._functions.pop(words[0])
+        outer, self._scope.arguments = self._scope.arguments, words
+        # A `local` variable gets its old value back, and any other does not.
+        with self._branch(only_existing=True):
+            output = self._visit(body, context)
+        self._functions[words[0]], self._scope.arguments = body, outer
+        return output
+
+    def _run_shell(self, arguments: list[str], context: Context) -> str:
+        """Follow `sh -c SCRIPT`, `sh FILE`, or a shell that reads standard input."""
+        letters = ""
+        while arguments and arguments[0].startswith(("-", "+")):
+            option = "" if arguments[0].startswith("--") else arguments[0]
+            letters += option
+            arguments = arguments[2 if "o" in option else 1 :]
+        if not arguments or "s" in letters:
+            return self._run_script(context.stdin, ["sh", *arguments], context)
+        if "c" in letters:
+            return self._run_script(arguments[0], arguments[1:], context)
+        if arguments[0] in self._files and not arguments[0].endswith(".sh"):
+            return self._run_script(self._files[arguments[0]], arguments, context)
+        return self.run(arguments, context)
+
+    def _run_script(self, script: str, arguments: list[str], context: Context) -> str:
+        """Follow a script in a shell of its own."""
+        with self._subshell():
+            self._scope.arguments = arguments
+            return self._evaluate(script, context)
+
+    def _evaluate(self, script: str, context: Context) -> str:
+        self._spend(len(script) // 5)
+        return self._visit(parse(script), replace(context, stdin=UNKNOWN))
+
+    def _apply_builtin(self, program: str, arguments: list[str], context: Context) -> None:
+        """Apply a command that changes the shell's own state."""
+        match [program, *arguments]:
+            case ["." | "source", path, *_] if path in self._files:
+                self._evaluate(self._files[path], context)
+            case ["eval", *words] if UNKNOWN not in words:
+                self._evaluate(" ".join(words), context)
+            case ["." | "source" | "eval", *_]:
+                self._has_loaded_variables = True
+            case ["shift", *count]:
+                del self._scope.arguments[1 : 1 + len(sequence(count))]
+            case ["set", "--", *words]:
+                self._scope.arguments = ["sh", *words]
+            case ["read", *words] if names := [word for word in words if word.isidentifier()]:
+                fields, last = self._scope.split(context.stdin.strip()), len(names) - 1
+                fields[last:] = [" ".join(fields[last:]) or UNKNOWN]
+                self._scope.variables.update(zip_longest(names, fields, fillvalue=UNKNOWN))
+
+    def _output(self, program: str, arguments: list[str], stdin: str) -> str:
+        """Return the output of the few programs with which scripts compute addresses."""
+        match [program, *arguments]:
+            case ["echo", "-n" | "-e", *words] | ["echo", *words]:
+                return " ".join(words)
+            case ["seq", *bounds]:
+                return " ".join(sequence(bounds))
+            case ["cat"]:
+                return stdin
+            case ["cat", path]:
+                return self._files.get(path.removeprefix("/var"), UNKNOWN)
+            case ["tr", "," | ":" | ";" as separator, " " | r"\n"]:
+                return stdin.replace(separator, " ")
+            case ["cut", *words] if cut := re.fullmatch(r"-d(.)-f([1-9])", "".join(words)):
+                fields, number = stdin.split(cut[1]), int(cut[2])
+                return fields[number - 1] if "$" not in stdin and number <= len(fields) else UNKNOWN
+        return UNKNOWN
+
+    def _visit(self, node: Node, context: Context) -> str:
+        """Follow any node."""
+        self._spend(1)
+        self._contexts.append(context)
+        output = UNKNOWN
+        match node.type:
+            case "command":
+                output = self._command(node, context)
+            case "redirected_statement":
+                body = node.child_by_field_name("body")
+                output = self._visit(body, context) if body else self._command(node, context)
+            case "test_command":
+                self.run(["test", *self._operands(node)[1:-1]], context)
+            case "variable_assignment":
+                self._assign(node, context)
+            case "declaration_command" | "unset_command":
+                self._declare(node, context)
+            case "function_definition" if body := node.child_by_field_name("body"):
+                self._functions[source(node.child_by_field_name("name"))] = body
+            case "negated_command":
+                self._block(node.children, context.negated())
+            case "pipeline":
+                output = self._pipeline(node, context)
+            case "list":
+                self._list(node, context)
+            case "if_statement" | "elif_clause":
+                self._if(node, context)
+            case "case_item" | "else_clause":
+                with self._branch():
+                    self._block(node.children, replace(context, is_conditional=True))
+            case "while_statement":
+                self._while(node, context)
+            case "for_statement" | "c_style_for_statement":
+                self._for(node, context)
+            case "subshell":
+                with self._subshell():
+                    output = self._block(node.children, context)
+            case _:
+                output = self._block(node.children, context.doubted(node.is_error))
+        self._contexts.pop()
+        return output
+
+    def _block(self, nodes: list[Node], context: Context) -> str:
+        """Follow statements one after the other."""
+        outputs = []
+        for node, following in zip_longest(nodes, nodes[1:]):
+            if following and following.type == "&":
+                self._visit(node, replace(context, is_background=True))
+            elif node.is_named and node.type != "comment":
+                outputs.append(self._visit(node, context))
+                if node.type in ("if_statement", "list") and self._jumps(node)[_Jump.LEAVE]:
+                    context = replace(context, is_conditional=True)
+        return outputs[0] if len(outputs) == 1 else UNKNOWN
+
+    def _substitute(self, node: Node) -> str:
+        with self._subshell():
+            context = replace(self._contexts[-1], goal=None, is_inspected=True)
+            return self._block(node.children, context)
+
+    def _command(self, node: Node, context: Context) -> str:
+        """Follow a simple command with its assignments and redirections."""
+        redirections = list(redirects(node))
+        text = "".join(map(source, (node, *redirections)))
+        self._spend(len(text) // 20)
+        context = context.doubted(self._has_loaded_variables and "$" in text)
+        nodes = node.children_by_field_name("name") + node.children_by_field_name("argument")
+        words, output_path = self._scope.words(nodes), ""
+        for redirect in redirections:
+            if redirect.type != "file_redirect":
+                context = replace(context, stdin=self._here_text(redirect))
+            elif paths := self._scope.words(redirect.children_by_field_name("destination")):
+                # The grammar takes the arguments after a redirection for further destinations.
+                words += paths[1:]
+                if paths[0].startswith(f"{DEV_TCP}/"):
+                    self.run([DEV_TCP, *paths[0].split("/")[3:]], context)
+                elif redirect.children[0].type == ">":
+                    output_path = paths[0]
+        assignments = (child for child in node.children if child.type == "variable_assignment")
+        with self._assigning(dict(map(self._assignment, assignments))):
+            output = self.run(words, context)
+        if output_path:
+            self._files[output_path] = output
+        # The grammar puts the rest of the line after `<<END` into the redirection.
+        for redirect in redirections:
+            pipes = [child for child in redirect.children if child.type == "pipeline"]
+            rest = pipes + redirect.children_by_field_name("right")
+            self._block(rest, replace(context, stdin=output))
+        return output
+
+    def _here_text(self, redirect: Node) -> str:
+        """Return the text of a here-document or a here-string."""
+        parts = {child.type: child for child in redirect.children}
+        if "<<<" in parts:
+            return self._scope.text(redirect.children[-1])
+        is_quoted = source(parts.get("heredoc_start")).startswith(("'", '"', "\\"))
+        body = parts.get("heredoc_body")
+        return source(body) if is_quoted else self._scope.text(body)
+
+    def _operands(self, node: Node) -> list[str]:
+        """Return the words of a test in brackets."""
+        if node.type not in _EXPRESSIONS:
+            return [self._scope.text(node)]
+        return [word for child in node.children for word in self._operands(child)]
+
+    def _assignment(self, node: Node) -> tuple[str, str]:
+        """Return the name and the value in an assignment."""
+        self._spend(len(source(node)) // 20)
+        value = self._scope.text(node.child_by_field_name("value"))
+        appends = any(child.type == "+=" for child in node.children)
+        is_known = not appends and len(value) <= MAX_VALUE_LENGTH
+        return source(node.child_by_field_name("name")), value if is_known else UNKNOWN
+
+    def _assign(self, node: Node, context: Context) -> None:
+        name, value = self._assignment(node)
+        self._scope.variables[name] = value
+        if not SECRET_NAME.search(name):
+            self.commands.append(Command("", (value,), context, {name: value}))
+
+    def _declare(self, node: Node, context: Context) -> None:
+        """Follow `export`, `local` or `unset`."""
+        for child in children(node):
+            if node.type == "unset_command":
+                self._scope.variables[source(child)] = UNKNOWN
+            elif child.type == "variable_assignment":
+                self._assign(child, context)
+            elif "$" in self._scope.text(child):
+                self._has_loaded_variables = True
+
+    def _pipeline(self, node: Node, context: Context) -> str:
+        stages, output = children(node), context.stdin
+        if stages and stages[0].type == "negated_command":
+            # The grammar attaches the `!` to the first command, but it negates the pipeline.
+            stages[:1], context = children(stages[0]), context.negated()
+        for stage in stages:
+            is_inspected = context.is_inspected or stage != stages[-1]
+            output = self._visit(stage, replace(context, stdin=output, is_inspected=is_inspected))
+        return output
+
+    def _list(self, node: Node, context: Context) -> None:
+        """Follow `A && B` or `A || B`. If one of the two is enough, neither is certain."""
+        first, second = node.children[0], node.children[-1]
+        is_or = any(child.type == "||" for child in node.children)
+        is_choice = is_or != (context.goal is False)
+        jumps = self._jumps(second)
+        context = context.doubted(is_choice and not (jumps[_Jump.FAIL] or jumps[_Jump.RETRY]))
+        self._visit(first, context)
+        if is_choice or first.type == "test_command":
+            with self._branch():
+                self._visit(second, replace(context, is_conditional=True))
+        else:
+            self._visit(second, context)
+
+    def _if(self, node: Node, context: Context) -> None:
+        """Follow `if` or `elif`. Its condition is a wait only if the script retries or fails."""
+        condition = list(takewhile(lambda child: child.type != "then", node.children))
+        rest = node.children[len(condition) :]
+        body = list(takewhile(lambda child: not child.type.endswith("_clause"), rest))
+        is_wait = context.is_retried or self._may_fail(node)
+        self._block(condition, replace(context, goal=None).doubted(not is_wait))
+        for branch in (body, rest[len(body) :]):
+            with self._branch():
+                self._block(branch, replace(context, is_conditional=True))
+
+    def _while(self, node: Node, context: Context) -> None:
+        """Follow `while` or `until`. If a loop has several ways out, none of them is certain."""
+        condition, body = node.children_by_field_name("condition"), node.children[-1]
+        is_endless = bool(condition and _ENDLESS.fullmatch(source(condition[0])))
+        ways_out = self._jumps(body)[_Jump.LEAVE] + (not is_endless)
+        # A loop without a way out is the container's work, and not a wait.
+        context = replace(context, is_retried=ways_out > 0).doubted(ways_out != 1)
+        self._block(condition, replace(context, goal=node.children[0].type == "until"))
+        with self._branch():
+            self._visit(body, replace(context, goal=None))
+
+    def _for(self, node: Node, context: Context) -> None:
+        """Follow the body once for each value. With a way out, the loop counts attempts."""
+        name, body = source(node.child_by_field_name("variable")), node.children[-1]
+        values = self._scope.words(node.children_by_field_name("value")) or [UNKNOWN]
+        if self._jumps(body)[_Jump.LEAVE]:
+            is_counter = all(value.isdecimal() or value == UNKNOWN for value in values)
+            is_wait = is_counter and self._may_fail(node)
+            context = replace(context, is_retried=True).doubted(not is_wait)
+            values = [UNKNOWN] if is_counter else values
+        for value in values:
+            self._scope.variables[name] = value
+            is_conditional = context.is_conditional or "$" in value
+            self._visit(body, replace(context, is_conditional=is_conditional))
+
+    def _may_fail(self, node: Node) -> bool:
+        """Return True if a statement, or one of the next two, can end the script with an error."""
+        second = node.next_named_sibling
+        statements = (node, second, second and second.next_named_sibling)
+        return any(self._jumps(statement)[_Jump.FAIL] for statement in statements if statement)
+
+    def _jumps(self, node: Node, *, is_nested: bool = False) -> Counter[_Jump]:
+        """Count the jumps in a node. The `break` of a nested loop does not leave the node."""
+        self._spend(1)
+        jumps: Counter[_Jump] = Counter()
+        if node.type == "command":
+            match source(node).split():
+                case ["break", *levels] if levels or not is_nested:
+                    jumps[_Jump.LEAVE] += 1
+                case ["exit" | "return", "0"]:
+                    jumps[_Jump.LEAVE] += 1
+                case ["exit" | "return"]:
+                    jumps.update((_Jump.LEAVE, _Jump.FAIL))
+                case ["exit" | "return" | "false", *_]:
+                    jumps[_Jump.FAIL] += 1
+                case ["continue" | "sleep", *_]:
+                    jumps[_Jump.RETRY] += 1
+        elif node.type not in ("function_definition", "test_command", "variable_assignment"):
+            for child in children(node):
+                jumps += self._jumps(child, is_nested=is_nested or node.type in _LOOPS)
+        return jumps
+
+    @contextmanager
+    def _branch(self, *, only_existing: bool = False) -> Iterator[None]:
+        """Afterwards, treat the variables that the block has changed as unknown."""
+        variables = self._scope.variables
+        self._spend(len(variables) // 20)
+        before = dict(variables)
+        yield
+        for name, _ in variables.items() - before.items():
+            if name in before or not only_existing:
+                variables[name] = UNKNOWN
+
+    @contextmanager
+    def _subshell(self) -> Iterator[None]:
+        """Afterwards, undo all changes to variables and arguments."""
+        outer = self._scope
+        self._scope = replace(outer, variables=dict(outer.variables), arguments=[*outer.arguments])
+        yield
+        self._scope = outer
+
+    @contextmanager
+    def _assigning(self, values: dict[str, str]) -> Iterator[None]:
+        """Set variables for one command, as in `NAME=VALUE COMMAND`."""
+        variables = self._scope.variables
+        before = {name: variables[name] for name in values if name in variables}
+        variables.update(values)
+        yield
+        for name in values:
+            del variables[name]
+        variables.update(before)
+
+    def _spend(self, steps: int) -> None:
+        self._steps += steps
+        if self._steps > MAX_STEPS or len(self._contexts) > MAX_DEPTH:
+            raise TooComplex

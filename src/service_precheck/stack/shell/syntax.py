@@ -1,0 +1,65 @@
+"""Parse shell with tree-sitter-bash, and work around the gaps in its grammar."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+import tree_sitter_bash
+from tree_sitter import Language, Node, Parser
+
+# Takes the place of text that only a running script could know.
+UNKNOWN = "${?}"
+MAX_SCRIPT_LENGTH = 32_000
+# The parser needs quadratic memory for a pipeline, and has a fixed buffer for here-documents.
+MAX_PIPES = 300
+MAX_HEREDOCS = 16
+
+_BASH = Language(tree_sitter_bash.language())
+# A redirection after one of these nodes applies to its last command.
+_SEQUENCES = ("compound_statement", "list", "negated_command", "pipeline", "subshell")
+
+
+class TooComplex(Exception):
+    """Raised if a script exceeds one of the reader's limits."""
+
+
+def parse(script: str) -> Node:
+    """Return the syntax tree of a script. It has ERROR nodes where the syntax is invalid."""
+    if (
+        len(script) > MAX_SCRIPT_LENGTH
+        or script.replace("||", "").count("|") > MAX_PIPES
+        or script.replace("<<<", "").count("<<") > MAX_HEREDOCS
+    ):
+        raise TooComplex
+    # The scanner passes code points to C functions that accept only bytes.
+    script = re.sub(r"[^\t\n\r -~]+", UNKNOWN, script)
+    # The grammar splits `$A-x.$B/c` into two words, and lacks the operator `<>`.
+    script = re.sub(r"\$([A-Za-z_]\w*|\d)", r"${\1}", script).replace("<>", "<")
+    return Parser(_BASH).parse(f"{script}\n".encode()).root_node
+
+
+def source(node: Node | None) -> str:
+    """Return the text of a node, or "" if there is none."""
+    return node.text.decode() if node and node.text else ""
+
+
+def children(node: Node) -> list[Node]:
+    """Return the children of a node without keywords, punctuation and comments."""
+    return [child for child in node.named_children if child.type != "comment"]
+
+
+def redirects(node: Node) -> Iterator[Node]:
+    """Yield the redirections of a command. The grammar attaches `A && B >x` to the whole list."""
+    while True:
+        for child in node.children:
+            if child.type.endswith("_redirect"):
+                yield child
+                yield from child.children_by_field_name("redirect")
+        parent = node.parent
+        if parent is None:
+            return
+        is_last = parent.type in _SEQUENCES and node.next_named_sibling is None
+        if not is_last and parent.type != "redirected_statement":
+            return
+        node = parent
