@@ -39,12 +39,16 @@ class Broken:
         found = []
         if document["verdict"] != self.line("verdict"):
             found.append(f"the verdict is {document['verdict']}")
-        roots = {_short(one) for cause in document["causes"] for one in cause["objects"]}
-        if roots != {_short(one) for one in self.line("root").split(", ") if one}:
+        roots = {_short(resource) for cause in document["causes"] for resource in cause["objects"]}
+        if roots != {_short(root) for root in self.line("root").split(", ") if root}:
             found.append(f"the objects to correct are {sorted(roots)}")
-        on_the_way = {_short(one) for cause in document["causes"] for one in cause["workloads"]}
+        on_the_way = {
+            _short(workload) for cause in document["causes"] for workload in cause["workloads"]
+        }
         path = re.findall(r"(?:Deployment|StatefulSet|DaemonSet)/[\w-]+", self.line("path"))
-        found += (f"the path lacks {one}" for one in path if _short(one) not in on_the_way | roots)
+        found += (
+            f"the path lacks {step}" for step in path if _short(step) not in on_the_way | roots
+        )
 
         def count(words: str) -> int:
             return len(re.findall("|".join(map(re.escape, words.split("|"))), text, re.IGNORECASE))

@@ -87,7 +87,9 @@ class Snapshot:
     def one(self, kind: str, start: str) -> Json:
         """Return the only object of a kind whose name starts with a text."""
         (found,) = (
-            o for o in self.objects if o["kind"] == kind and o["metadata"]["name"].startswith(start)
+            resource
+            for resource in self.objects
+            if resource["kind"] == kind and resource["metadata"]["name"].startswith(start)
         )
         return found
 
@@ -110,15 +112,15 @@ class Snapshot:
         kinds = {word.partition(".")[0] for word in words[1].split(",")}
         kinds |= {kind.name for word in kinds if (kind := built_in(word))}
         items = [
-            one
-            for one in self.objects
-            if kinds & {one["kind"].lower() + ending for ending in ("", "s", "es")}
+            resource
+            for resource in self.objects
+            if kinds & {resource["kind"].lower() + ending for ending in ("", "s", "es")}
             and (
                 "--all-namespaces" in options
-                or one["metadata"].get("namespace") in (namespace, None)
+                or resource["metadata"].get("namespace") in (namespace, None)
             )
-            and _has_field(one, options.get("--field-selector", ""))
-            and _has_labels(one, options.get("--selector", ""))
+            and _has_field(resource, options.get("--field-selector", ""))
+            and _has_labels(resource, options.get("--selector", ""))
         ]
         return Reply(json.dumps({"items": items}))
 
@@ -155,19 +157,19 @@ sys.exit(reply.error or None)
     return requests
 
 
-def _has_field(thing: Any, selector: str) -> bool:  # noqa: ANN401 any JSON value
+def _has_field(manifest: Any, selector: str) -> bool:  # noqa: ANN401 any JSON value
     path, _, value = selector.partition("=")
     for name in path.split(".") if path else ():
-        thing = thing.get(name, {})
-    return not path or thing == value
+        manifest = manifest.get(name, {})
+    return not path or manifest == value
 
 
-def _has_labels(thing: Json, selector: str) -> bool:
+def _has_labels(manifest: Json, selector: str) -> bool:
     wanted = dict(pair.split("=") for pair in selector.split(",") if pair)
-    return bool(wanted.items() <= thing["metadata"].get("labels", {}).items())
+    return bool(wanted.items() <= manifest["metadata"].get("labels", {}).items())
 
 
 def _without_noise(value: object) -> object:
     if isinstance(value, dict):
-        return {key: _without_noise(one) for key, one in value.items() if key not in NOISE}
+        return {key: _without_noise(entry) for key, entry in value.items() if key not in NOISE}
     return list(map(_without_noise, value)) if isinstance(value, list) else value

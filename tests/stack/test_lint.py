@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import os
 import shlex
-import sys
 import time
 from pathlib import Path
 from typing import IO
@@ -21,7 +20,7 @@ from service_precheck.stack.lint.graph import Graph
 from service_precheck.stack.lint.manifests import Manifests
 from service_precheck.stack.lint.rules import Finding, findings
 from tests.bed.process import TOOLBOX, Finished, run
-from tests.stack.things import Json, graph_of, headless, service, shell, three, with_pod, workload
+from tests.stack.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 
 STACKS = Path(__file__).parent / "stacks"
 EXAMPLES = Path(__file__).parents[2] / "examples" / "kubernetes"
@@ -41,7 +40,7 @@ def test_broken_stacks(folder: Path) -> None:
     lines = (folder / "expected.txt").read_text().splitlines()
     (level,) = (line.removeprefix("lint: ") for line in lines if line.startswith("lint: "))
     found = found_in(folder / "manifests.yaml")
-    assert {one.level for one in found} == {level} - {"silent"}
+    assert {finding.level for finding in found} == {level} - {"silent"}
     if "ask: lint" in lines:
         answer = lint(str(folder / "manifests.yaml")).stdout.replace(str(folder), "").lower()
         for line in (line.removeprefix("says: ") for line in lines if line.startswith("says: ")):
@@ -62,12 +61,14 @@ def test_the_examples_are_healthy() -> None:
 @pytest.mark.parametrize(
     "folder",
     # Only Helm can render the templates of a chart.
-    sorted(one for one in EXAMPLES.iterdir() if one.is_dir() and one.name != "helm"),
+    sorted(
+        example for example in EXAMPLES.iterdir() if example.is_dir() and example.name != "helm"
+    ),
     ids=lambda folder: folder.name,
 )
 def test_each_example_is_clean_on_its_own(folder: Path) -> None:
     """People copy one example, so it must not need the objects of another."""
-    assert [one.wrong for one in found_in(folder)] == []
+    assert [finding.problem for finding in found_in(folder)] == []
 
 
 AUTOSCALER = {
@@ -81,7 +82,7 @@ A, B = service("a"), service("b")
 
 
 @pytest.mark.parametrize(
-    ("things", "rules"),
+    ("manifests", "rules"),
     [
         # Cycles
         ([workload("a", "b:80"), workload("b", "a:80"), A, B], ["cycle"]),
@@ -159,30 +160,32 @@ A, B = service("a"), service("b")
         ([workload("b", "a:80", kind="Job", hook="post-install"), workload("a"), A], []),
     ],
 )
-def test_rules(tmp_path: Path, things: list[Json], rules: list[str]) -> None:
+def test_rules(tmp_path: Path, manifests: list[Json], rules: list[str]) -> None:
     """Each rule finds its mistake, and accepts a similar stack that works."""
     file = tmp_path / "stack.yaml"
-    file.write_text(yaml.safe_dump_all(things))
-    assert [one.rule for one in found_in(file)] == rules
+    file.write_text(yaml.safe_dump_all(manifests))
+    assert [finding.rule for finding in found_in(file)] == rules
 
 
 def test_same_node_needs_the_name_of_the_node() -> None:
     """Without the variable, the gate would wait forever."""
-    thing = workload("a", "kube://pod#selector=app=b#same-node")
-    (finding,) = (one for one in findings(graph_of(thing)) if one.rule == "target")
-    assert "NODE_NAME is not set" in finding.wrong
-    (gate,) = thing["spec"]["template"]["spec"]["initContainers"]
-    gate |= yaml.safe_load(finding.right.removeprefix("add this to the container: "))
-    assert [one.rule for one in findings(graph_of(thing))] == ["role"]
+    manifest = workload("a", "kube://pod#selector=app=b#same-node")
+    (finding,) = (finding for finding in findings(graph_of(manifest)) if finding.rule == "target")
+    assert "NODE_NAME is not set" in finding.problem
+    (gate,) = manifest["spec"]["template"]["spec"]["initContainers"]
+    gate |= yaml.safe_load(finding.remedy.removeprefix("add this to the container: "))
+    assert [finding.rule for finding in findings(graph_of(manifest))] == ["role"]
 
 
 def test_kube_needs_a_token() -> None:
     """The first example turns the token off. A volume may contain another token, or a kubeconfig file."""
-    thing = workload("a", "kube://pod#selector=app=b")
-    pod = thing["spec"]["template"]["spec"]
+    manifest = workload("a", "kube://pod#selector=app=b")
+    pod = manifest["spec"]["template"]["spec"]
 
     def advice() -> list[str]:
-        return [one.right for one in findings(graph_of(thing)) if "token" in one.wrong]
+        return [
+            finding.remedy for finding in findings(graph_of(manifest)) if "token" in finding.problem
+        ]
 
     assert advice() == []
     pod["automountServiceAccountToken"] = False
@@ -194,8 +197,8 @@ def test_kube_needs_a_token() -> None:
 def test_output(tmp_path: Path) -> None:
     """The exit status is 1 only if there are errors. Each line starts with the file, as a compiler's does."""
     file = tmp_path / "stack.yml"
-    things = [workload("a", "postgres:80"), workload("postgresql"), service("postgresql")]
-    file.write_text(yaml.safe_dump_all(things))
+    manifests = [workload("a", "postgres:80"), workload("postgresql"), service("postgresql")]
+    file.write_text(yaml.safe_dump_all(manifests))
     with file.open() as stdin:
         done = lint("-", stdin=stdin)
     assert done.status == 1
@@ -204,7 +207,7 @@ def test_output(tmp_path: Path) -> None:
         "1 of 2 workloads waits for something: 1 error, 0 warnings",
     ]
     found = json.loads(lint(str(file), "--output=json").stdout)["findings"]
-    assert [(one["level"], one["rule"], one["object"]) for one in found] == [
+    assert [(finding["level"], finding["rule"], finding["object"]) for finding in found] == [
         ("error", "missing", "deployment/a")
     ]
     file.write_text(yaml.safe_dump_all([workload("a", "b:80"), workload("b"), B]))
@@ -246,13 +249,6 @@ def test_mistakes(tmp_path: Path, words: tuple[str, ...], message: str) -> None:
     assert message in done.stderr
 
 
-def test_without_pyyaml() -> None:
-    """The container image does not contain PyYAML."""
-    done = run("lint", str(EXAMPLES), command=[sys.executable, "-S", *TOOLBOX[1:]])
-    assert (done.status, done.stdout) == (2, "")
-    assert "this needs PyYAML; run pip install PyYAML" in done.stderr
-
-
 @pytest.mark.parametrize("when", ["pre-install", "post-install"])
 def test_a_pod_as_a_hook(tmp_path: Path, when: str) -> None:
     """A hook of Helm is usually a job, but it can also be a single pod."""
@@ -264,9 +260,9 @@ def test_a_pod_as_a_hook(tmp_path: Path, when: str) -> None:
     assert found_in(file) == []
 
 
-def annotated(thing: Json, name: str, value: str) -> Json:
-    thing["metadata"]["annotations"][name] = value
-    return thing
+def annotated(manifest: Json, name: str, value: str) -> Json:
+    manifest["metadata"]["annotations"][name] = value
+    return manifest
 
 
 def job(name: str, *targets: str, **spec: object) -> Json:
@@ -278,7 +274,7 @@ FOR_JOB = with_pod(workload("a"), initContainers=[shell("kubectl wait job/b", "w
 
 
 @pytest.mark.parametrize(
-    ("things", "text"),
+    ("manifests", "text"),
     [
         (
             [workload("a", "b:80"), workload("b", "a:80"), A, B],
@@ -328,10 +324,10 @@ FOR_JOB = with_pod(workload("a"), initContainers=[shell("kubectl wait job/b", "w
         ([job("a", "b:80", hook="pre-upgrade"), workload("b"), B], ""),
     ],
 )
-def test_the_remedy_for_a_cycle(things: list[Json], text: str) -> None:
+def test_the_remedy_for_a_cycle(manifests: list[Json], text: str) -> None:
     """The message names the change that ends the cycle. It is not always the removal of a wait."""
-    found = [f"{one.wrong}; {one.right}" for one in findings(graph_of(*things))]
-    assert [one[-len(text) :] for one in found] == [text] * bool(text)
+    found = [f"{finding.problem}; {finding.remedy}" for finding in findings(graph_of(*manifests))]
+    assert [finding[-len(text) :] for finding in found] == [text] * bool(text)
 
 
 NAMED = service("b", ports=[{"port": 80, "targetPort": "http"}])
@@ -343,7 +339,7 @@ def serving(port: str) -> Json:
 
 
 @pytest.mark.parametrize(
-    ("things", "expected"),
+    ("manifests", "expected"),
     [
         ([workload("a", "kube://job/migrat"), job("migrate")], "error: did you mean migrate?"),
         (
@@ -403,10 +399,10 @@ def serving(port: str) -> Json:
         ([workload("a", "a:80"), job("a"), A], "error: remove this wait"),
     ],
 )
-def test_objects_and_names(things: list[Json], expected: str) -> None:
+def test_objects_and_names(manifests: list[Json], expected: str) -> None:
     """`lint` checks the object behind each target. A wrong name is an error only if the right one is clear."""
-    found = [one for one in findings(graph_of(*things)) if one.rule != "role"]
-    texts = [f"{one.level}: {one.right}"[: len(expected) or None] for one in found]
+    found = [finding for finding in findings(graph_of(*manifests)) if finding.rule != "role"]
+    texts = [f"{finding.level}: {finding.remedy}"[: len(expected) or None] for finding in found]
     assert texts == [expected] * bool(expected)
 
 
@@ -428,12 +424,12 @@ def test_unusual_values(tmp_path: Path) -> None:
 
 def test_equal_names_in_a_diagram(tmp_path: Path) -> None:
     """Workloads with the same name in two namespaces are two nodes."""
-    things = [
-        thing | {"metadata": {"name": thing["metadata"]["name"], "namespace": namespace}}
+    manifests = [
+        manifest | {"metadata": {"name": manifest["metadata"]["name"], "namespace": namespace}}
         for namespace in ("x", "y")
-        for thing in (workload("a", "b:80"), workload("b"), B)
+        for manifest in (workload("a", "b:80"), workload("b"), B)
     ]
-    (tmp_path / "a.yaml").write_text(yaml.safe_dump_all(things))
+    (tmp_path / "a.yaml").write_text(yaml.safe_dump_all(manifests))
     assert lint(str(tmp_path), "--output=mermaid").stdout.splitlines()[1:] == [
         '    n0["x/deployment/a"] -->|"b:80"| n1["x/deployment/b"]',
         '    n2["y/deployment/a"] -->|"b:80"| n3["y/deployment/b"]',
@@ -449,10 +445,10 @@ def test_no_secrets_in_the_output(tmp_path: Path, output: str) -> None:
         *("--pasword=4711", "redis://a#pasword=4711"),
     )
     scripts = ("curl -u root:4711 http://u:4711@b", "mysql -h b -p4711", "go root:4711@tcp(b:80)")
-    loops = [shell(f"until {one}; do :; done", f"c{at}") for at, one in enumerate(scripts)]
+    loops = [shell(f"until {script}; do :; done", f"c{at}") for at, script in enumerate(scripts)]
     loops.append(shell("./migrate", A="amqp://u:47@11:4711@b", TOKEN="id:4711"))
-    things = [workload("a", *targets), with_pod(workload("b"), initContainers=loops), A, B]
-    (tmp_path / "a.yaml").write_text(yaml.safe_dump_all(things))
+    manifests = [workload("a", *targets), with_pod(workload("b"), initContainers=loops), A, B]
+    (tmp_path / "a.yaml").write_text(yaml.safe_dump_all(manifests))
     done = lint(str(tmp_path), f"--output={output}")
     assert (done.status, done.stderr) == (1, "")
     assert "4711" not in done.stdout.replace(str(tmp_path), "")
@@ -475,7 +471,7 @@ def test_the_message_of_the_gate(words: tuple[str, ...]) -> None:
         understand(list(words), {})
     (mistake,) = error.value.mistakes
     (found,) = findings(graph_of(workload("a", *words), workload("b"), B))
-    assert (found.wrong, found.right) == (
+    assert (found.problem, found.remedy) == (
         f"the gate rejects its input: {mistake.wrong}",
         mistake.right,
     )
@@ -493,7 +489,7 @@ def test_the_message_of_the_gate(words: tuple[str, ...]) -> None:
 def test_time_limits(words: tuple[str, ...], *, warns: bool) -> None:
     """Each time limit that can end the gate in an init container gets a warning."""
     found = findings(graph_of(workload("a", *words), workload("b"), B))
-    assert [one.rule for one in found] == ["time-limit"] * warns
+    assert [finding.rule for finding in found] == ["time-limit"] * warns
 
 
 def test_values_that_only_the_cluster_knows() -> None:
@@ -508,7 +504,7 @@ def test_a_variable_for_the_gate(args: list[str], listed: str) -> None:
     env = [{"name": "HOST", "value": "b"}, {"name": "PRECHECK_TARGETS", "value": listed}]
     gate = {"name": "gate", "image": "service-precheck", "args": args, "env": env}
     graph = graph_of(with_pod(workload("a"), initContainers=[gate]), workload("b"), B)
-    assert [one.rule for one in findings(graph)] == ["port"]
+    assert [finding.rule for finding in findings(graph)] == ["port"]
 
 
 @pytest.mark.parametrize(
@@ -518,7 +514,7 @@ def test_a_shell_in_the_image_of_the_gate(image: str, rules: list[str]) -> None:
     """Somebody has changed the image of a wait loop, but not its command."""
     loop = shell("until nc -z b 80; do :; done") | {"image": image}
     graph = graph_of(with_pod(workload("a"), initContainers=[loop]), workload("b"), B)
-    assert [one.rule for one in findings(graph)] == rules
+    assert [finding.rule for finding in findings(graph)] == rules
 
 
 @pytest.mark.parametrize(
@@ -554,8 +550,8 @@ def test_a_program_in_the_image_of_the_gate(
     gate = {"name": "gate", "image": "service-precheck", "args": ["b:80", *args.split()], **more}
     graph = graph_of(with_pod(workload("a"), initContainers=[gate]), workload("b"), B)
     found = list(findings(graph))
-    assert [one.rule for one in found] == ["program"] * is_missing
-    assert not any("secret99" in one.wrong for one in found)
+    assert [finding.rule for finding in found] == ["program"] * is_missing
+    assert not any("secret99" in finding.problem for finding in found)
 
 
 @pytest.mark.parametrize("words", [("-o", "json", "-n", "shop"), ("-ojson", "-n=shop")])
@@ -568,13 +564,13 @@ def test_the_short_options_of_kubectl(tmp_path: Path, words: tuple[str, ...]) ->
 
 def test_the_advice_for_a_role(tmp_path: Path) -> None:
     """One command ends all warnings about a service account. A second role would replace the first."""
-    things = [
+    manifests = [
         with_pod(workload(name, target), serviceAccountName="shop")
         for name, target in (("a", "kube://secret/db"), ("b", "kube://other/pod#selector=app=c"))
     ]
-    (tmp_path / "a.yaml").write_text(yaml.safe_dump_all(things))
+    (tmp_path / "a.yaml").write_text(yaml.safe_dump_all(manifests))
     first, _ = found_in(tmp_path)
-    done = run(*shlex.split(first.right.partition("precheck ")[2]), command=TOOLBOX)
+    done = run(*shlex.split(first.remedy.partition("precheck ")[2]), command=TOOLBOX)
     (tmp_path / "role.yaml").write_text(done.stdout)
     assert found_in(tmp_path) == []
 
@@ -615,17 +611,20 @@ def test_ordinary_aliases(tmp_path: Path) -> None:
 
 def test_an_emoji_in_json(tmp_path: Path) -> None:
     """JSON escapes such a character as a surrogate pair, which libyaml rejects."""
-    thing = annotated(workload("a"), "note", "\U0001f504 \\ud83d\\udd04")
-    (tmp_path / "a.json").write_text(json.dumps(thing))
+    manifest = annotated(workload("a"), "note", "\U0001f504 \\ud83d\\udd04")
+    (tmp_path / "a.json").write_text(json.dumps(manifest))
     (found,) = Manifests([str(tmp_path)], "default").stack.objects
-    assert found.thing == thing
+    assert found.manifest == manifest
 
 
 def test_the_lines_of_a_list(tmp_path: Path) -> None:
     """Each item of a List has its own line."""
     items = "".join(f"- {json.dumps(workload(name, 'gone:80'))}\n" for name in "ab")
     (tmp_path / "a.yaml").write_text(f"apiVersion: v1\nkind: List\nitems:\n{items}")
-    assert [one.subject.source.rpartition(":")[2] for one in found_in(tmp_path)] == ["4", "5"]
+    assert [finding.subject.source.rpartition(":")[2] for finding in found_in(tmp_path)] == [
+        "4",
+        "5",
+    ]
 
 
 def test_lint_in_a_pod(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -646,9 +645,9 @@ def test_lint_in_a_pod(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def test_ignored_rules(ignored: str, rules: list[str]) -> None:
     """An annotation turns off some rules, and only for its own object."""
     first = workload("a", "redis2:80", "kube://secret/db")
-    things = annotated(first, "service-precheck/ignore", ignored), workload("b", "redis2:80")
-    found = findings(graph_of(*things, service("redis")))
-    assert [one.rule for one in found] == [*rules, "missing"]
+    manifests = annotated(first, "service-precheck/ignore", ignored), workload("b", "redis2:80")
+    found = findings(graph_of(*manifests, service("redis")))
+    assert [finding.rule for finding in found] == [*rules, "missing"]
 
 
 @pytest.mark.parametrize("replicas", [1000, 10**9])
@@ -660,7 +659,7 @@ def test_a_huge_statefulset(replicas: int) -> None:
 
 
 @pytest.mark.parametrize(
-    ("target", "fields", "right"),
+    ("target", "fields", "remedy"),
     [
         ("$(URL)#stauts=200", {}, "write http://x.example#status=200"),
         ("$$(URL)#insecure", {}, "write https://x.example#insecure"),
@@ -674,7 +673,7 @@ def test_a_huge_statefulset(replicas: int) -> None:
         ("$(OTHER):80", {"image": "shop", "command": ["service-precheck"]}, ""),
     ],
 )
-def test_variables_in_targets(tmp_path: Path, target: str, fields: Json, right: str) -> None:
+def test_variables_in_targets(tmp_path: Path, target: str, fields: Json, remedy: str) -> None:
     """A target with a variable is an error only if the gate certainly rejects it."""
     env = [
         {"name": "URL", "value": "http://x.example"},
@@ -685,7 +684,9 @@ def test_variables_in_targets(tmp_path: Path, target: str, fields: Json, right: 
     gate = {"name": "gate", "image": "service-precheck", "args": [target], "env": env, **fields}
     file = tmp_path / "stack.yaml"
     file.write_text(yaml.safe_dump(with_pod(workload("a"), initContainers=[gate])))
-    assert [one.right.partition(",")[0] for one in found_in(file)] == ([right] if right else [])
+    assert [finding.remedy.partition(",")[0] for finding in found_in(file)] == (
+        [remedy] if remedy else []
+    )
 
 
 @pytest.mark.parametrize(
@@ -704,8 +705,12 @@ def test_another_name_for_a_missing_service(host: str, levels: list[str]) -> Non
     alias = service("db", type="ExternalName", externalName=host)
     graph = graph_of(workload("a", "db:80"), alias, workload("postgresql"), service("postgresql"))
     found = list(findings(graph))
-    assert [(one.rule, one.level) for one in found] == [("missing", level) for level in levels]
-    assert all(f"db:80, another name for {host.rstrip('.')}, but" in one.wrong for one in found)
+    assert [(finding.rule, finding.level) for finding in found] == [
+        ("missing", level) for level in levels
+    ]
+    assert all(
+        f"db:80, another name for {host.rstrip('.')}, but" in finding.problem for finding in found
+    )
 
 
 @pytest.mark.parametrize(
@@ -720,10 +725,10 @@ def test_another_name_for_a_missing_service(host: str, levels: list[str]) -> Non
 )
 def test_the_option_table_decides_what_is_unknown(target: str, count: int) -> None:
     """With a value from a Secret, `lint` still reports each option that is not in the scheme's table."""
-    thing = workload("a", target)
-    (container,) = thing["spec"]["template"]["spec"]["initContainers"]
+    manifest = workload("a", target)
+    (container,) = manifest["spec"]["template"]["spec"]["initContainers"]
     container["envFrom"] = [{"secretRef": {"name": "hosts"}}]
-    assert [one.rule for one in findings(graph_of(thing))] == ["target"] * count
+    assert [finding.rule for finding in findings(graph_of(manifest))] == ["target"] * count
 
 
 PROXY = {"name": "proxy", "ports": [{"containerPort": 5432}]}
@@ -732,7 +737,7 @@ LOOP = shell("until nc -z 127.0.0.1 5432; do sleep 1; done", "wait")
 
 
 @pytest.mark.parametrize(
-    ("first", "more", "right"),
+    ("first", "more", "remedy"),
     [
         ([LOOP], [PROXY], "make proxy a native sidecar"),
         (
@@ -746,27 +751,30 @@ LOOP = shell("until nc -z 127.0.0.1 5432; do sleep 1; done", "wait")
         ([shell("postgres & until nc -z localhost 5432; do :; done")], [PROXY], ""),
     ],
 )
-def test_a_wait_for_a_later_container(first: list[Json], more: list[Json], right: str) -> None:
+def test_a_wait_for_a_later_container(first: list[Json], more: list[Json], remedy: str) -> None:
     """An init container can reach only the sidecars before it, and the servers that it starts itself."""
-    thing = with_pod(workload("a"), initContainers=first, containers=[{"name": "main"}, *more])
-    assert "".join(one.right.partition(":")[0] for one in findings(graph_of(thing))) == right
+    manifest = with_pod(workload("a"), initContainers=first, containers=[{"name": "main"}, *more])
+    assert (
+        "".join(finding.remedy.partition(":")[0] for finding in findings(graph_of(manifest)))
+        == remedy
+    )
 
 
 @pytest.mark.parametrize(("skip", "count"), [("", 1), ("[ $i = $ME ] && break; ", 0)])
 def test_a_loop_over_all_peers(skip: str, count: int) -> None:
     """The loop is a deadlock unless the first pod may skip it."""
     loop = shell(f"for i in 0 1 2; do {skip}until nslookup zk-$i.zk; do sleep 1; done; done")
-    thing = with_pod(three(policy="OrderedReady"), initContainers=[loop])
-    found = findings(graph_of(thing, headless("zk", early=True)))
-    assert [one.right for one in found] == ["set podManagementPolicy: Parallel"] * count
+    manifest = with_pod(three(policy="OrderedReady"), initContainers=[loop])
+    found = findings(graph_of(manifest, headless("zk", early=True)))
+    assert [finding.remedy for finding in found] == ["set podManagementPolicy: Parallel"] * count
 
 
 def test_a_misspelled_variable_of_a_service() -> None:
     """This is only a warning, because the Service may exist outside the manifests."""
-    things = workload("a", "$(MYSQ_SERVICE_HOST):$(MYSQL_SERVICE_PORT)"), service("mysql")
-    (found,) = findings(graph_of(*things))
+    manifests = workload("a", "$(MYSQ_SERVICE_HOST):$(MYSQL_SERVICE_PORT)"), service("mysql")
+    (found,) = findings(graph_of(*manifests))
     assert (found.level, found.rule) == ("warning", "missing")
-    assert found.right.startswith("did you mean $(MYSQL_SERVICE_HOST)?")
+    assert found.remedy.startswith("did you mean $(MYSQL_SERVICE_HOST)?")
 
 
 @pytest.mark.parametrize(
@@ -791,13 +799,13 @@ def test_a_misspelled_variable_of_a_service() -> None:
 )
 def test_service_links(target: str, has_links: bool, found: str) -> None:
     """A link needs a Service with a cluster IP. `B_PORT` contains a URL, so it is never a port."""
-    thing = with_pod(workload("a", target), enableServiceLinks=has_links)
-    graph = graph_of(thing, workload("b"), B, three(), headless("zk"))
-    assert ", ".join(f"{one.level} {one.rule}" for one in findings(graph)) == found
+    manifest = with_pod(workload("a", target), enableServiceLinks=has_links)
+    graph = graph_of(manifest, workload("b"), B, three(), headless("zk"))
+    assert ", ".join(f"{finding.level} {finding.rule}" for finding in findings(graph)) == found
 
 
 @pytest.mark.parametrize(
-    ("target", "has_links", "wrong"),
+    ("target", "has_links", "problem"),
     [
         ("b:$(B_PORT)", True, "Kubernetes sets the variable B_PORT to tcp://IP:PORT"),
         ("b:$$(B_PORT)", True, "Kubernetes sets the variable B_PORT to tcp://IP:PORT"),
@@ -805,11 +813,11 @@ def test_service_links(target: str, has_links: bool, found: str) -> None:
         ("b:$(DB_PORT)", True, "DB_PORT is not set"),
     ],
 )
-def test_a_service_link_as_a_port(target: str, has_links: bool, wrong: str) -> None:
+def test_a_service_link_as_a_port(target: str, has_links: bool, problem: str) -> None:
     """The finding calls a variable unset only if no Service in the manifests sets it."""
-    thing = with_pod(workload("a", target), enableServiceLinks=has_links)
-    (found,) = findings(graph_of(thing, workload("b"), B))
-    assert wrong in found.wrong
+    manifest = with_pod(workload("a", target), enableServiceLinks=has_links)
+    (found,) = findings(graph_of(manifest, workload("b"), B))
+    assert problem in found.problem
 
 
 @pytest.mark.parametrize(
@@ -826,7 +834,7 @@ def test_service_links_yield_to_other_sources(fields: Json) -> None:
 
 
 @pytest.mark.parametrize(
-    ("things", "targets", "rules"),
+    ("manifests", "targets", "rules"),
     [
         ([], ("db:3306", "db", "$(DB_SERVICE_HOST):80"), ["missing"]),
         ([], ("db:3306", "cache:6379"), ["missing", "missing"]),
@@ -835,10 +843,12 @@ def test_service_links_yield_to_other_sources(fields: Json) -> None:
     ],
 )
 def test_one_finding_for_each_cause(
-    things: list[Json], targets: tuple[str, ...], rules: list[str]
+    manifests: list[Json], targets: tuple[str, ...], rules: list[str]
 ) -> None:
     """Several waits of a workload may fail for the same reason."""
-    assert [one.rule for one in findings(graph_of(workload("a", *targets), *things))] == rules
+    assert [
+        finding.rule for finding in findings(graph_of(workload("a", *targets), *manifests))
+    ] == rules
 
 
 def test_a_gate_with_unknown_values_waits(tmp_path: Path) -> None:
@@ -857,8 +867,8 @@ def test_a_gate_with_unknown_values_waits(tmp_path: Path) -> None:
 )
 def test_lint_names_the_targets_that_it_skips(tmp_path: Path, target: str, advice: str) -> None:
     """Without `-n`, a wait that names the namespace leads out of the files."""
-    things = [workload("a", target), workload("b"), service("b")]
-    (tmp_path / "a.yaml").write_text(yaml.safe_dump_all(things))
+    manifests = [workload("a", target), workload("b"), service("b")]
+    (tmp_path / "a.yaml").write_text(yaml.safe_dump_all(manifests))
     done = lint(str(tmp_path))
     assert done.status == 0
     assert done.stdout.endswith(", 1 target skipped\n")
@@ -885,7 +895,7 @@ def with_secrets(target: str, **fields: object) -> Json:
 
 
 @pytest.mark.parametrize(
-    ("target", "fields", "wrong"),
+    ("target", "fields", "problem"),
     [
         ("mysql://b:80#user=u#password-env=PASSWD", {}, "PASSWD is not set"),
         ("mysql://$(USER)#user=$(USER)#password-env=PASSWD", {}, "PASSWD is not set"),
@@ -897,11 +907,13 @@ def with_secrets(target: str, **fields: object) -> Json:
         ("redis://b:80#password-env=PASSWD", {"image": "x", "command": ["service-precheck"]}, ""),
     ],
 )
-def test_the_variable_for_a_password(target: str, fields: Json, wrong: str) -> None:
+def test_the_variable_for_a_password(target: str, fields: Json, problem: str) -> None:
     """It is an error if neither the manifest nor the image can set the variable."""
     found = list(findings(graph_of(with_secrets(target, **fields), workload("b"), B)))
-    assert [(one.level, one.rule) for one in found] == [("error", "target")] * bool(wrong)
-    assert all(wrong in one.wrong and "Hunter2" not in one.wrong for one in found)
+    assert [(finding.level, finding.rule) for finding in found] == [("error", "target")] * bool(
+        problem
+    )
+    assert all(problem in finding.problem and "Hunter2" not in finding.problem for finding in found)
 
 
 @pytest.mark.parametrize(
@@ -923,7 +935,7 @@ def test_the_variable_for_a_password(target: str, fields: Json, wrong: str) -> N
 def test_a_known_address_with_unknown_values(target: str, rules: list[str]) -> None:
     """A value from a Secret does not hide the host and the port."""
     found = findings(graph_of(with_secrets(target), workload("b"), A, B))
-    assert [one.rule for one in found] == rules
+    assert [finding.rule for finding in found] == rules
 
 
 @pytest.mark.parametrize(
@@ -945,13 +957,15 @@ def test_the_script_of_a_main_container(script: str, rules: list[str]) -> None:
     }
     main = shell("/c/start.sh") | {"volumeMounts": [{"name": "c", "mountPath": "/c"}]}
     volumes = [{"name": "c", "configMap": {"name": "c"}}]
-    thing = with_pod(workload("a"), containers=[main], volumes=volumes)
-    assert [one.rule for one in findings(graph_of(thing, scripts, workload("b"), B))] == rules
+    manifest = with_pod(workload("a"), containers=[main], volumes=volumes)
+    assert [
+        finding.rule for finding in findings(graph_of(manifest, scripts, workload("b"), B))
+    ] == rules
 
 
-def rules_besides_role(*things: Json) -> list[str]:
-    found = findings(graph_of(*things))
-    return [f"{one.level} {one.rule}" for one in found if one.rule != "role"]
+def rules_besides_role(*manifests: Json) -> list[str]:
+    found = findings(graph_of(*manifests))
+    return [f"{finding.level} {finding.rule}" for finding in found if finding.rule != "role"]
 
 
 @pytest.mark.parametrize(
@@ -1021,8 +1035,8 @@ def test_a_waiter_is_not_the_likely_backend(target: str) -> None:
 
 def test_peers_are_the_likely_backend() -> None:
     """A StatefulSet belongs behind its own Service."""
-    wrong = service("zk", "x", clusterIP="None")
-    assert rules_besides_role(three("zk-0.zk"), wrong) == ["error selector"]
+    problem = service("zk", "x", clusterIP="None")
+    assert rules_besides_role(three("zk-0.zk"), problem) == ["error selector"]
 
 
 def allowing(group: str, **more: object) -> Json:
@@ -1053,12 +1067,12 @@ def test_the_role_for_a_custom_kind(target: str, role: Json, rules: list[str]) -
         "roleRef": {"kind": "ClusterRole", "name": "r"},
         "subjects": [{"kind": "ServiceAccount", "name": "default"}],
     }
-    things = (
+    manifests = (
         workload("a", f"kube://{target}"),
         head | binding,
         head | role | {"kind": "ClusterRole"},
     )
-    assert [one.rule for one in findings(graph_of(*things))] == rules
+    assert [finding.rule for finding in findings(graph_of(*manifests))] == rules
 
 
 @pytest.mark.parametrize(

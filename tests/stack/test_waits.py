@@ -6,15 +6,15 @@ import pytest
 
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.waits import is_gate
-from tests.stack.things import Json, graph_of, headless, service, shell, three, with_pod, workload
+from tests.stack.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 
 OTHERS = (workload("db"), service("db"), service("my-db", "db"), workload("seed", kind="Job"))
 
 
 def waits_of(container: Json, *more: Json, **pod: object) -> str:
     """Return the targets of an init container. A question mark follows each guess."""
-    one = with_pod(workload("a"), initContainers=[container], **pod)
-    graph = graph_of(one, service("a"), *OTHERS, *more)
+    waiter = with_pod(workload("a"), initContainers=[container], **pod)
+    graph = graph_of(waiter, service("a"), *OTHERS, *more)
     (waits, *_) = graph.waits.values()
     return " ".join(f"{wait.node}{'?' * (not wait.is_sure)}" for wait in waits)
 
@@ -36,7 +36,10 @@ def waits_of(container: Json, *more: Json, **pod: object) -> str:
         ("until echo ruok | nc db 2181; do :; done", "db:2181"),
         ("until nslookup gone; do :; done", "gone"),
         ("until nslookup db.default.svc; do sleep 5; done", "db.default.svc"),
-        ("until nslookup db.$(cat /x/serviceaccount/namespace).svc; do :; done", "db.default.svc"),
+        (
+            "until nslookup db.$(cat /var/run/secrets/kubernetes.io/serviceaccount/namespace).svc; do :; done",
+            "db.default.svc",
+        ),
         ("until curl -u admin:1234 http://db/ready; do :; done", "db:80"),
         ("until curl http://admin:12/34@db:81/; do :; done", "db:81"),
         ('H=db; until nc -z "$H" "${P:-80}"; do :; done', "db:80"),
@@ -80,7 +83,7 @@ def test_commands(script: str, targets: str) -> None:
         ("until nc -z db 80; do :; done; exec serve --peer http://a", "db:80 a:80?"),
         ("until nc -z db 80; do :; done; serve --store mysql --host a --port 80", "db:80 a:80?"),
         ("until pg_isready -h db; do :; done; serve --store db:80", "db db:80?"),
-        ("until nc -z db 80; do :; done; serve --watch job/seed", "kube://job/seed? db:80"),
+        ("until nc -z db 80; do :; done; serve --watch job/seed", "db:80 kube://job/seed?"),
         ("/bin/wait-for-it.sh -t 0 db:80 -- serve --url http://a", "db:80 a:80?"),
         ("./wait-for-db.sh db:80 serve --url http://a", "db:80 a:80?"),
         ("dockerize -wait tcp://db:80 -wait http://my-db serve http://a", "db:80 my-db:80 a:80?"),
@@ -108,7 +111,7 @@ def test_commands(script: str, targets: str) -> None:
         ),
         ("until nc -z a 80; do while :; do nc -z db 80 && break; done; done", "a:80 db:80"),
         # With these options, curl connects to another address than the one in its URL.
-        ("until curl --connect-to db:80:db:5433 http://db/; do :; done", "db:5433? db:80?"),
+        ("until curl --connect-to db:80:db:5433 http://db/; do :; done", "db:80? db:5433?"),
         ("until curl 'http://db/?a=1&b=2' --resolve db:80:10.0.0.1; do :; done", "db:80?"),
         ("until curl --unix-socket /run/s http://db/; do :; done", "db:80?"),
         ("until curl -sfx 10.0.0.1:3128 http://db/; do :; done", "db:80?"),
@@ -136,7 +139,7 @@ def test_a_main_container_keeps_its_guesses() -> None:
     main = shell("until nc -z db 80; do :; done; exec serve --advertise a:80")
     graph = graph_of(with_pod(workload("a"), containers=[main]), service("a"), *OTHERS)
     (waits, *_) = graph.waits.values()
-    assert [(str(one.node), one.is_sure) for one in waits] == [("db:80", True), ("a:80", False)]
+    assert [(str(wait.node), wait.is_sure) for wait in waits] == [("db:80", True), ("a:80", False)]
     assert list(findings(graph)) == []
 
 
@@ -175,16 +178,16 @@ def test_variables(container: Json, targets: str) -> None:
 @pytest.mark.parametrize(
     ("start", "targets"),
     [
-        ("P=81;", "db"),
-        ("export P=81\n", "db"),
+        ("P=81;", "db:81"),
+        ("export P=81\n", "db:81"),
         ("P=$(cat /port);", "db"),
         ("P+=80;", "db"),
         ('[ -n "$P" ] || P=81;', "db"),
         ("read -r name P < /port;", "db"),
         ("unset P;", "db"),
         ("for P in $PORTS; do", "db"),
-        ('H="${H}-rw";', "db?"),
-        ('H="$H"-rw;', "db?"),
+        ('H="${H}-rw";', "db-rw:80"),
+        ('H="$H"-rw;', "db-rw:80"),
         # These keep the values.
         ('H="${H:-other}"; P=80;', "db:80"),
         ('echo "H=$H, P=${P}"; MY_P=81;', "db:80"),
@@ -296,8 +299,8 @@ def probed(field: str, **probe: object) -> Json:
 )
 def test_places_to_wait(pod: Json, is_cycle: bool) -> None:
     """While `b` waits for `a`, there is a cycle if a wait for `b` holds `a` back."""
-    things = with_pod(workload("a"), **pod), workload("b", "a:80"), service("a"), service("b")
-    assert [one.rule for one in findings(graph_of(*things))] == ["cycle"] * is_cycle
+    manifests = with_pod(workload("a"), **pod), workload("b", "a:80"), service("a"), service("b")
+    assert [finding.rule for finding in findings(graph_of(*manifests))] == ["cycle"] * is_cycle
 
 
 def test_the_first_pod_may_skip_its_wait() -> None:

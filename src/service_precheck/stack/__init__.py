@@ -6,6 +6,7 @@ Both use these modules:
 |---|---|
 | `objects` | which workloads and Services a stack has, and which of them belong together |
 | `containers` | which command, variables and files a container gets |
+| `shell` | which commands a script runs, and what they wait for |
 | `mentions` | which hosts and objects a command or a variable names |
 | `waits` | what the containers of a workload wait for |
 | `names` | which Service or pod a host name means |

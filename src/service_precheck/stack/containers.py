@@ -16,7 +16,7 @@ from .shell.script import SHELLS, Command, commands_of
 
 VARIABLE = re.compile(r"\$\(([A-Za-z_.-][\w.-]*)\)")
 # The images whose entrypoint is a known tool.
-_TOOL_IMAGE = re.compile(r"dockerize|wait4x|(?:k8s-)?wait-for|(?:curl|kubectl)(?=[:@]|$)")
+_TOOL_IMAGE = re.compile(r"dockerize|wait4x|(?:k8s-)?wait-for|(?:curl|kubectl)(?=[:@][^/]*$|$)")
 _NAMESPACE_FILE = "/run/secrets/kubernetes.io/serviceaccount/namespace"
 # The container runtime sets these variables.
 _AUTOMATIC = ("HOME", "HOSTNAME", "PATH")
@@ -72,11 +72,11 @@ def variables(container: Json, workload: Workload, stack: Stack) -> dict[str, st
     for source in parts(container, "envFrom"):
         data = _data(text(source, "configMapRef", "name"), workload, stack)
         found |= {text(source, "prefix") + name: value for name, value in data.items()}
-    for one in parts(container, "env"):
-        name, key = text(one, "name"), part(one, "valueFrom", "configMapKeyRef")
-        if one.get("value") is not None:
-            found[name] = str(one["value"])
-        elif text(one, "valueFrom", "fieldRef", "fieldPath") == "metadata.namespace":
+    for variable in parts(container, "env"):
+        name, key = text(variable, "name"), part(variable, "valueFrom", "configMapKeyRef")
+        if variable.get("value") is not None:
+            found[name] = str(variable["value"])
+        elif text(variable, "valueFrom", "fieldRef", "fieldPath") == "metadata.namespace":
             found[name] = workload.namespace
         elif text(key, "key") in (data := _data(text(key, "name"), workload, stack)):
             found[name] = data[text(key, "key")]
@@ -131,7 +131,7 @@ def _may_link(name: str, workload: Workload, stack: Stack) -> bool:
 def may_set(name: str, container: Json, workload: Workload, stack: Stack) -> bool:
     """Return True if the manifest of a container may set a variable."""
     return (
-        any(text(one, "name") == name for one in parts(container, "env"))
+        any(text(variable, "name") == name for variable in parts(container, "env"))
         or any(
             name.startswith(text(source, "prefix"))
             and not _data(text(source, "configMapRef", "name"), workload, stack)
@@ -154,7 +154,9 @@ def links(workload: Workload, stack: Stack) -> dict[str, str]:
 
 def files(container: Json, workload: Workload, stack: Stack) -> dict[str, str]:
     """Return the paths and texts of the files that a container gets from ConfigMaps."""
-    volumes = {text(one, "name"): part(one, "configMap") for one in parts(workload.pod, "volumes")}
+    volumes = {
+        text(volume, "name"): part(volume, "configMap") for volume in parts(workload.pod, "volumes")
+    }
     found: dict[str, str] = {}
     for mount in parts(container, "volumeMounts"):
         volume = volumes.get(text(mount, "name"))
@@ -171,5 +173,5 @@ def files(container: Json, workload: Workload, stack: Stack) -> dict[str, str]:
 
 def _data(name: str, workload: Workload, stack: Stack) -> dict[str, str]:
     found = stack.find("ConfigMap", workload.namespace, name) if name else None
-    data = part(found.thing, "data") if found else {}
+    data = part(found.manifest, "data") if found else {}
     return {str(key): str(value) for key, value in data.items()}

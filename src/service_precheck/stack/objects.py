@@ -22,7 +22,7 @@ TEMPLATES = {
 }
 HOOK = "helm.sh/hook"
 # If a StatefulSet has more replicas, the names of its pods count as unknown.
-MOST_NAMES = 1000
+MAX_NAMES = 1000
 # The API groups of Kubernetes itself. Other groups belong to operators, which may create further objects.
 _OWN_GROUPS = ("", "apps", "autoscaling", "batch", "extensions", "policy")
 
@@ -61,15 +61,15 @@ class Object:
     kind: str
     name: str
     namespace: str
-    thing: Json = field(compare=False, repr=False)
+    manifest: Json = field(compare=False, repr=False)
     source: str = field(compare=False)
 
-    def __init__(self, thing: Json, namespace: str = "", source: str = "") -> None:
+    def __init__(self, manifest: Json, namespace: str = "", source: str = "") -> None:
         """`namespace` is for objects that do not name one."""
-        self.kind = text(thing, "kind")
-        self.name = text(thing, "metadata", "name") or text(thing, "metadata", "generateName")
-        self.namespace = text(thing, "metadata", "namespace") or namespace
-        self.thing = thing
+        self.kind = text(manifest, "kind")
+        self.name = text(manifest, "metadata", "name") or text(manifest, "metadata", "generateName")
+        self.namespace = text(manifest, "metadata", "namespace") or namespace
+        self.manifest = manifest
         self.source = source
 
     def __str__(self) -> str:
@@ -79,17 +79,17 @@ class Object:
     @property
     def annotations(self) -> Json:
         """The annotations of the object."""
-        return part(self.thing, "metadata", "annotations")
+        return part(self.manifest, "metadata", "annotations")
 
     @property
     def reference(self) -> Reference:
         """The reference to this object."""
-        return Reference.of(self.thing, self.namespace, self.name)
+        return Reference.of(self.manifest, self.namespace, self.name)
 
     @property
     def owners(self) -> list[Reference]:
         """The objects in `ownerReferences`."""
-        owners = parts(self.thing, "metadata", "ownerReferences")
+        owners = parts(self.manifest, "metadata", "ownerReferences")
         return [Reference.of(owner, self.namespace, text(owner, "name")) for owner in owners]
 
     @property
@@ -97,7 +97,7 @@ class Object:
         """The verdict of a `kube:` target on the object. Only one in a cluster can be ready."""
         reference = self.reference
         custom = Kind(reference.kind, "", reference.group, "")
-        return judge(built_in(reference.full_kind) or custom, self.thing)
+        return judge(built_in(reference.full_kind) or custom, self.manifest)
 
 
 class Workload(Object):
@@ -106,7 +106,7 @@ class Workload(Object):
     @property
     def template(self) -> Json:
         """The metadata and the spec of the workload's pods."""
-        return part(self.thing, *TEMPLATES[self.kind])
+        return part(self.manifest, *TEMPLATES[self.kind])
 
     @property
     def pod(self) -> Json:
@@ -122,9 +122,9 @@ class Workload(Object):
     def aliases(self) -> dict[str, str]:
         """The names in the pods' `hostAliases`, and their addresses. The first address of a name counts."""
         return {
-            str(name): text(one, "ip")
-            for one in reversed(parts(self.pod, "hostAliases"))
-            if isinstance(names := one.get("hostnames"), list)
+            str(name): text(alias, "ip")
+            for alias in reversed(parts(self.pod, "hostAliases"))
+            if isinstance(names := alias.get("hostnames"), list)
             for name in names
         }
 
@@ -136,18 +136,18 @@ class Workload(Object):
     @property
     def replicas(self) -> int:
         """The number of pods that the workload should have."""
-        return number(self.thing, "spec", "replicas", default=1)
+        return number(self.manifest, "spec", "replicas", default=1)
 
     @property
     def is_off(self) -> str:
         """Why the workload starts no pods, such as "is scaled to 0", or "" if it does."""
         if self.kind in ("Deployment", "ReplicaSet", "StatefulSet") and self.replicas == 0:
             return "is scaled to 0"
-        if self.kind in ("CronJob", "Job") and part(self.thing, "spec").get("suspend") is True:
+        if self.kind in ("CronJob", "Job") and part(self.manifest, "spec").get("suspend") is True:
             return "is suspended"
         # A paused Deployment keeps the pods that it has, but a new one never gets any.
-        is_paused = part(self.thing, "spec").get("paused") is True
-        if is_paused and not number(self.thing, "status", "replicas"):
+        is_paused = part(self.manifest, "spec").get("paused") is True
+        if is_paused and not number(self.manifest, "status", "replicas"):
             return "is paused"
         return ""
 
@@ -156,15 +156,15 @@ class Workload(Object):
         """The names of the pods, if they are known in advance. This is so for a StatefulSet and a single pod."""
         if self.kind == "Pod":
             return (self.name,)
-        if self.kind != "StatefulSet" or self.replicas > MOST_NAMES:
+        if self.kind != "StatefulSet" or self.replicas > MAX_NAMES:
             return ()
-        first = number(self.thing, "spec", "ordinals", "start")
+        first = number(self.manifest, "spec", "ordinals", "start")
         return tuple(f"{self.name}-{first + place}" for place in range(self.replicas))
 
     def condition(self, name: str) -> Json:
         """Return one of the conditions in the workload's status, or an empty object."""
-        conditions = parts(self.thing, "status", "conditions")
-        return next((one for one in conditions if text(one, "type") == name), {})
+        conditions = parts(self.manifest, "status", "conditions")
+        return next((condition for condition in conditions if text(condition, "type") == name), {})
 
     def labels_for(self, service: Service) -> str:
         """Return the labels of the pods that a Service's selector is about, or all if it is about none."""
@@ -174,7 +174,7 @@ class Workload(Object):
     @property
     def is_ordered(self) -> bool:
         """True if each pod starts only after the one before it is ready."""
-        policy = text(self.thing, "spec", "podManagementPolicy")
+        policy = text(self.manifest, "spec", "podManagementPolicy")
         return self.kind == "StatefulSet" and policy in ("", "OrderedReady")
 
 
@@ -184,12 +184,12 @@ class Service(Object):
     @property
     def selector(self) -> Json:
         """The labels of the pods behind the Service."""
-        return part(self.thing, "spec", "selector")
+        return part(self.manifest, "spec", "selector")
 
     @property
     def is_headless(self) -> bool:
         """True if the Service has no address of its own, so that its name resolves to its pods."""
-        return text(self.thing, "spec", "clusterIP") == "None"
+        return text(self.manifest, "spec", "clusterIP") == "None"
 
     @property
     def has_cluster_ip(self) -> bool:
@@ -199,22 +199,22 @@ class Service(Object):
     @property
     def is_external(self) -> bool:
         """True if Kubernetes does not choose the Service's pods."""
-        return text(self.thing, "spec", "type") == "ExternalName" or not self.selector
+        return text(self.manifest, "spec", "type") == "ExternalName" or not self.selector
 
     @property
     def external_name(self) -> str:
         """The host for which the Service is only another name, or ""."""
-        return text(self.thing, "spec", "externalName")
+        return text(self.manifest, "spec", "externalName")
 
     @property
     def publishes_early(self) -> bool:
         """True if the names of pods resolve before the pods are ready."""
-        return part(self.thing, "spec").get("publishNotReadyAddresses") is True
+        return part(self.manifest, "spec").get("publishNotReadyAddresses") is True
 
     @property
     def ports(self) -> tuple[int, ...]:
         """The ports of the Service."""
-        return tuple(number(port, "port") for port in parts(self.thing, "spec", "ports"))
+        return tuple(number(port, "port") for port in parts(self.manifest, "spec", "ports"))
 
     def selects(self, workload: Workload) -> bool:
         """Return True if the workload's pods are behind the Service."""
@@ -242,22 +242,24 @@ class Ingress(Object):
     @property
     def class_name(self) -> str:
         """The name of the IngressClass, or ""."""
-        return text(self.thing, "spec", "ingressClassName")
+        return text(self.manifest, "spec", "ingressClassName")
 
     @property
     def has_address(self) -> bool:
         """True if a controller has reported where it serves the Ingress."""
-        return bool(parts(self.thing, "status", "loadBalancer", "ingress"))
+        return bool(parts(self.manifest, "status", "loadBalancer", "ingress"))
 
     @property
     def backends(self) -> list[Backend]:
         """The backends that are Services."""
         routes = [
             (text(rule, "host") + (text(path, "path") or "/"), part(path, "backend", "service"))
-            for rule in parts(self.thing, "spec", "rules")
+            for rule in parts(self.manifest, "spec", "rules")
             for path in parts(rule, "http", "paths")
         ]
-        routes.append(("unmatched requests", part(self.thing, "spec", "defaultBackend", "service")))
+        routes.append(
+            ("unmatched requests", part(self.manifest, "spec", "defaultBackend", "service"))
+        )
         found = []
         for route, service in routes:
             port = text(service, "port", "name") or number(service, "port", "number")
@@ -275,35 +277,50 @@ class Stack:
 
     def __init__(self, objects: Iterable[Object]) -> None:
         self.objects = list(objects)
-        self.workloads = [one for one in self.objects if isinstance(one, Workload)]
+        self.workloads = [resource for resource in self.objects if isinstance(resource, Workload)]
         self.services = {
-            (one.namespace, one.name): one for one in self.objects if isinstance(one, Service)
+            (resource.namespace, resource.name): resource
+            for resource in self.objects
+            if isinstance(resource, Service)
         }
-        self.namespaces = {one.namespace for one in self.objects}
-        self.is_complete = all(_is_own(text(one.thing, "apiVersion")) for one in self.objects)
+        self.namespaces = {resource.namespace for resource in self.objects}
+        self.is_complete = all(
+            _is_own(text(resource.manifest, "apiVersion")) for resource in self.objects
+        )
 
     def find(self, kind: str, namespace: str, name: str) -> Object | None:
         """Return an object by its kind and name, or None."""
         wanted = (kind, namespace, name)
-        return next((o for o in self.objects if (o.kind, o.namespace, o.name) == wanted), None)
+        return next(
+            (
+                resource
+                for resource in self.objects
+                if (resource.kind, resource.namespace, resource.name) == wanted
+            ),
+            None,
+        )
 
     def named(self, kind: str, namespace: str, name: str) -> Object | None:
         """Return an object by its name and its kind in lower case, as kubectl writes it, or None."""
-        found = (o for o in self.objects if (o.namespace, o.name) == (namespace, name))
-        return next((one for one in found if one.kind.lower() == kind), None)
+        found = (
+            resource
+            for resource in self.objects
+            if (resource.namespace, resource.name) == (namespace, name)
+        )
+        return next((candidate for candidate in found if candidate.kind.lower() == kind), None)
 
     def behind(self, service: Service) -> list[Workload]:
         """Return the workloads whose pods are behind a Service."""
-        return [one for one in self.workloads if service.selects(one)]
+        return [workload for workload in self.workloads if service.selects(workload)]
 
 
-def classified(thing: Json, namespace: str = "", source: str = "") -> Object:
+def classified(manifest: Json, namespace: str = "", source: str = "") -> Object:
     """Return a workload, a Service or another object."""
-    kind = text(thing, "kind")
+    kind = text(manifest, "kind")
     if kind in TEMPLATES:
-        return Workload(thing, namespace, source)
-    is_service = kind == "Service" and text(thing, "apiVersion") == "v1"
-    return (Service if is_service else Object)(thing, namespace, source)
+        return Workload(manifest, namespace, source)
+    is_service = kind == "Service" and text(manifest, "apiVersion") == "v1"
+    return (Service if is_service else Object)(manifest, namespace, source)
 
 
 def as_selector(labels: Json) -> str:

@@ -26,6 +26,10 @@ def rbac_command(workload: Workload, target: Target, stack: Stack) -> str:
 @lru_cache
 def _targets(stack: Stack, namespace: str, account: str) -> tuple[str, ...]:
     """Return the `kube:` targets of all gates that use a service account."""
-    users = (one for one in stack.workloads if (one.namespace, one.account) == (namespace, account))
-    nodes = (wait.node for one in users for wait in waits(one, stack) if wait.is_gate)
-    return tuple(str(one) for node in nodes for one in leaves(node) if one.scheme.name == "kube")
+    users = (
+        workload
+        for workload in stack.workloads
+        if (workload.namespace, workload.account) == (namespace, account)
+    )
+    nodes = (wait.node for user in users for wait in waits(user, stack) if wait.is_gate)
+    return tuple(str(leaf) for node in nodes for leaf in leaves(node) if leaf.scheme.name == "kube")

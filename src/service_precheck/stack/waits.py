@@ -53,7 +53,7 @@ _STARTS_SERVER = re.compile(r"start|--fork|daemon")
 
 
 @dataclass(frozen=True)
-class Wait:
+class ContainerWait:
     """Something that must be ready before a pod can start, or before it is ready itself.
 
     node: the target or group.
@@ -87,13 +87,13 @@ class Gate:
     partial: tuple[Node, ...]
 
 
-def waits(workload: Workload, stack: Stack) -> Iterator[Wait]:
+def waits(workload: Workload, stack: Stack) -> Iterator[ContainerWait]:
     """Yield everything that a workload's pods wait for."""
     for container, where in containers(workload):
         name = text(container, "name")
         if is_gate(container):
             for node in _gate_targets(container, workload, stack):
-                yield Wait(node, where, name, is_gate=True)
+                yield ContainerWait(node, where, name, is_gate=True)
         elif where != SIDECAR:
             yield from _of_program(container, where, stack, workload)
         if where != INIT:
@@ -117,40 +117,40 @@ def containers(workload: Workload) -> Iterator[tuple[Json, str]]:
 
 def late_listener(workload: Workload, waiter: str, port: int | None) -> tuple[str, str] | None:
     """Return the mistake and its remedy if an init container waits for the port of a later container, or None."""
-    places = {text(one, "name"): where for one, where in containers(workload)}
+    places = {text(container, "name"): where for container, where in containers(workload)}
     owners = (
-        text(one, "name")
-        for one, where in containers(workload)
+        text(container, "name")
+        for container, where in containers(workload)
         if where != INIT
-        and any(number(each, "containerPort") == port for each in parts(one, "ports"))
+        and any(number(declared, "containerPort") == port for declared in parts(container, "ports"))
     )
     name, order = next(owners, ""), list(places)
     if not name or places[waiter] != INIT or order.index(name) < order.index(waiter):
         return None
-    wrong = f"the init container {waiter} waits for port {port} of the container {name}, which starts only after it"
+    problem = f"the init container {waiter} waits for port {port} of the container {name}, which starts only after it"
     if places[name] == SIDECAR:
-        return wrong, f"move {name} before {waiter} in initContainers"
+        return problem, f"move {name} before {waiter} in initContainers"
     if list(places.values()).count(MAIN) == 1:
-        return wrong, "remove this wait"
+        return problem, "remove this wait"
     move = f"move it to initContainers, before {waiter}, and set restartPolicy: Always"
-    return wrong, f"make {name} a native sidecar: {move}"
+    return problem, f"make {name} a native sidecar: {move}"
 
 
 def _of_probe(
     container: Json, field: str, where: str, stack: Stack, workload: Workload
-) -> Iterator[Wait]:
+) -> Iterator[ContainerWait]:
     """Yield what a probe of a container needs besides the container itself."""
     name, probe = text(container, "name"), part(container, field)
     for action in (part(probe, "httpGet"), part(probe, "tcpSocket")):
         if text(action, "host"):
             address = Address("tcp", text(action, "host"), str(number(action, "port") or ""))
             for target in Mentions(stack, workload).server(address):
-                yield Wait(target, where, name, is_gate=False, connects=True)
+                yield ContainerWait(target, where, name, is_gate=False, connects=True)
     # The probe's command runs with the variables and files of its container.
     program = {**container, "args": [], "image": "", "command": part(probe, "exec").get("command")}
     if is_gate(program):
         for node in _gate_targets(program, workload, stack):
-            yield Wait(node, where, name, is_gate=True)
+            yield ContainerWait(node, where, name, is_gate=True)
     elif program["command"]:
         yield from _of_program(program, where, stack, workload)
 
@@ -199,13 +199,14 @@ def read_arguments(
     end = arguments.index("--") if "--" in arguments else len(arguments)
     words = [as_started(word, values) for word in arguments[:end]]
     options, texts = read_words(words, rows, "service-precheck", mistakes)
-    mistakes = [one for one in mistakes if "$(" not in one.given]
+    mistakes = [mistake for mistake in mistakes if "$(" not in mistake.given]
     paths = options.get("from")
     for path in paths if isinstance(paths, tuple) else ():
         texts += lines(files(container, workload, stack).get(path, ""), path)
     # Kubernetes replaces no variables in a value from a ConfigMap.
     is_literal = any(
-        text(one, "name") == TARGETS_VARIABLE and "value" in one for one in parts(container, "env")
+        text(variable, "name") == TARGETS_VARIABLE and "value" in variable
+        for variable in parts(container, "env")
     )
     listed = as_started(given.get(TARGETS_VARIABLE, ""), values if is_literal else {})
     texts += lines(listed, TARGETS_VARIABLE)
@@ -227,24 +228,24 @@ def read_arguments(
         )
 
     unknown = unknown_in(VARIABLE)
-    known = [one for one in texts if set(VARIABLE.findall(one[0])).isdisjoint(unknown)]
+    known = [entry for entry in texts if set(VARIABLE.findall(entry[0])).isdisjoint(unknown)]
     targets: list[Node] = []
     partial: list[Node] = []
-    for one in texts:
+    for entry in texts:
         with suppress(OperatorError):
-            targets += parse_all([one], values, probed=False).members
-        if one not in known:
-            mistakes += _unknown_options(*one)
-            partial += _with_known_hosts(*one, values, unknown)
+            targets += parse_all([entry], values, probed=False).members
+        if entry not in known:
+            mistakes += _unknown_options(*entry)
+            partial += _with_known_hosts(*entry, values, unknown)
     try:
         # The mistakes of several texts may have one cause, such as a group that YAML has split.
         parse_all(known, values, probed=False)
     except OperatorError as error:
         mistakes += error.mistakes
     made_up = values | dict.fromkeys((*unknown, *unknown_in(_NAMED_VARIABLE)), "1")
-    mistakes += [one for one in _unset_variables(texts, made_up) if one not in mistakes]
+    mistakes += [mistake for mistake in _unset_variables(texts, made_up) if mistake not in mistakes]
     urls = [name for name in ports if is_url_link(name, workload, stack)]
-    mistakes = [_about_link(one, urls) for one in mistakes]
+    mistakes = [_about_link(mistake, urls) for mistake in mistakes]
     shown = explained(mistakes, [*words, *arguments[end:]], texts, rows)
     if shown != mistakes:
         # The arguments of another tool are not targets, even if they look like hosts.
@@ -257,9 +258,9 @@ def _about_link(mistake: Mistake, urls: list[str]) -> Mistake:
     name = next((name for name in urls if name in mistake.wrong.split()), "")
     if not name or not mistake.is_unset:
         return mistake
-    wrong = f"Kubernetes sets the variable {name} to tcp://IP:PORT, not to a number"
-    right = "write the number of the port, or set the variable in the container's env"
-    return Mistake(Masked(mistake.given), wrong, right, mistake.place)
+    problem = f"Kubernetes sets the variable {name} to tcp://IP:PORT, not to a number"
+    remedy = "write the number of the port, or set the variable in the container's env"
+    return Mistake(Masked(mistake.given), problem, remedy, mistake.place)
 
 
 def _with_known_hosts(
@@ -272,7 +273,7 @@ def _with_known_hosts(
         found = parse_all([(target, place)], values | kept, probed=False)
     except OperatorError:
         return ()
-    return found.members if all(one.host for one in leaves(found)) else ()
+    return found.members if all(leaf.host for leaf in leaves(found)) else ()
 
 
 def _unset_variables(texts: list[tuple[str, str]], values: dict[str, str]) -> list[Mistake]:
@@ -280,7 +281,7 @@ def _unset_variables(texts: list[tuple[str, str]], values: dict[str, str]) -> li
     try:
         parse_all(texts, values)
     except OperatorError as error:
-        return [one for one in error.mistakes if one.is_unset]
+        return [mistake for mistake in error.mistakes if mistake.is_unset]
     return []
 
 
@@ -305,9 +306,9 @@ def _unknown_options(target: str, place: str) -> list[Mistake]:
     except OperatorError as error:
         # The text in question of a mistake in an option is this option.
         return [
-            Mistake(Masked(restored(one.given)), one.wrong, restored(one.right), place)
-            for one in error.mistakes
-            if one.given.startswith("#") and one.given.partition("=")[0] not in known
+            Mistake(Masked(restored(mistake.given)), mistake.wrong, restored(mistake.right), place)
+            for mistake in error.mistakes
+            if mistake.given.startswith("#") and mistake.given.partition("=")[0] not in known
         ]
     return []
 
@@ -320,7 +321,9 @@ def _words(container: Json) -> list[str]:
     return words[: words.index("--")] if "--" in words else words
 
 
-def _of_program(container: Json, where: str, stack: Stack, workload: Workload) -> Iterator[Wait]:
+def _of_program(
+    container: Json, where: str, stack: Stack, workload: Workload
+) -> Iterator[ContainerWait]:
     """Yield the waits of another program than the gate, each once."""
     name, commands = text(container, "name"), commands_run(container, workload, stack)
     checks = [check for step in commands for check in waits_of(step)]
@@ -348,7 +351,9 @@ def _of_program(container: Json, where: str, stack: Stack, workload: Workload) -
             guesses = [target for target in guesses if not _is_own(target, stack, workload)]
         listed += _later_ports(commands, name, workload)
         found += (
-            Wait(target, where, name, is_gate=False, is_sure=target in listed, connects=True)
+            ContainerWait(
+                target, where, name, is_gate=False, is_sure=target in listed, connects=True
+            )
             for target in guesses + listed
         )
     yield from _strongest(found)
@@ -356,7 +361,7 @@ def _of_program(container: Json, where: str, stack: Stack, workload: Workload) -
 
 def _in_commands(
     commands: list[Command], name: str, where: str, stack: Stack, workload: Workload
-) -> Iterator[Wait]:
+) -> Iterator[ContainerWait]:
     """Yield the waits in commands. Only the target of a known client or waiter is sure."""
     mentions = Mentions(stack, workload)
     for step in dict.fromkeys(commands):
@@ -369,7 +374,9 @@ def _in_commands(
             check = None if may_skip else checks.get(target)
             is_sure = check is not None and check.is_certain and not check.is_inverted
             connects = target not in checks or checks[target].scheme != "dns"
-            yield Wait(target, where, name, is_gate=False, is_sure=is_sure, connects=connects)
+            yield ContainerWait(
+                target, where, name, is_gate=False, is_sure=is_sure, connects=connects
+            )
 
 
 def _later_ports(commands: list[Command], name: str, workload: Workload) -> Iterator[Target]:
@@ -385,9 +392,9 @@ def _later_ports(commands: list[Command], name: str, workload: Workload) -> Iter
                         yield target
 
 
-def _strongest(found: list[Wait]) -> Iterator[Wait]:
+def _strongest(found: list[ContainerWait]) -> Iterator[ContainerWait]:
     """Yield the surest wait for each target. A wait for a port replaces that for its host."""
-    best: dict[Node, Wait] = {}
+    best: dict[Node, ContainerWait] = {}
     for wait in found:
         rival = best.get(wait.node, wait)
         best[wait.node] = max(rival, wait, key=attrgetter("is_sure", "connects"))
@@ -421,7 +428,11 @@ def targets_of(node: Node) -> Iterator[Target]:
 
 def meant_by(service: Service, stack: Stack) -> Workload | None:
     """Return the workload that a Service without pods is probably for, or None. Its clients do not count."""
-    others = {one.name: one for one in stack.workloads if one.namespace == service.namespace}
+    others = {
+        workload.name: workload
+        for workload in stack.workloads
+        if workload.namespace == service.namespace
+    }
     for name in (service.name, *map(str, service.selector.values())):
         while near := similar(name, others):
             if not _is_client(found := others.pop(near[0]), service, stack):
@@ -431,10 +442,10 @@ def meant_by(service: Service, stack: Stack) -> Workload | None:
 
 def _is_client(workload: Workload, service: Service, stack: Stack) -> bool:
     """Return True if a workload would wait for itself if a Service selected its pods."""
-    if service.publishes_early or text(workload.thing, "spec", "serviceName") == service.name:
+    if service.publishes_early or text(workload.manifest, "spec", "serviceName") == service.name:
         # Peers may wait for each other.
         return False
-    for wait in (one for one in waits(workload, stack) if one.is_sure):
+    for wait in (wait for wait in waits(workload, stack) if wait.is_sure):
         for target in targets_of(wait.node):
             if target.scheme.name == "kube":
                 spec = Spec.from_target(target)

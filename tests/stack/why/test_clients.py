@@ -246,7 +246,7 @@ def test_a_refusal_just_after_the_server_became_ready(delay: int, kind: str) -> 
     snapshot.one("Pod", "worker")["status"]["containerStatuses"][0].update(
         state={"waiting": {"reason": "CrashLoopBackOff"}}, lastState={"terminated": end}
     )
-    assert [one.cause.kind for one in snapshot.answer("worker").findings] == [kind]
+    assert [finding.cause.kind for finding in snapshot.answer("worker").findings] == [kind]
 
 
 @pytest.mark.parametrize("is_ready", [False, True])
@@ -279,7 +279,7 @@ def test_a_probe_just_after_the_server_became_ready(log: str, seconds: int, kind
     pod["status"]["containerStatuses"][0].update(
         state={"running": {"startedAt": ago(snapshot, 900)}}, lastState={}, started=True
     )
-    assert [one.cause.kind for one in snapshot.answer("worker").findings] == [kind]
+    assert [finding.cause.kind for finding in snapshot.answer("worker").findings] == [kind]
 
 
 @pytest.mark.parametrize(
@@ -365,7 +365,7 @@ def test_a_probe_that_a_wrong_target_port_refuses(client: str, kind: str) -> Non
 def test_a_port_that_is_only_undeclared(output: str, age: int, ready: int) -> None:
     """A container may listen on a port that it does not declare, so only a current refusal counts against it."""
     snapshot = probing(output, age=age, ready=ready)
-    assert [one.cause.kind for one in snapshot.answer("worker").findings] == ["probe"]
+    assert [finding.cause.kind for finding in snapshot.answer("worker").findings] == ["probe"]
     assert first_line(snapshot, "service/mq") == "mq is up."
 
 
@@ -429,7 +429,9 @@ def test_a_ready_workload_with_broken_neighbours() -> None:
     snapshot = Snapshot.of("48")
     assert snapshot.answer("orders").notes == ()
     snapshot.objects += [
-        one for one in Snapshot.of("09").objects if "search" in one["metadata"]["name"]
+        resource
+        for resource in Snapshot.of("09").objects
+        if "search" in resource["metadata"]["name"]
     ]
     assert first_line(snapshot, "orders") == "orders is up."
     assert "\n\nBroken in this namespace: search " in snapshot.text("orders")
@@ -555,7 +557,9 @@ def quorum_loop() -> Snapshot:
 def test_a_published_pod_that_is_not_ready() -> None:
     """Without the gate's log, the search still goes on at the pod."""
     snapshot = waiting_for_api("zk-0.zk:2181: refused the connection [refused]")
-    snapshot.objects += [one for one in quorum_loop().objects if "zk" in one["metadata"]["name"]]
+    snapshot.objects += [
+        resource for resource in quorum_loop().objects if "zk" in resource["metadata"]["name"]
+    ]
     assert "OrderedReady" in snapshot.text("web", logs=False).partition("\n")[0]
 
 

@@ -21,7 +21,7 @@ def ago(snapshot: Snapshot, seconds: float) -> str:
 
 
 def condition(pod: Json, name: str) -> Json:
-    (found,) = (one for one in pod["status"]["conditions"] if one["type"] == name)
+    (found,) = (condition for condition in pod["status"]["conditions"] if condition["type"] == name)
     assert isinstance(found, dict)
     return found
 
@@ -202,9 +202,9 @@ def many(snapshot: Snapshot, name: str, count: int) -> None:
     """Add copies of a workload and its pod."""
     originals = [snapshot.one(kind, name) for kind in ("Deployment", "Pod")]
     for number in range(count):
-        for one in originals:
-            clone = json.loads(json.dumps(one).replace(f'"{name}', f'"copy{number}'))
-            clone["metadata"]["namespace"] = one["metadata"]["namespace"]
+        for original in originals:
+            clone = json.loads(json.dumps(original).replace(f'"{name}', f'"copy{number}'))
+            clone["metadata"]["namespace"] = original["metadata"]["namespace"]
             snapshot.objects.append(clone)
     logs = {key: log for key, log in snapshot.logs.items() if f"/{name}-" in key}
     for key, log in logs.items():
@@ -251,7 +251,9 @@ def test_hostile_logs(log: str) -> None:
 def test_secrets_in_events() -> None:
     """Kubernetes may repeat a secret, too."""
     snapshot = Snapshot.of("86")
-    for event in (one for one in snapshot.objects if one.get("reason") == "FailedMount"):
+    for event in (
+        resource for resource in snapshot.objects if resource.get("reason") == "FailedMount"
+    ):
         event["message"] = "mount -t cifs -o username=a,password=hunter2 failed"
     assert "mount -t cifs -o username=a,password=*** failed" in snapshot.text("shop")
 
@@ -281,7 +283,9 @@ def test_last_words_that_name_a_host(log: str, answer: str) -> None:
 def test_the_probe_of_another_container() -> None:
     """The events about a sidecar's probe do not explain the application's."""
     snapshot = Snapshot.of("65")
-    (event,) = copy.deepcopy([o for o in snapshot.objects if "404" in o.get("message", "")])
+    (event,) = copy.deepcopy(
+        [resource for resource in snapshot.objects if "404" in resource.get("message", "")]
+    )
     event["involvedObject"]["fieldPath"] = "spec.containers{proxy}"
     event.update(message="Readiness probe failed: other", lastTimestamp=ago(snapshot, -5))
     snapshot.objects.append(event)
@@ -299,7 +303,7 @@ def test_nothing_starts_forever(stack: str, answer: str) -> None:
     """A day later, when the events are gone, a pod no longer counts as starting."""
     snapshot = Snapshot.of(stack)
     snapshot.now += 86_400
-    snapshot.objects = [one for one in snapshot.objects if one["kind"] != "Event"]
+    snapshot.objects = [resource for resource in snapshot.objects if resource["kind"] != "Event"]
     assert first_line(snapshot, "shop") == answer
 
 
@@ -375,7 +379,7 @@ def test_a_log_that_is_gone() -> None:
     snapshot = Snapshot.of("53")
     many(snapshot, "shop", 2)
     snapshot.logs = {key: log for key, log in snapshot.logs.items() if "/shop-" not in key}
-    assert {str(one) for one in snapshot.answer().findings[0].workloads} >= {
+    assert {str(workload) for workload in snapshot.answer().findings[0].workloads} >= {
         "deployment/copy0",
         "deployment/copy1",
     }
@@ -404,7 +408,7 @@ def test_a_pod_with_the_old_template() -> None:
 
 
 def kinds(snapshot: Snapshot, question: str) -> list[str]:
-    return [one.cause.kind for one in snapshot.answer(question).findings]
+    return [finding.cause.kind for finding in snapshot.answer(question).findings]
 
 
 @pytest.mark.parametrize(("has_claim", "kind"), [(True, "storage"), (False, "scheduling")])
@@ -645,7 +649,9 @@ def test_an_old_refusal() -> None:
     failure = condition(snapshot.one("Deployment", "orders"), "ReplicaFailure")
     message = "maximum memory usage per Container is 128Mi, but limit is 256Mi"
     failure.update(message=message, lastUpdateTime=ago(snapshot, 900))
-    for event in (one for one in snapshot.objects if one.get("reason") == "FailedCreate"):
+    for event in (
+        resource for resource in snapshot.objects if resource.get("reason") == "FailedCreate"
+    ):
         event["lastTimestamp"] = ago(snapshot, 200)
     text = snapshot.text("shop")
     assert "cannot create a pod (last reported 3 min ago):" in text
@@ -744,7 +750,9 @@ def gave_up(target: str, cause: str) -> Snapshot:
 )
 def test_objects_outrank_an_old_line(target: str, cause: str, kind: str) -> None:
     """If an object is ready now, only the back-off remains. But objects cannot disprove every line."""
-    assert [one.cause.kind for one in gave_up(target, cause).answer("shop").findings] == [kind]
+    assert [finding.cause.kind for finding in gave_up(target, cause).answer("shop").findings] == [
+        kind
+    ]
 
 
 def with_gate_line(stack: str, line: str) -> Snapshot:
@@ -766,7 +774,7 @@ def with_gate_line(stack: str, line: str) -> Snapshot:
 def test_a_missing_permission_in_each_state_of_a_job(stack: str, count: int) -> None:
     """A gate that may not read a Job would wait even if the Job were complete, so this is a cause of its own."""
     snapshot = with_gate_line(stack, "kube://job/migrate: 403 Forbidden [forbidden]")
-    kinds = [one.cause.kind for one in snapshot.answer("shop").findings]
+    kinds = [finding.cause.kind for finding in snapshot.answer("shop").findings]
     assert (kinds.count("permission"), len(kinds)) == (1, count)
 
 
@@ -794,19 +802,19 @@ def test_many_gates_do_not_displace_a_quote() -> None:
     """If many gates wait for a slow workload, `why` reads the log of this workload, but none of theirs."""
     snapshot = Snapshot.of("84")
     snapshot.answer()
-    needed = {one for one in snapshot.requests if re.match("logs (?!shop)", one)}
+    needed = {request for request in snapshot.requests if re.match("logs (?!shop)", request)}
     many(snapshot, "shop", 20)
     snapshot.requests.clear()
     snapshot.answer()
     assert needed
-    assert {one for one in snapshot.requests if one.startswith("logs")} == needed
+    assert {request for request in snapshot.requests if request.startswith("logs")} == needed
 
 
 def test_a_service_that_is_younger_than_the_line() -> None:
     """The pods have long been ready, but their Service came only after the gate had given up."""
     snapshot = gave_up("orders:80", "name-not-found")
     snapshot.one("Service", "orders")["metadata"]["creationTimestamp"] = ago(snapshot, 30)
-    assert [one.cause.kind for one in snapshot.answer("shop").findings] == ["back-off"]
+    assert [finding.cause.kind for finding in snapshot.answer("shop").findings] == ["back-off"]
 
 
 @pytest.mark.parametrize(("namespace", "option"), [("data", "-A"), ("shop", "")])
@@ -859,7 +867,7 @@ def test_the_command_of_a_probe(words: list[str], shown: str) -> None:
     """The output of a command rarely shows what it checks. So the answer quotes the command, without secrets."""
     snapshot = Snapshot.of("65")
     snapshot.now += 600
-    for pod in (one for one in snapshot.objects if one["kind"] == "Pod"):
+    for pod in (resource for resource in snapshot.objects if resource["kind"] == "Pod"):
         pod["spec"]["containers"][0]["readinessProbe"] = {"exec": {"command": words}}
     assert f"the probe runs: {shown}\n" in snapshot.text()
 
@@ -868,7 +876,7 @@ def test_the_command_of_a_probe(words: list[str], shown: str) -> None:
 def test_a_mount_error_of_a_new_pod(age: int, verdict: str) -> None:
     """The kubelet's first attempt to mount a volume may fail although nothing is broken."""
     snapshot = Snapshot.of("86")
-    for pod in (one for one in snapshot.objects if one["kind"] == "Pod"):
+    for pod in (resource for resource in snapshot.objects if resource["kind"] == "Pod"):
         pod["metadata"]["creationTimestamp"] = ago(snapshot, age)
     assert snapshot.answer().verdict == verdict
 
@@ -909,9 +917,11 @@ def test_a_running_migration_explains_a_missing_table() -> None:
 def with_twin(stack: str, name: str) -> Snapshot:
     """Return a stack in which the Deployment `twin` is a copy of another one, with its pods, events and logs."""
     snapshot = Snapshot.of(stack)
-    for one in list(snapshot.objects):
-        if one["kind"] != "Service" and one["metadata"]["name"].startswith(name):
-            words = re.sub(rf'"{name}(?="|-[\db-df-hj-np-tv-z]{{8}})', '"twin', json.dumps(one))
+    for resource in list(snapshot.objects):
+        if resource["kind"] != "Service" and resource["metadata"]["name"].startswith(name):
+            words = re.sub(
+                rf'"{name}(?="|-[\db-df-hj-np-tv-z]{{8}})', '"twin', json.dumps(resource)
+            )
             snapshot.objects.append(json.loads(words.replace('"uid": "', '"uid": "twin')))
     snapshot.logs |= {key.replace(name, "twin"): log for key, log in snapshot.logs.items()}
     return snapshot
@@ -964,11 +974,11 @@ def test_crashes_are_the_same_only_with_the_same_error(
 
 def with_loop(snapshot: Snapshot, pod: str, script: str, log: str) -> Snapshot:
     """Replace the gate of a pod with a script that has written this log."""
-    thing = snapshot.one("Pod", pod)
-    thing["spec"]["initContainers"][0].update(
+    manifest = snapshot.one("Pod", pod)
+    manifest["spec"]["initContainers"][0].update(
         image="busybox", command=["sh", "-c", script], args=[]
     )
-    snapshot.logs[f"shop/{thing['metadata']['name']}/precheck"] = log
+    snapshot.logs[f"shop/{manifest['metadata']['name']}/precheck"] = log
     return snapshot
 
 
@@ -1038,7 +1048,9 @@ def test_immutable_fields_of_a_statefulset(stack: str, advice: str) -> None:
     """Kubernetes rejects an update of these fields, so the advice includes creating the object again."""
     snapshot = Snapshot.of(stack)
     snapshot.objects = [
-        one for one in snapshot.objects if one["metadata"].get("name") != "mysql-headless"
+        resource
+        for resource in snapshot.objects
+        if resource["metadata"].get("name") != "mysql-headless"
     ]
     assert f"# then set {advice}" in snapshot.text()
 
@@ -1175,7 +1187,11 @@ def test_a_node_selector_and_another_reason(other: str, reason: str) -> None:
 def test_anti_affinity() -> None:
     """If each node already has a pod that this one avoids, the advice lists the ways out."""
     snapshot = Snapshot.of("58")
-    for pod in (x for x in snapshot.objects if x["kind"] == "Pod" and "nodeName" not in x["spec"]):
+    for pod in (
+        resource
+        for resource in snapshot.objects
+        if resource["kind"] == "Pod" and "nodeName" not in resource["spec"]
+    ):
         condition(pod, "PodScheduled")["message"] = (
             "0/2 nodes are available: 2 node(s) didn't match pod anti-affinity rules."
         )
@@ -1252,10 +1268,10 @@ def test_nothing_listens_on_a_named_port() -> None:
 def crashing_with(line: str, service: str = "rabbitmq") -> Snapshot:
     """Return a stack in which `worker` crashes with this line, and a Service with this name is down."""
     snapshot = Snapshot.of("81")
-    thing = snapshot.one("Service", "rabbitmq")
-    thing["metadata"]["name"] = service
+    manifest = snapshot.one("Service", "rabbitmq")
+    manifest["metadata"]["name"] = service
     snapshot.logs = dict.fromkeys(
-        snapshot.logs, line.replace("ADDRESS", thing["spec"]["clusterIP"])
+        snapshot.logs, line.replace("ADDRESS", manifest["spec"]["clusterIP"])
     )
     return snapshot
 
@@ -1490,7 +1506,7 @@ def test_an_unknown_cause_and_a_suspended_job(question: str) -> None:
     snapshot.objects.append(Snapshot.of("68").one("Job", "migrate"))
     assert "migrate" not in snapshot.text(question)
     snapshot.logs = dict.fromkeys(snapshot.logs, "")
-    assert [one.cause.kind for one in snapshot.answer(question).findings] == ["unknown"]
+    assert [finding.cause.kind for finding in snapshot.answer(question).findings] == ["unknown"]
     note = "Switched off in this namespace: job/migrate is suspended."
     assert snapshot.answer(question).notes == (note,)
 
@@ -1525,8 +1541,8 @@ def test_nothing_needs_fixing_while_alternatives_start() -> None:
     (gate,) = snapshot.one("Pod", "shop")["spec"]["initContainers"]
     gate["args"] = [f"any({', '.join(gate['args'])})"]
     assert "Fixing only some of these may be enough for shop." in snapshot.text("shop")
-    snapshot.objects[:] = [one for one in snapshot.objects if one["kind"] != "Event"]
-    for pod in (one for one in snapshot.objects if one["kind"] == "Pod"):
+    snapshot.objects[:] = [resource for resource in snapshot.objects if resource["kind"] != "Event"]
+    for pod in (resource for resource in snapshot.objects if resource["kind"] == "Pod"):
         if not pod["metadata"]["name"].startswith("shop"):
             pod["spec"]["nodeName"] = "node"
             pod["status"] = {"phase": "Pending"}
@@ -1634,10 +1650,10 @@ def test_the_errors_of_a_ready_server() -> None:
 def test_a_wrong_port_of_a_service_without_a_selector() -> None:
     """Such a Service also forwards only its own ports."""
     snapshot = Snapshot.of("17")
-    for one in snapshot.objects:
-        if one["kind"] == "Service":
-            del one["spec"]["selector"]
-    assert [one.cause.kind for one in snapshot.answer().findings] == ["port"]
+    for resource in snapshot.objects:
+        if resource["kind"] == "Service":
+            del resource["spec"]["selector"]
+    assert [finding.cause.kind for finding in snapshot.answer().findings] == ["port"]
 
 
 def test_a_likely_backend_without_labels() -> None:
@@ -1690,7 +1706,7 @@ def test_a_ready_server_rejects_the_gate(cause: str, meaning: str, advice: str) 
     """The answer leads to the server and its configuration, and the answer for the server agrees."""
     snapshot = waiting_for_api(f"http://api:80/health: no [{cause}]")
     spec = snapshot.one("Pod", "api")["spec"]
-    spec["volumes"] = [{"name": one, "configMap": {"name": one}} for one in ("rules", "unused")]
+    spec["volumes"] = [{"name": name, "configMap": {"name": name}} for name in ("rules", "unused")]
     spec["containers"][0]["volumeMounts"] = [{"name": "rules"}]
     (found,) = snapshot.document("web")["causes"]
     assert found["objects"] == ["deployment/api", "deployment/web"]

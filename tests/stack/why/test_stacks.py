@@ -18,9 +18,9 @@ ROOT = Path(__file__).parents[3]
 SCHEMA = json.loads((ROOT / "docs/schemas/why-v1.json").read_text())
 EXAMPLE = re.compile(r"<!-- why:(\d+) ?(\S*) -->\n```console\n\$ (.*)\n((?:(?!```).*\n)*)```")
 EXAMPLES = [
-    one
+    example
     for page in ("README.md", "docs/why.md")
-    for one in EXAMPLE.findall((ROOT / page).read_text())
+    for example in EXAMPLE.findall((ROOT / page).read_text())
 ]
 # Only logs show what these stacks wait for, or why.
 NEED_LOGS = ("23", "53", "67", "81", "83", "93", "94")
@@ -58,10 +58,10 @@ def test_the_command_that_resumes_a_job() -> None:
 def test_the_whole_namespace(stack: Broken) -> None:
     """The answer for a whole namespace contains the causes of each of its workloads."""
     snapshot = Snapshot.of(str(stack))
-    one, whole = (
+    causes, whole = (
         {f.cause for f in snapshot.answer(name).findings} for name in (stack.question, "")
     )
-    assert one <= whole
+    assert causes <= whole
 
 
 @every_stack
@@ -71,7 +71,7 @@ def test_without_logs(stack: Broken) -> None:
     blind = snapshot.answer(stack.question, logs=False)
     assert [request for request in snapshot.requests if request.startswith("logs")] == []
     seeing = snapshot.answer(stack.question)
-    objects = [[finding.cause.objects for finding in one.findings] for one in (blind, seeing)]
+    objects = [[finding.cause.objects for finding in answer.findings] for answer in (blind, seeing)]
     assert blind.verdict == seeing.verdict
     assert objects[0] == objects[1] or str(stack).startswith(NEED_LOGS)
 
@@ -93,7 +93,8 @@ def test_the_documentation(stack: str, question: str, command: str, output: str)
     """The documentation shows real answers. Only the times differ between snapshots."""
     assert command == f"kubectl precheck why {question}".strip()
     shown, real = (
-        re.sub(r"\d+ (s|min)\b", "TIME", one) for one in (output, Snapshot.of(stack).text(question))
+        re.sub(r"\d+ (s|min)\b", "TIME", text)
+        for text in (output, Snapshot.of(stack).text(question))
     )
     assert shown == real
 

@@ -8,13 +8,22 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from graphlib import CycleError, TopologicalSorter
 
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import text
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.names import place_of
 from service_precheck.stack.objects import Object, Service, Stack, Workload
-from service_precheck.stack.waits import INIT, MAIN, SIDECAR, STARTUP, Wait, containers, waits
+from service_precheck.stack.waits import (
+    INIT,
+    MAIN,
+    SIDECAR,
+    STARTUP,
+    ContainerWait,
+    containers,
+    waits,
+)
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 
@@ -50,7 +59,7 @@ class Need:
 
     parts: Sequence[Need | Stage]
     count: int = 1
-    reason: Wait | str | None = None
+    reason: ContainerWait | str | None = None
     remedy: str = ""
 
     def is_met(self, reached: set[Stage]) -> bool:
@@ -79,7 +88,7 @@ class Graph:
 
     def __init__(self, stack: Stack) -> None:
         self.stack = stack
-        self.waits: dict[Workload, tuple[Wait, ...]] = {}
+        self.waits: dict[Workload, tuple[ContainerWait, ...]] = {}
         self._needs: dict[Stage, list[Need]] = {}
         for workload in stack.workloads:
             # If the files contain a workload twice, the last one counts.
@@ -119,7 +128,7 @@ class Graph:
                     self._needs[Stage(workload, held, pod)].append(need)
             before = ready
 
-    def _of_node(self, node: Node, wait: Wait, workload: Workload) -> Need:
+    def _of_node(self, node: Node, wait: ContainerWait, workload: Workload) -> Need:
         if isinstance(node, Target):
             if node.flag("optional"):
                 return _MET
@@ -129,7 +138,7 @@ class Graph:
             return _MET
         return Need([self._of_node(member, wait, workload) for member in node.members], node.need)
 
-    def _stages(self, target: Target, wait: Wait, workload: Workload) -> list[Stage]:
+    def _stages(self, target: Target, wait: ContainerWait, workload: Workload) -> list[Stage]:
         """Return the stages of which a target needs one. The list is empty if the files do not show this."""
         if target.scheme.name == "kube":
             if target.text("selector"):
@@ -170,19 +179,24 @@ class Graph:
         ):
             return []
         namespace = spec.namespace or workload.namespace
-        near = (one for one in self.waits if spec.all_namespaces or one.namespace == namespace)
+        near = (
+            candidate
+            for candidate in self.waits
+            if spec.all_namespaces or candidate.namespace == namespace
+        )
         found = selected(kind.name, spec.selector, near)
         if workload in found:
             found = [workload]
         elif not self.stack.is_complete:
             return []
-        if any(one.is_off for one in found):
+        if any(candidate.is_off for candidate in found):
             return []
         return [
             stage
-            for one in found
+            for candidate in found
             for stage in stages(
-                one, ADDRESS if kind.name != "job" and self._is_ready_early(one) else READY
+                candidate,
+                ADDRESS if kind.name != "job" and self._is_ready_early(candidate) else READY,
             )
         ]
 
@@ -190,8 +204,9 @@ class Graph:
         """Return True if a workload's pods may be Ready while a main container still waits."""
         waiting = {wait.container for wait in self.waits[workload] if wait.where == MAIN}
         return any(
-            text(one, "name") in waiting and not {"readinessProbe", "startupProbe"} & set(one)
-            for one, _ in containers(workload)
+            text(container, "name") in waiting
+            and not {"readinessProbe", "startupProbe"} & set(container)
+            for container, _ in containers(workload)
         )
 
     def _behind(self, service: Service, pod: str, *, is_name: bool) -> Iterator[Stage]:
@@ -201,11 +216,11 @@ class Graph:
             stage = ADDRESS if is_name else STARTED
         behind = self.stack.behind(service)
         # Jobs and tests often share the labels of a server, but they do not serve its port.
-        servers = [one for one in behind if one.kind not in ("CronJob", "Job", "Pod")]
+        servers = [backend for backend in behind if backend.kind not in ("CronJob", "Job", "Pod")]
         for workload in servers or behind:
-            for one in stages(workload, stage):
-                if not pod or one.pod in ("", pod):
-                    yield one
+            for pod_stage in stages(workload, stage):
+                if not pod or pod_stage.pod in ("", pod):
+                    yield pod_stage
 
     def label(self, workload: Workload) -> str:
         """Return the kind and the name of a workload, after its namespace if the stack has several."""
@@ -218,23 +233,26 @@ class Graph:
             for target in leaves(wait.node):
                 where = target.where() or str(target)
                 found = self._stages(target, wait, workload)
-                behind = dict.fromkeys(self.label(one.workload) for one in found)
+                behind = dict.fromkeys(self.label(candidate.workload) for candidate in found)
                 yield where + "?" * (not wait.is_sure), list(behind) or [where]
 
     def cycles(self) -> Iterator[list[tuple[Stage, Need]]]:
         """Yield each cycle once, as stages with the need that keeps each of them from being reached."""
-        seen: set[Stage] = set()
-        for start in self._needs:
-            path: dict[Stage, Need] = {}
-            stage = start
-            while stage not in self._reached and stage not in seen:
-                seen.add(stage)
-                need = next(need for need in self._needs[stage] if not need.is_met(self._reached))
-                path[stage] = need
-                stage = next(need.missing(self._reached))
-            if stage in path:
-                steps = list(path.items())
-                yield steps[list(path).index(stage) :]
+        unmet = {
+            stage: next(need for need in needs if not need.is_met(self._reached))
+            for stage, needs in self._needs.items()
+            if stage not in self._reached
+        }
+        while True:
+            sorter = TopologicalSorter[Stage](dict.fromkeys(unmet, ()))
+            for stage, need in unmet.items():
+                sorter.add(next(need.missing(self._reached)), stage)
+            try:
+                sorter.prepare()
+            except CycleError as error:
+                yield [(stage, unmet.pop(stage)) for stage in error.args[1][:-1]]
+            else:
+                return
 
 
 def _is_about_ready(spec: Spec) -> bool:
@@ -242,9 +260,11 @@ def _is_about_ready(spec: Spec) -> bool:
     return not spec.paths and _READY.issuperset(map(str.lower, spec.conditions))
 
 
-def _held_back(wait: Wait, workload: Workload) -> str:
+def _held_back(wait: ContainerWait, workload: Workload) -> str:
     """Return the stage that a pod cannot reach during a wait, or "" if the wait holds nothing back."""
-    places = {text(one, "name"): (one, where) for one, where in containers(workload)}
+    places = {
+        text(container, "name"): (container, where) for container, where in containers(workload)
+    }
     container, place = places[wait.container]
     if wait.where == INIT or (place == SIDECAR and wait.where == STARTUP):
         return STARTED

@@ -29,8 +29,8 @@ def lacks(program: str, container: Json, workload: Workload, stack: Stack) -> bo
     if ".." in path.split("/"):
         # The path may lead through a link in a volume.
         return False
-    mounts = (text(one, "mountPath") for one in parts(container, "volumeMounts"))
-    return not any(_folder(path).startswith(_folder(one)) for one in (*_PRESENT, *mounts))
+    mounts = (text(mount, "mountPath") for mount in parts(container, "volumeMounts"))
+    return not any(_folder(path).startswith(_folder(present)) for present in (*_PRESENT, *mounts))
 
 
 def _folder(path: str) -> str:

@@ -41,14 +41,14 @@ class Manifests:
         """Read files and folders. `-` is standard input. Raises OperatorError."""
         self.templates: list[str] = []
         self._namespace = namespace
-        found = [one for path in paths for one in self._read(path)]
+        found = [resource for path in paths for resource in self._read(path)]
         if not found:
-            wrong = "there are no Kubernetes objects in the input"
-            right = "check the path, or the command that renders the manifests"
+            problem = "there are no Kubernetes objects in the input"
+            remedy = "check the path, or the command that renders the manifests"
             if self.templates:
-                wrong += ", only the templates of a Helm chart"
-                right = "run helm template . | precheck lint -"
-            raise OperatorError((Mistake(Masked(" ".join(map(mask, paths))), wrong, right),))
+                problem += ", only the templates of a Helm chart"
+                remedy = "run helm template . | precheck lint -"
+            raise OperatorError((Mistake(Masked(" ".join(map(mask, paths))), problem, remedy),))
         self.stack = Stack(found)
 
     def _read(self, path: str) -> Iterator[Object]:
@@ -84,18 +84,18 @@ class Manifests:
         except (yaml.YAMLError, ValueError, LookupError) as error:
             mark = getattr(error, "problem_mark", None)
             place = f"{source}:{mark.line + 1}" if mark else source
-            wrong = (
+            problem = (
                 f"this is not valid YAML: {getattr(error, 'problem', 'it has an invalid value')}"
             )
-            raise OperatorError((Mistake("", wrong, "correct it", place),)) from error
+            raise OperatorError((Mistake("", problem, "correct it", place),)) from error
 
-    def _objects_in(self, thing: object, node: yaml.Node, source: str) -> Iterator[Object]:
+    def _objects_in(self, manifest: object, node: yaml.Node, source: str) -> Iterator[Object]:
         """Yield the objects in a value. `node` is the value's YAML, which has the line numbers."""
-        if not isinstance(thing, dict):
+        if not isinstance(manifest, dict):
             return
-        if thing.get("kind") == "List" and isinstance(thing.get("items"), list):
+        if manifest.get("kind") == "List" and isinstance(manifest.get("items"), list):
             nodes = [value for key, value in node.value if key.value == "items"][-1].value
-            for item, own in zip(thing["items"], nodes, strict=True):
+            for item, own in zip(manifest["items"], nodes, strict=True):
                 yield from self._objects_in(item, own, source)
-        elif "apiVersion" in thing and thing.get("kind", "List") != "List":
-            yield classified(thing, self._namespace, f"{source}:{node.start_mark.line + 1}")
+        elif "apiVersion" in manifest and manifest.get("kind", "List") != "List":
+            yield classified(manifest, self._namespace, f"{source}:{node.start_mark.line + 1}")

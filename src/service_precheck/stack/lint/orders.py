@@ -29,7 +29,9 @@ class Order:
 
 def orders(workloads: list[Workload]) -> Iterator[Order]:
     """Yield each pair of workloads that Helm or Argo CD creates one after the other."""
-    running = [one for one in workloads if one.kind != "CronJob" and not one.is_off]
+    running = [
+        workload for workload in workloads if workload.kind != "CronJob" and not workload.is_off
+    ]
     yield from _of_helm(running)
     # Argo CD has its own rules for the hooks of Helm.
     yield from _of_argo(
@@ -76,12 +78,12 @@ def _ranks(
 ) -> dict[Workload, tuple[int, int]]:
     """Return the phase and the weight of each workload that the first installation creates."""
     ranks = {}
-    for one in workloads:
-        hooks = str(one.annotations.get(hook, phases[DURING])).replace(" ", "").split(",")
-        number = str(one.annotations.get(weight))
+    for workload in workloads:
+        hooks = str(workload.annotations.get(hook, phases[DURING])).replace(" ", "").split(",")
+        number = str(workload.annotations.get(weight))
         for phase, name in enumerate(phases):
             if name in hooks:
-                ranks[one] = phase, int(number) if re.fullmatch(r"[+-]?\d{1,9}", number) else 0
+                ranks[workload] = phase, int(number) if re.fullmatch(r"[+-]?\d{1,9}", number) else 0
                 break
     return ranks
 

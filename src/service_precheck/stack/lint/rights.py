@@ -17,7 +17,8 @@ def lacks_token(workload: Workload, container: str) -> bool:
     """Return True if a pod turns its token off, and a container has no volume that could replace it."""
     containers = (*parts(workload.pod, "initContainers"), *parts(workload.pod, "containers"))
     return workload.pod.get("automountServiceAccountToken") is False and not any(
-        text(one, "name") == container and parts(one, "volumeMounts") for one in containers
+        text(candidate, "name") == container and parts(candidate, "volumeMounts")
+        for candidate in containers
     )
 
 
@@ -37,7 +38,7 @@ def missing_right(workload: Workload, target: Target, stack: Stack) -> Rule | No
         kind = Kind(name, "", group, version)
     needed = rule(spec.query(kind, workload.namespace))
     for rules in _roles(workload, needed.namespace, stack):
-        if rules is None or any(_grants(one, needed) for one in rules):
+        if rules is None or any(_grants(rule, needed) for rule in rules):
             return None
     return needed
 
@@ -48,17 +49,24 @@ def _roles(workload: Workload, namespace: str, stack: Stack) -> Iterator[list[Js
         in_namespace = binding.kind == "RoleBinding" and binding.namespace == namespace
         if not in_namespace and binding.kind != "ClusterRoleBinding":
             continue
-        for subject in parts(binding.thing, "subjects"):
+        for subject in parts(binding.manifest, "subjects"):
             where = text(subject, "namespace") or binding.namespace
             if (text(subject, "name"), where) != (workload.account, workload.namespace):
                 continue
-            kind, name = (text(binding.thing, "roleRef", field) for field in ("kind", "name"))
-            role = next((o for o in stack.objects if (o.kind, o.name) == (kind, name)), None)
+            kind, name = (text(binding.manifest, "roleRef", field) for field in ("kind", "name"))
+            role = next(
+                (
+                    resource
+                    for resource in stack.objects
+                    if (resource.kind, resource.name) == (kind, name)
+                ),
+                None,
+            )
             # Kubernetes fills an aggregated role with the rules of other roles.
-            if role is None or part(role.thing, "aggregationRule"):
+            if role is None or part(role.manifest, "aggregationRule"):
                 yield None
             else:
-                yield parts(role.thing, "rules")
+                yield parts(role.manifest, "rules")
 
 
 def _grants(given: Json, needed: Rule) -> bool:

@@ -19,8 +19,8 @@ from service_precheck.stack.waits import (
     INIT,
     PROBE,
     STARTUP,
+    ContainerWait,
     Gate,
-    Wait,
     containers,
     gate,
     has_gate_image,
@@ -55,8 +55,8 @@ class Finding:
     level: str
     rule: str
     subject: Object
-    wrong: str
-    right: str
+    problem: str
+    remedy: str
     cause: str = ""
 
 
@@ -64,7 +64,7 @@ def findings(graph: Graph) -> Iterator[Finding]:
     """Yield all mistakes in a stack, each once, unless their object has an annotation that ignores them."""
     seen = set()
     for finding in _all(graph):
-        key = finding.level, finding.rule, finding.subject, finding.cause or finding.wrong
+        key = finding.level, finding.rule, finding.subject, finding.cause or finding.problem
         ignored = text_of(finding.subject.annotations, IGNORE).replace(",", " ").split()
         if key not in seen and finding.rule not in ignored:
             seen.add(key)
@@ -74,9 +74,9 @@ def findings(graph: Graph) -> Iterator[Finding]:
 def skipped(graph: Graph) -> Iterator[tuple[str, str]]:
     """Yield each host or object outside the files that a workload waits for, and its namespace or ""."""
     for workload, waits in graph.waits.items():
-        for target in (one for wait in waits if wait.is_sure for one in targets_of(wait.node)):
+        for target in (leaf for wait in waits if wait.is_sure for leaf in targets_of(wait.node)):
             if target.scheme.name == "kube":
-                namespace = Spec.from_target(target).namespace or workload.namespace
+                namespace = Spec(target).namespace or workload.namespace
             elif target.host and target.host not in LOCAL:
                 host = lacking_svc(target.host) or target.host
                 place = place_of(host, workload.namespace, graph.stack)
@@ -90,7 +90,7 @@ def skipped(graph: Graph) -> Iterator[tuple[str, str]]:
 def _all(graph: Graph) -> Iterator[Finding]:
     for workload, waits in graph.waits.items():
         yield from _gates(workload, graph)
-        for wait in (one for one in waits if one.is_sure):
+        for wait in (wait for wait in waits if wait.is_sure):
             for target in targets_of(wait.node):
                 if target.scheme.name == "kube":
                     yield from _object(workload, target, wait, graph)
@@ -106,30 +106,30 @@ def _gates(workload: Workload, graph: Graph) -> Iterator[Finding]:
     for container, where in containers(workload):
         program = command(container)[0] if container.get("command") and command(container) else ""
         if has_gate_image(container) and program.rpartition("/")[2] in _SHELLS:
-            wrong = f"the container {text_of(container, 'name')} runs {program}, but the gate's image has no shell"
-            right = "remove command, and write the targets into args"
-            yield Finding(ERROR, "shell", workload, wrong, right)
+            problem = f"the container {text_of(container, 'name')} runs {program}, but the gate's image has no shell"
+            remedy = "remove command, and write the targets into args"
+            yield Finding(ERROR, "shell", workload, problem, remedy)
         elif not is_gate(container) and lacks(program, container, workload, graph.stack):
             # The message omits the command, because a target may contain a password.
-            wrong = f"the command of the container {text_of(container, 'name')} is not a program in the gate's image"
-            right = "remove command, and write the targets into args"
-            yield Finding(ERROR, "program", workload, wrong, right)
+            problem = f"the command of the container {text_of(container, 'name')} is not a program in the gate's image"
+            remedy = "remove command, and write the targets into args"
+            yield Finding(ERROR, "program", workload, problem, remedy)
         if not is_gate(container):
             continue
         found = gate(container, workload, graph.stack)
         for mistake in found.mistakes:
             given = f" ({mistake.given!r})" if mistake.given else ""
-            wrong = f"the gate rejects its input: {mistake.wrong}{given}"
-            yield Finding(ERROR, "target", workload, wrong, mistake.right)
+            problem = f"the gate rejects its input: {mistake.wrong}{given}"
+            yield Finding(ERROR, "target", workload, problem, mistake.right)
         if has_gate_image(container) and not may_have(
             "NODE_NAME", container, workload, graph.stack
         ):
-            for target in (one for node in found.targets for one in leaves(node)):
-                if target.scheme.name == "kube" and Spec.from_target(target).same_node:
-                    wrong = (
+            for target in (leaf for node in found.targets for leaf in leaves(node)):
+                if target.scheme.name == "kube" and Spec(target).same_node:
+                    problem = (
                         f"it waits for {target}, but the environment variable NODE_NAME is not set"
                     )
-                    yield Finding(ERROR, "target", workload, wrong, NODE_NAME_HINT)
+                    yield Finding(ERROR, "target", workload, problem, NODE_NAME_HINT)
         if has_gate_image(container):
             yield from _links(found.unknown, container, workload, graph.stack)
             yield from _programs(found, container, workload, graph.stack)
@@ -137,12 +137,12 @@ def _gates(workload: Workload, graph: Graph) -> Iterator[Finding]:
         if any(node.option("timeout") and not node.option("optional") for node in found.targets):
             limit = limit or "#timeout="
         if where == INIT and limit:
-            wrong = (
+            problem = (
                 f"the gate in an init container has {limit}. If it gives up, Kubernetes starts it again only "
                 "after longer and longer pauses"
             )
-            right = f"remove {limit}, and limit the rollout with progressDeadlineSeconds"
-            yield Finding(WARNING, "time-limit", workload, wrong, right)
+            remedy = f"remove {limit}, and limit the rollout with progressDeadlineSeconds"
+            yield Finding(WARNING, "time-limit", workload, problem, remedy)
 
 
 def _programs(found: Gate, container: Json, workload: Workload, stack: Stack) -> Iterator[Finding]:
@@ -162,9 +162,9 @@ def _programs(found: Gate, container: Json, workload: Workload, stack: Stack) ->
         if lacks(program, container, workload, stack):
             # This may be a whole command in quotes, with a password in it.
             shown = program if re.fullmatch(r"[\w./-]+", program) else "a program"
-            wrong = f"the container {text_of(container, 'name')} runs {shown}, which the gate's image does not have"
-            right = "add the gate to your application's image, and use that image"
-            yield Finding(ERROR, "program", workload, wrong, right)
+            problem = f"the container {text_of(container, 'name')} runs {shown}, which the gate's image does not have"
+            remedy = "add the gate to your application's image, and use that image"
+            yield Finding(ERROR, "program", workload, problem, remedy)
 
 
 def _links(
@@ -176,13 +176,13 @@ def _links(
     for service, name in used.items():
         if service and service not in services:
             near = [
-                f"$({one.upper().replace('-', '_')}{name[len(service) :]})"
-                for one in similar(service, services)
+                f"$({similar_name.upper().replace('-', '_')}{name[len(service) :]})"
+                for similar_name in similar(service, services)
             ]
             yield _missing(workload, f"$({name})", f"service {service}", near, is_sure=False)
 
 
-def _local(workload: Workload, target: Target, wait: Wait) -> Iterator[Finding]:
+def _local(workload: Workload, target: Target, wait: ContainerWait) -> Iterator[Finding]:
     """Yield the finding that an init container waits for a later container of its pod."""
     # In the node's network, another pod may have the port.
     is_needed = not target.flag("optional") and not workload.pod.get("hostNetwork")
@@ -201,9 +201,9 @@ def _host(workload: Workload, target: Target, graph: Graph, *, is_gate: bool) ->
     service = stack.services.get((place.namespace, place.service))
     if short:
         # Without such a Service, somebody may have added the name to the cluster's DNS server.
-        wrong = f"it waits for {text}, but the name lacks .svc"
+        problem = f"it waits for {text}, but the name lacks .svc"
         level = ERROR if service else WARNING
-        yield Finding(level, "missing", workload, wrong, f"write {place.host}", target.host)
+        yield Finding(level, "missing", workload, problem, f"write {place.host}", target.host)
         return
     if service is None:
         if not _resolves_anyway(target.host, place, workload):
@@ -212,17 +212,17 @@ def _host(workload: Workload, target: Target, graph: Graph, *, is_gate: bool) ->
             yield _missing(workload, text, what, near, is_sure=is_sure and stack.is_complete)
         return
     if service.has_cluster_ip and _needs_several_addresses(target):
-        wrong = (
+        problem = (
             f"it waits for several addresses of {text}, but {service} has only one, its cluster IP"
         )
-        right = "use a headless Service (clusterIP: None), which has an address for each ready pod"
-        yield Finding(ERROR, "addresses", workload, wrong, right)
+        remedy = "use a headless Service (clusterIP: None), which has an address for each ready pod"
+        yield Finding(ERROR, "addresses", workload, problem, remedy)
         return
     behind = stack.behind(service)
     if service.has_cluster_ip and target.port is not None and target.port not in service.ports:
         ports = ", ".join(map(str, service.ports))
-        wrong = f"it waits for {text}, but {service} does not have this port"
-        yield Finding(ERROR, "port", workload, wrong, f"use {ports}")
+        problem = f"it waits for {text}, but {service} does not have this port"
+        yield Finding(ERROR, "port", workload, problem, f"use {ports}")
     elif service.is_external:
         yield from _alias(service, workload, target, stack)
     elif finding := _no_pods(service, workload, text, stack) or _target_port(
@@ -231,21 +231,23 @@ def _host(workload: Workload, target: Target, graph: Graph, *, is_gate: bool) ->
         yield finding
     elif place.pod and not any(place.pod in (other.pods or (place.pod,)) for other in behind):
         pods = [pod for other in behind for pod in other.pods]
-        wrong = f"it waits for {text}, but {service} has no pod {place.pod}"
-        yield Finding(ERROR, "pod", workload, wrong, f"use {', '.join(pods[:5])}")
+        problem = f"it waits for {text}, but {service} has no pod {place.pod}"
+        yield Finding(ERROR, "pod", workload, problem, f"use {', '.join(pods[:5])}")
     elif place.pod and (owner := _governed_by_another(behind, place)):
-        name = text_of(owner.thing, "spec", "serviceName")
-        wrong = f"it waits for {text}, but the pods of {owner} have their names under the Service {name}"
-        yield Finding(ERROR, "pod", workload, wrong, f"write {place.pod}.{name}")
+        name = text_of(owner.manifest, "spec", "serviceName")
+        problem = f"it waits for {text}, but the pods of {owner} have their names under the Service {name}"
+        yield Finding(ERROR, "pod", workload, problem, f"write {place.pod}.{name}")
     elif _needs_several_addresses(target) and (
         0 < (most := _most_pods(behind, stack)) < (least := target.number("min") or 1)
     ):
-        wrong = f"it waits for {least} addresses of {text}, but {service} has only {most} pod{'s' * (most != 1)}"
-        yield Finding(WARNING, "addresses", workload, wrong, f"write #min={most}, or add replicas")
+        problem = f"it waits for {least} addresses of {text}, but {service} has only {most} pod{'s' * (most != 1)}"
+        yield Finding(
+            WARNING, "addresses", workload, problem, f"write #min={most}, or add replicas"
+        )
     elif is_gate and not service.is_headless and _only_looks_up(workload, target, place, graph):
         port = service.ports[0] if service.ports else "PORT"
-        wrong = f"it waits for the name {text}, which resolves even if no pod of {service} runs"
-        yield Finding(WARNING, "name-only", workload, wrong, f"write {target.host}:{port}")
+        problem = f"it waits for the name {text}, which resolves even if no pod of {service} runs"
+        yield Finding(WARNING, "name-only", workload, problem, f"write {target.host}:{port}")
 
 
 def _alias(service: Service, workload: Workload, target: Target, stack: Stack) -> Iterator[Finding]:
@@ -260,9 +262,10 @@ def _alias(service: Service, workload: Workload, target: Target, stack: Stack) -
         return
     if (place.namespace, place.service) in stack.services or place.service == "kubernetes":
         return
-    others = (one for one in stack.services.values() if one.namespace == place.namespace)
+    others = (other for other in stack.services.values() if other.namespace == place.namespace)
     near = similar(
-        place.service, (one.name for one in others if one != service and _accepts(one, target.port))
+        place.service,
+        (other.name for other in others if other != service and _accepts(other, target.port)),
     )
     text = f"{target.where()}, another name for {host}"
     yield _missing(workload, text, f"service {place.service}", near, is_sure=stack.is_complete)
@@ -280,11 +283,14 @@ def _needs_several_addresses(target: Target) -> bool:
 
 def _most_pods(workloads: list[Workload], stack: Stack) -> int:
     """Return how many pods some workloads have together, or 0 if the manifests leave this open."""
-    scaled = {text_of(one.thing, "spec", "scaleTargetRef", "name") for one in stack.objects}
+    scaled = {
+        text_of(resource.manifest, "spec", "scaleTargetRef", "name") for resource in stack.objects
+    }
     is_fixed = all(
-        "replicas" in part(one.thing, "spec") and one.name not in scaled for one in workloads
+        "replicas" in part(workload.manifest, "spec") and workload.name not in scaled
+        for workload in workloads
     )
-    return sum(one.replicas for one in workloads) if is_fixed else 0
+    return sum(workload.replicas for workload in workloads) if is_fixed else 0
 
 
 def _only_looks_up(workload: Workload, target: Target, place: Place, graph: Graph) -> bool:
@@ -303,11 +309,11 @@ def _governed_by_another(behind: list[Workload], place: Place) -> Workload | Non
     """Return the StatefulSet that gives a pod its name under another Service."""
     return next(
         (
-            one
-            for one in behind
-            if one.kind == "StatefulSet"
-            and place.pod in one.pods
-            and text_of(one.thing, "spec", "serviceName") not in ("", place.service)
+            backend
+            for backend in behind
+            if backend.kind == "StatefulSet"
+            and place.pod in backend.pods
+            and text_of(backend.manifest, "spec", "serviceName") not in ("", place.service)
         ),
         None,
     )
@@ -323,34 +329,36 @@ def _meant(
 ) -> tuple[list[str], bool]:
     """Return the hosts that a workload probably means, and whether it clearly means one of them."""
     for other in stack.workloads:
-        governing = text_of(other.thing, "spec", "serviceName")
+        governing = text_of(other.manifest, "spec", "serviceName")
         if governing and other.namespace == place.namespace and place.service in other.pods:
             return [f"{place.service}.{governing}"], True
-    if twins := [one for one in stack.services.values() if one.name == place.service]:
+    if twins := [other for other in stack.services.values() if other.name == place.service]:
         # An object that names no namespace may end up in any, so the two may still meet.
-        are_apart = all(text_of(one.thing, "metadata", "namespace") for one in (workload, *twins))
-        twin = next((one for one in twins if _accepts(one, port)), twins[0])
+        are_apart = all(
+            text_of(twin.manifest, "metadata", "namespace") for twin in (workload, *twins)
+        )
+        twin = next((twin for twin in twins if _accepts(twin, port)), twins[0])
         return [f"{twin.name}.{twin.namespace}"], are_apart and _accepts(twin, port)
     others = [
-        one
-        for one in stack.services.values()
-        if one.namespace == place.namespace
+        other
+        for other in stack.services.values()
+        if other.namespace == place.namespace
         # The exporter `db-metrics` waits for a `db` that another chart installs.
-        and (one.is_external or not one.selects(workload) or place.pod)
+        and (other.is_external or not other.selects(workload) or place.pod)
     ]
-    if near := similar(place.service, (one.name for one in others if _accepts(one, port))):
+    if near := similar(place.service, (other.name for other in others if _accepts(other, port))):
         return near, True
     # The namePrefix of kustomize changes the names of all objects, but not the hosts in their arguments.
     prefixes = {
-        one.name: one.name.removesuffix(place.service)
-        for one in others
-        if one.name.endswith(f"-{place.service}") and port in one.ports
+        other.name: other.name.removesuffix(place.service)
+        for other in others
+        if other.name.endswith(f"-{place.service}") and port in other.ports
     }
     if near := [name for name in prefixes if workload.name.startswith(prefixes[name])]:
         return near, True
     if len(prefixes) == 1:
         return list(prefixes), False
-    return similar(place.service, (one.name for one in others)), False
+    return similar(place.service, (other.name for other in others)), False
 
 
 def _accepts(service: Service, port: int | None) -> bool:
@@ -365,15 +373,15 @@ def _missing(
 
     `is_sure` is False if the object may appear anyway, for example because an operator creates it.
     """
-    wrong = f"it waits for {text}, but there is no {what}"
+    problem = f"it waits for {text}, but there is no {what}"
     if not near:
-        right = f"create it or remove the wait, unless the {what} is already in the cluster"
-        return Finding(WARNING, "missing", workload, wrong, right, what)
+        remedy = f"create it or remove the wait, unless the {what} is already in the cluster"
+        return Finding(WARNING, "missing", workload, problem, remedy, what)
     question = f"did you mean {' or '.join(near)}?"
     if not is_sure:
-        right = f"{question} If not, the {what} may already be in the cluster"
-        return Finding(WARNING, "missing", workload, wrong, right, what)
-    return Finding(ERROR, "missing", workload, wrong, question, what)
+        remedy = f"{question} If not, the {what} may already be in the cluster"
+        return Finding(WARNING, "missing", workload, problem, remedy, what)
+    return Finding(ERROR, "missing", workload, problem, question, what)
 
 
 def _no_pods(service: Service, workload: Workload, text: str, stack: Stack) -> Finding | None:
@@ -385,9 +393,9 @@ def _no_pods(service: Service, workload: Workload, text: str, stack: Stack) -> F
 
 
 def _off(other: Workload, workload: Workload, text: str) -> Finding:
-    wrong = f"it waits for {text}, but {other} {other.is_off}"
+    problem = f"it waits for {text}, but {other} {other.is_off}"
     return Finding(
-        WARNING, "off", workload, wrong, f"start {other}, or remove the wait", str(other)
+        WARNING, "off", workload, problem, f"start {other}, or remove the wait", str(other)
     )
 
 
@@ -399,7 +407,7 @@ def _target_port(service: Service, target: Target, stack: Stack) -> Finding | No
         for container, _ in containers(other)
         for port in parts(container, "ports")
     } - {""}
-    for port in parts(service.thing, "spec", "ports"):
+    for port in parts(service.manifest, "spec", "ports"):
         name = text_of(port, "targetPort")
         if (
             port.get("port") == target.port
@@ -407,39 +415,41 @@ def _target_port(service: Service, target: Target, stack: Stack) -> Finding | No
             and name not in names
             and not service.is_headless
         ):
-            wrong = f"its port {target.port} has the targetPort {name}, but no container has a port with this name"
-            right = f"use {' or '.join([*sorted(names), 'the number of the port'])}"
-            return Finding(ERROR, "port", service, wrong, right)
+            problem = f"its port {target.port} has the targetPort {name}, but no container has a port with this name"
+            remedy = f"use {' or '.join([*sorted(names), 'the number of the port'])}"
+            return Finding(ERROR, "port", service, problem, remedy)
     return None
 
 
 def _selector(service: Service, workload: Workload, text: str, stack: Stack) -> Finding:
     """Return the finding that no pod is behind a Service."""
-    wrong = f"its selector {as_selector(service.selector)} matches no pod, and {workload} waits for {text}"
+    problem = f"its selector {as_selector(service.selector)} matches no pod, and {workload} waits for {text}"
     near = meant_by(service, stack)
     if near is None:
-        right = "correct the selector, unless its pods are already in the cluster"
-        return Finding(WARNING, "selector", service, wrong, right, str(workload))
-    right = f"the pods of {near} have {near.labels_for(service)}"
+        remedy = "correct the selector, unless its pods are already in the cluster"
+        return Finding(WARNING, "selector", service, problem, remedy, str(workload))
+    remedy = f"the pods of {near} have {near.labels_for(service)}"
     return Finding(
-        ERROR if stack.is_complete else WARNING, "selector", service, wrong, right, str(workload)
+        ERROR if stack.is_complete else WARNING, "selector", service, problem, remedy, str(workload)
     )
 
 
-def _object(workload: Workload, target: Target, wait: Wait, graph: Graph) -> Iterator[Finding]:
+def _object(
+    workload: Workload, target: Target, wait: ContainerWait, graph: Graph
+) -> Iterator[Finding]:
     """Yield what is wrong with the object of a `kube:` target, and with the permission to read it."""
     if wait.is_gate and _includes_own_pod(target, workload):
-        wrong = f"it waits for {target}, but its own pod is one of these"
-        yield Finding(ERROR, "target", workload, wrong, "choose the other pods with #selector=")
+        problem = f"it waits for {target}, but its own pod is one of these"
+        yield Finding(ERROR, "target", workload, problem, "choose the other pods with #selector=")
         return
     if wait.is_gate and lacks_token(workload, wait.container):
-        wrong = f"it waits for {target}, but its pod gets no token of a service account"
-        yield Finding(WARNING, "role", workload, wrong, "set automountServiceAccountToken: true")
+        problem = f"it waits for {target}, but its pod gets no token of a service account"
+        yield Finding(WARNING, "role", workload, problem, "set automountServiceAccountToken: true")
     if wait.is_gate and (needed := missing_right(workload, target, graph.stack)):
         what = needed.resource or f"this kind of the API group {needed.group}"
-        wrong = f"it waits for {target}, but no role lets it list and watch {what}"
-        right = f"create one with {rbac_command(workload, target, graph.stack)}"
-        yield Finding(WARNING, "role", workload, wrong, right)
+        problem = f"it waits for {target}, but no role lets it list and watch {what}"
+        remedy = f"create one with {rbac_command(workload, target, graph.stack)}"
+        yield Finding(WARNING, "role", workload, problem, remedy)
     named = name_of(target, workload)
     if named is None:
         return
@@ -450,14 +460,18 @@ def _object(workload: Workload, target: Target, wait: Wait, graph: Graph) -> Ite
         yield _off(found, workload, text)
     elif isinstance(found, Workload) and kind == "pod" and name not in (found.pods or (name,)):
         is_sure = stack.is_complete and _most_pods([found], stack) > 0
-        wrong = f"it waits for {text}, but {found} has no pod {name}"
-        right = f"use {', '.join(found.pods[:5])}, or add replicas"
-        yield Finding(ERROR if is_sure else WARNING, "pod", workload, wrong, right)
+        problem = f"it waits for {text}, but {found} has no pod {name}"
+        remedy = f"use {', '.join(found.pods[:5])}, or add replicas"
+        yield Finding(ERROR if is_sure else WARNING, "pod", workload, problem, remedy)
     elif isinstance(found, Service) and not found.is_external:
         yield from filter(None, [_no_pods(found, workload, text, stack)])
     elif found is None and kind in _EXPECTED and namespace in stack.namespaces:
-        others = (o for o in stack.objects if (o.kind.lower(), o.namespace) == (kind, namespace))
-        near = similar(name, (one.name for one in others if one != workload))
+        others = (
+            resource
+            for resource in stack.objects
+            if (resource.kind.lower(), resource.namespace) == (kind, namespace)
+        )
+        near = similar(name, (other.name for other in others if other != workload))
         # Other programs often list the objects of other charts, and optional ones.
         if near or wait.is_gate:
             yield _missing(workload, text, f"{kind} {name}", near, is_sure=stack.is_complete)
@@ -465,7 +479,7 @@ def _object(workload: Workload, target: Target, wait: Wait, graph: Graph) -> Ite
 
 def _includes_own_pod(target: Target, workload: Workload) -> bool:
     """Return True if a `kube:` target is about all pods in the namespace of the gate, which rejects this."""
-    spec = Spec.from_target(target)
+    spec = Spec(target)
     kind = built_in(spec.kind)
     if spec.name or spec.selector or target.text("kubeconfig") or target.text("context"):
         return False
@@ -475,21 +489,23 @@ def _includes_own_pod(target: Target, workload: Workload) -> bool:
 def _cycle(cycle: list[tuple[Stage, Need]], graph: Graph) -> Finding:
     """Return the finding that workloads wait for each other."""
     # Start with a container's wait. Every cycle has one.
-    start = next((at for at, (_, need) in enumerate(cycle) if isinstance(need.reason, Wait)), 0)
+    start = next(
+        (at for at, (_, need) in enumerate(cycle) if isinstance(need.reason, ContainerWait)), 0
+    )
     cycle = cycle[start:] + cycle[:start]
     workloads = list(dict.fromkeys(stage.workload for stage, _ in cycle))
     *others, last = (workload.name for workload in workloads)
     reasons = "; ".join(_reason(stage, need.reason) for stage, need in cycle if need.reason)
     remedy = next((need.remedy for _, need in cycle if need.remedy), "")
     if others:
-        wrong = f"{', '.join(others)} and {last} wait for each other: {reasons}"
-        return Finding(ERROR, "cycle", workloads[0], wrong, remedy or "remove one of these waits")
+        problem = f"{', '.join(others)} and {last} wait for each other: {reasons}"
+        return Finding(ERROR, "cycle", workloads[0], problem, remedy or "remove one of these waits")
     remedy = _for_peers(workloads[0], graph)
-    wrong = f"it waits for {'its own pods' if remedy else 'itself'}: {reasons}"
-    return Finding(ERROR, "cycle", workloads[0], wrong, remedy or "remove this wait")
+    problem = f"it waits for {'its own pods' if remedy else 'itself'}: {reasons}"
+    return Finding(ERROR, "cycle", workloads[0], problem, remedy or "remove this wait")
 
 
-def _reason(stage: Stage, reason: Wait | str) -> str:
+def _reason(stage: Stage, reason: ContainerWait | str) -> str:
     """Return one step of a cycle."""
     if isinstance(reason, str):
         return reason
@@ -504,7 +520,7 @@ def _reason(stage: Stage, reason: Wait | str) -> str:
 
 def _for_peers(workload: Workload, graph: Graph) -> str:
     """Return the changes that let the pods of a StatefulSet wait for each other, or "" if they do not try to."""
-    name = text_of(workload.thing, "spec", "serviceName")
+    name = text_of(workload.manifest, "spec", "serviceName")
     service = graph.stack.services.get((workload.namespace, name))
     if service is None or not service.is_headless or len(workload.pods) < 2:
         return ""

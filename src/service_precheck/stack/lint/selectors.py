@@ -17,11 +17,14 @@ def selected(kind: str, selector: str, workloads: Iterable[Workload]) -> list[Wo
     The list is empty unless the selector has the form `app=db,tier=main`. Others, such as `app!=db`, easily match
     objects outside the files.
     """
-    found = [_EQUALS.fullmatch(one) for one in selector.split(",")]
+    found = [_EQUALS.fullmatch(requirement) for requirement in selector.split(",")]
     return [
         workload
         for workload in workloads
-        if all(one and _labels(kind, workload).get(one[1]) == one[2] for one in found)
+        if all(
+            candidate and _labels(kind, workload).get(candidate[1]) == candidate[2]
+            for candidate in found
+        )
     ]
 
 
@@ -32,9 +35,9 @@ def _labels(kind: str, workload: Workload) -> Json:
         added = ("job-name", "batch.kubernetes.io/job-name") if workload.kind == "Job" else ()
         return {**workload.labels, **dict.fromkeys(added, workload.name)}
     if kind == "job" and workload.kind in ("CronJob", "Job"):
-        job = part(workload.thing, "spec", "jobTemplate") or workload.thing
+        job = part(workload.manifest, "spec", "jobTemplate") or workload.manifest
         # A job without labels gets those of its pods.
         return part(job, "metadata", "labels") or workload.labels
     if kind == workload.kind.lower() and kind in ("daemonset", "deployment", "statefulset"):
-        return part(workload.thing, "metadata", "labels")
+        return part(workload.manifest, "metadata", "labels")
     return {}

@@ -49,13 +49,13 @@ def check_size(events: Iterable[yaml.Event], source: str, length: int) -> None:
         if total > max(FREE_LENGTH, MAX_GROWTH * length):
             raise _mistake("the aliases repeat too much text", "use fewer", source, event)
         if len(path) + value.depth > MAX_DEPTH:
-            wrong = f"the YAML has more than {MAX_DEPTH} levels"
-            raise _mistake(wrong, "use fewer", source, event)
+            problem = f"the YAML has more than {MAX_DEPTH} levels"
+            raise _mistake(problem, "use fewer", source, event)
         if not value.is_open:
             path[-1].size += value.size
             path[-1].depth = max(path[-1].depth, value.depth + 1)
 
 
-def _mistake(wrong: str, right: str, source: str, event: yaml.Event) -> OperatorError:
+def _mistake(problem: str, remedy: str, source: str, event: yaml.Event) -> OperatorError:
     place = f"{source}:{event.start_mark.line + 1}" if event.start_mark else source
-    return OperatorError((Mistake("", wrong, right, place),))
+    return OperatorError((Mistake("", problem, remedy, place),))

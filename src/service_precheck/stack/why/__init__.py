@@ -14,10 +14,10 @@ The search starts at a workload, and follows each wait to the next workload, unt
 | `services`, `kube_targets` | what the objects of the cluster show to be in the way of a target |
 | `routes` | why traffic cannot pass a Service or an Ingress |
 | `operators` | whether an operator's object is ready, and which workloads it owns |
-| `symptoms` | what is in the way if the objects show nothing |
-| `obstacles` | why a pod's containers cannot start, in the words of the scheduler and the kubelet |
-| `problems` | why containers that have started crash, or are not ready |
-| `explainer` | the words that `obstacles` and `problems` share |
+| `client_errors` | what is in the way if the objects show nothing |
+| `pending_pods` | why a pod's containers cannot start, in the words of the scheduler and the kubelet |
+| `started_pods` | why containers that have started crash, or are not ready |
+| `explainer` | the words that `pending_pods` and `started_pods` share |
 | `cluster` | how the objects of the cluster belong together |
 | `requests` | what kubectl has returned so far, and what to request next |
 | `kubectl` | how to run kubectl |

@@ -48,7 +48,7 @@ class Subject:
     @classmethod
     def of(cls, resource: Object) -> Subject:
         """Return a subject in which a Service or another object takes the place of a workload."""
-        return cls(Workload(resource.thing, resource.namespace))
+        return cls(Workload(resource.manifest, resource.namespace))
 
     @property
     def name(self) -> str:
@@ -60,7 +60,7 @@ class Subject:
 
 
 @dataclass(frozen=True)
-class Cause:
+class Diagnosis:
     """One thing to fix. Causes with the same sentence are the same cause.
 
     kind: one of KINDS.
@@ -89,25 +89,32 @@ class Step:
     quotes: the words of Kubernetes or of a log, without secrets.
     choice: the same text in all steps of a subject of which one is enough, as in `any(a, b)`. Otherwise "".
     target: the host or object that the subject waits for, or "".
+    caption: the words that introduce the quotes, such as "its last words", or "".
     """
 
     subject: Subject
     text: str
-    to: Subject | Cause
+    to: Subject | Diagnosis
     quotes: tuple[str, ...] = ()
     choice: str = ""
     target: str = ""
+    caption: str = ""
 
     def __post_init__(self) -> None:
         # Even Kubernetes repeats secrets, such as the options of a mount.
         object.__setattr__(self, "quotes", tuple(map(without_values, self.quotes)))
+
+    @property
+    def full_text(self) -> str:
+        """The text, and the caption if there are quotes."""
+        return f"{self.text}; {self.caption}" if self.caption and self.quotes else self.text
 
 
 @dataclass(frozen=True)
 class Finding:
     """A cause, and all steps that lead to it. A step comes before the steps of the subject that it leads to."""
 
-    cause: Cause
+    cause: Diagnosis
     steps: tuple[Step, ...]
 
     @property
@@ -151,9 +158,9 @@ def named(kind: str, namespace: str, name: str) -> Object:
     return Object({"kind": kind, "metadata": {"name": name}}, namespace)
 
 
-def immutable(one: object, what: str = "it") -> str:
+def immutable(resource: object, what: str = "it") -> str:
     """Return the name of an object in advice about a field that Kubernetes does not let anybody update."""
-    return f"{one} (create {what} again)"
+    return f"{resource} (create {what} again)"
 
 
 def listed(names: Iterable[object], word: str = "and") -> str:

@@ -10,9 +10,9 @@ from service_precheck.kubernetes.objects import Json, number, part, text
 from service_precheck.net.addresses import is_address
 from service_precheck.stack.names import Place, place_of
 from service_precheck.stack.objects import Ingress, Object, Service, Stack, Workload, classified
-from service_precheck.stack.waits import Wait, meant_by, waits
+from service_precheck.stack.waits import ContainerWait, meant_by, waits
 
-from .answer import Cause, Subject, duration
+from .answer import Diagnosis, Subject, duration
 from .kubectl import Kubectl
 from .pods import Container, Event, Pod, controller_of
 from .requests import Requests
@@ -38,25 +38,29 @@ class Cluster:
         self._index()
 
     def _index(self) -> None:
-        things = self.requests.objects()
-        self.pods = [Pod(one) for one in things if text(one, "kind") == "Pod"]
-        others = [classified(one) for one in things if text(one, "kind") != "Pod"]
-        known = {(o.namespace, o.kind, o.name): o for o in others if isinstance(o, Workload)}
+        manifests = self.requests.objects()
+        self.pods = [Pod(resource) for resource in manifests if text(resource, "kind") == "Pod"]
+        others = [classified(resource) for resource in manifests if text(resource, "kind") != "Pod"]
+        known = {
+            (resource.namespace, resource.kind, resource.name): resource
+            for resource in others
+            if isinstance(resource, Workload)
+        }
         # A pod of an operator, or of no controller at all, is a workload of its own.
         self._owners = {pod: known.get((pod.namespace, *pod.owner), pod) for pod in self.pods}
         self._pods: dict[Workload, list[Pod]] = {}
         for pod in sorted(self.pods, key=lambda pod: -pod.created):
             self._pods.setdefault(self._owners[pod], []).append(pod)
-        self.stack = Stack([*others, *(one for one in self._pods if isinstance(one, Pod))])
+        self.stack = Stack([*others, *(pod for pod in self._pods if isinstance(pod, Pod))])
         self._with_label: dict[tuple[str, str, object], list[Workload]] = {}
-        for one in (*known.values(), *self.pods):
-            for name, value in one.labels.items():
-                self._with_label.setdefault((one.namespace, name, value), []).append(one)
+        for workload in (*known.values(), *self.pods):
+            for name, value in workload.labels.items():
+                self._with_label.setdefault((workload.namespace, name, value), []).append(workload)
         self._matches: dict[Service, list[Workload]] = {}
         self._resources: dict[tuple[str, str], dict[str, list[Object]]] = {}
         self._addresses = {
-            text(one.thing, "spec", "clusterIP"): Place(one.name, one.namespace)
-            for one in self.stack.services.values()
+            text(service.manifest, "spec", "clusterIP"): Place(service.name, service.namespace)
+            for service in self.stack.services.values()
         }
 
     @property
@@ -116,30 +120,36 @@ class Cluster:
         """Return the workloads and pods that have the labels of a Service's selector."""
         if service not in self._matches:
             keys = ((service.namespace, *label) for label in service.selector.items())
-            candidates = dict.fromkeys(one for key in keys for one in self._with_label.get(key, ()))
+            candidates = dict.fromkeys(
+                labelled for key in keys for labelled in self._with_label.get(key, ())
+            )
             self._matches[service] = list(filter(service.selects, candidates))
         return self._matches[service]
 
     def selected(self, service: Service, name: str = "") -> list[Pod]:
         """Return the active pods behind a Service, or only the one with this host name."""
-        pods = (one for one in self._matching(service) if isinstance(one, Pod) and one.is_active)
+        pods = (
+            labelled
+            for labelled in self._matching(service)
+            if isinstance(labelled, Pod) and labelled.is_active
+        )
         return [pod for pod in pods if name in ("", pod.name, text(pod.pod, "hostname"))]
 
     def behind(self, service: Service) -> list[Workload]:
         """Return the workloads that serve a Service, or should."""
         matching = self._matching(service)
-        found = [one for one in matching if not isinstance(one, Pod)]
+        found = [labelled for labelled in matching if not isinstance(labelled, Pod)]
         found += [self._owners[pod] for pod in self.selected(service)]
         # Jobs often have the labels of a server, and so do pods that have ended.
-        servers = [one for one in found if one.kind != "Job"]
-        ended = [self._owners[one] for one in matching if isinstance(one, Pod)]
+        servers = [member for member in found if member.kind != "Job"]
+        ended = [self._owners[labelled] for labelled in matching if isinstance(labelled, Pod)]
         return list(dict.fromkeys(servers or found or ended))
 
-    def down_behind(self, service: Service) -> list[Subject | Cause]:
+    def down_behind(self, service: Service) -> list[Subject | Diagnosis]:
         """Return the subjects behind a Service that are not up."""
         return self.down_among(self.behind(service))
 
-    def down_among(self, workloads: list[Workload]) -> list[Subject | Cause]:
+    def down_among(self, workloads: list[Workload]) -> list[Subject | Diagnosis]:
         """Return the subjects of those workloads that are not up."""
         down = (workload for workload in workloads if not self.is_up(workload))
         return [subject for workload in down for subject in self.subjects(workload)]
@@ -156,13 +166,15 @@ class Cluster:
         new = [pod for pod in active if pod.revision == active[0].revision]
         # The youngest pod may only replace an old one. The condition names the newest ReplicaSet, if any.
         progress = text(workload.condition("Progressing"), "message")
-        is_newest = '"' not in progress or f'"{controller_of(new[0].thing)[1]}"' in progress
+        is_newest = '"' not in progress or f'"{controller_of(new[0].manifest)[1]}"' in progress
         is_enough = sum(pod.is_ready(self.now) for pod in new) >= workload.replicas
         return new if is_newest and is_enough else active
 
-    def waits(self, container: Container) -> list[Wait]:
+    def waits(self, container: Container) -> list[ContainerWait]:
         """Return what a container and its probes wait for, according to the pod's spec."""
-        return [one for one in waits(container.pod, self.stack) if one.container == container.name]
+        return [
+            wait for wait in waits(container.pod, self.stack) if wait.container == container.name
+        ]
 
     def subject(self, pod: Pod) -> Subject:
         """Return the subject that a pod belongs to."""
@@ -188,34 +200,38 @@ class Cluster:
         """
         if not workload.verdict.ready:
             return False
-        if workload.kind == "Job" or text(workload.thing, "status", "phase") == "Succeeded":
+        if workload.kind == "Job" or text(workload.manifest, "status", "phase") == "Succeeded":
             return True
         active = self.current_pods(workload)
-        nodes = number(workload.thing, "status", "desiredNumberScheduled", default=1)
+        nodes = number(workload.manifest, "status", "desiredNumberScheduled", default=1)
         needs_pods = nodes or workload.name == asked
         return all(pod.is_ready(self.now) for pod in active) and bool(active or not needs_pods)
 
     def events(self, about: Object, selector: str = "type=Warning") -> list[Event]:
         """Return the events about an object and its ReplicaSets, the newest first."""
-        things = self.requests.get("events", about.namespace, f"--field-selector={selector}")
-        own = (Event.of(one) for one in things if _is_part(part(one, "involvedObject"), about))
+        manifests = self.requests.get("events", about.namespace, f"--field-selector={selector}")
+        own = (
+            Event.of(resource)
+            for resource in manifests
+            if _is_part(part(resource, "involvedObject"), about)
+        )
         return sorted(own, key=lambda event: -event.time)
 
     def completed(self, namespace: str, job: str) -> float:
         """Return the time at which a job with this name last succeeded, or 0. Its events outlive it."""
-        things = self.requests.get("events", namespace, "--field-selector=reason=Completed")
-        about = ((one, part(one, "involvedObject")) for one in things)
-        own = (one for one, to in about if (to.get("kind"), to.get("name")) == ("Job", job))
-        return max((Event.of(one).time for one in own), default=0)
+        manifests = self.requests.get("events", namespace, "--field-selector=reason=Completed")
+        about = ((resource, part(resource, "involvedObject")) for resource in manifests)
+        own = (event for event, to in about if (to.get("kind"), to.get("name")) == ("Job", job))
+        return max((Event.of(event).time for event in own), default=0)
 
     def since(self, time: float) -> str:
         """Return how long ago a time was."""
         return duration(self.now - time)
 
-    def called(self, one: Object) -> str:
+    def called(self, resource: Object) -> str:
         """Return the name of an object in a sentence."""
-        is_near = one.namespace == self.home
-        return one.name if is_near else f"{one.name} in namespace {one.namespace}"
+        is_near = resource.namespace == self.home
+        return resource.name if is_near else f"{resource.name} in namespace {resource.namespace}"
 
     def command(self, namespace: str, words: str) -> str:
         """Return a kubectl command for the user. It reaches the same cluster and namespace as the search.
@@ -230,7 +246,7 @@ def _is_part(reference: Json, whole: Object) -> bool:
     """Return True if a reference means an object, or one of its ReplicaSets."""
     if (text(reference, "kind"), whole.kind) == ("ReplicaSet", "Deployment"):
         return text(reference, "name").rpartition("-")[0] == whole.name
-    return text(reference, "uid") == text(whole.thing, "metadata", "uid")
+    return text(reference, "uid") == text(whole.manifest, "metadata", "uid")
 
 
 def namespace_in(host: str) -> str:

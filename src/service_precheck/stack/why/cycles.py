@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from .answer import Cause, Step, Subject, immutable, listed
+from .answer import Diagnosis, Step, Subject, immutable, listed
 from .cluster import Cluster
 
-MOST_NAMES = 5
+MAX_NAMES = 5
 
 
-def cycles(cluster: Cluster, known: dict[Subject, list[Step]]) -> dict[Cause, list[Step]]:
+def cycles(cluster: Cluster, known: dict[Subject, list[Step]]) -> dict[Diagnosis, list[Step]]:
     """Return a cause for each cycle, with the steps that form it."""
     stuck = set(known)
 
@@ -28,7 +28,7 @@ def cycles(cluster: Cluster, known: dict[Subject, list[Step]]) -> dict[Cause, li
     steps = [step for own in known.values() for step in own if {step.subject, step.to} <= stuck]
     pairs = [(step.subject, step.to) for step in steps if isinstance(step.to, Subject)]
     ahead, behind = _index(pairs), _index([(to, subject) for subject, to in pairs])
-    found: dict[Cause, list[Step]] = {}
+    found: dict[Diagnosis, list[Step]] = {}
     for subject in known:
         if subject in stuck and (members := _reached(ahead, subject) & _reached(behind, subject)):
             stuck -= members
@@ -55,32 +55,36 @@ def _reached(index: dict[Subject, set[Subject]], start: Subject) -> set[Subject]
     return found
 
 
-def _cause(cluster: Cluster, steps: list[Step]) -> Cause:
+def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
     workloads = tuple(dict.fromkeys(step.subject.workload for step in steps))
     first, names = workloads[0], sorted(map(cluster.called, workloads))
     command = cluster.command(first.namespace, f"get {first} -o yaml")
-    if len(names) > MOST_NAMES:
-        names[MOST_NAMES - 1 :] = [f"{len(names) - MOST_NAMES + 1} others"]
+    if len(names) > MAX_NAMES:
+        names[MAX_NAMES - 1 :] = [f"{len(names) - MAX_NAMES + 1} others"]
     if len(names) > 1:
         sentence = f"{listed(names)} wait for each other{' in a cycle' * (len(names) > 2)}"
-        return Cause("cycle", sentence, workloads, command, "then remove one of these waits")
+        return Diagnosis("cycle", sentence, workloads, command, "then remove one of these waits")
     peers = f"the pods of {names[0]} wait for each other"
     # A pod can have a name before it is ready, but it cannot have an open port before it has started.
     only_names = not any(":" in step.target or "/" in step.target for step in steps)
     services = (
-        one for one in cluster.stack.services.values() if one.is_headless and one.selects(first)
+        service
+        for service in cluster.stack.services.values()
+        if service.is_headless and service.selects(first)
     )
-    hidden = next((one for one in services if not one.publishes_early), None)
+    hidden = next((service for service in services if not service.publishes_early), None)
     changes = [f"set publishNotReadyAddresses: true in {hidden}"] if hidden else []
     # Only the order of a StatefulSet gives a step without a target.
     is_ordered = not all(step.target for step in steps)
     # A server that already runs may open its port first, and then wait for a quorum.
     pods = (pod for pod in cluster.pods if cluster.subject(pod).workload == first)
-    may_listen = is_ordered and any(one.running_since for pod in pods for one in pod.main)
+    may_listen = is_ordered and any(
+        container.running_since for pod in pods for container in pod.main
+    )
     changes += [] if only_names or may_listen else ["wait only for their names, without a port"]
     if is_ordered:
         advice = listed((f"then set podManagementPolicy: Parallel in {immutable(first)}", *changes))
-        return Cause(
+        return Diagnosis(
             "cycle",
             f"{peers}, but start one after another (OrderedReady)",
             workloads,
@@ -90,10 +94,10 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Cause:
     if hidden and only_names and first.kind == "StatefulSet":
         command = cluster.command(first.namespace, f"get {hidden} -o yaml")
         sentence = f"{peers}, but their names resolve only when they are ready"
-        return Cause("cycle", sentence, (hidden,), command, f"then {changes[0]}")
+        return Diagnosis("cycle", sentence, (hidden,), command, f"then {changes[0]}")
     if changes and len({step.subject for step in steps}) > 1:
-        return Cause("cycle", peers, workloads, command, f"then {listed(changes)}")
-    return Cause(
+        return Diagnosis("cycle", peers, workloads, command, f"then {listed(changes)}")
+    return Diagnosis(
         "cycle",
         f"{names[0]} waits for itself",
         workloads,

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
+from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.kubernetes.objects import number, parts
 from service_precheck.net.addresses import is_address
@@ -18,26 +19,26 @@ from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
 
 from . import kube_targets, services
-from .answer import STARTING, Cause, Step, Subject
+from .answer import STARTING, Diagnosis, Step, Subject
+from .client_errors import WRONG_ANSWERS, ClientErrors, described, is_on_gates_side
 from .cluster import Cluster
 from .gate_log import Line
 from .lookups import NO_NAME
 from .pods import Container, time_of
-from .symptoms import WRONG_ANSWERS, Symptoms, described, is_on_gates_side
 
 # With these causes, the server needs more of its pods.
-_TOO_FEW = ("too-few", "no-leader", "no-quorum")
+_TOO_FEW = (Cause.TOO_FEW, Cause.NO_LEADER, Cause.NO_QUORUM)
 # These kinds of causes explain why a connection to a ready Service fails.
 _DIAGNOSES = ("lookup", "policy", "port")
 
 
-def is_diagnosis(found: Subject | Cause) -> bool:
+def is_diagnosis(found: Subject | Diagnosis) -> bool:
     """Return True if the cluster itself shows why a connection to a ready Service fails."""
-    return isinstance(found, Cause) and found.kind in _DIAGNOSES
+    return isinstance(found, Diagnosis) and found.kind in _DIAGNOSES
 
 
-def _quotes(found: Subject | Cause) -> tuple[str, ...]:
-    return found.quotes if isinstance(found, Cause) else ()
+def _quotes(found: Subject | Diagnosis) -> tuple[str, ...]:
+    return found.quotes if isinstance(found, Diagnosis) else ()
 
 
 @dataclass(frozen=True)
@@ -48,7 +49,7 @@ class Lead:
     """
 
     target: str
-    to: Subject | Cause
+    to: Subject | Diagnosis
     quotes: tuple[str, ...] = ()
     choice: str = ""
     group: str = ""
@@ -63,7 +64,7 @@ class Dependencies:
         self._container = container
         self._lines = lines
         self._waiter = cluster.subject(container.pod).workload
-        self._symptoms = Symptoms(cluster, container)
+        self._client_errors = ClientErrors(cluster, container)
 
     def follow(self, node: Node, line: Line | None = None) -> list[Lead]:
         """Return what is in the way of a target or a group. `line` is the gate's latest line about it, if known."""
@@ -95,7 +96,7 @@ class Dependencies:
         """Return the container's step for each lead. `words` has a `{}` for the target."""
         cluster, container = self._cluster, self._container
         if not words:
-            since = time_of(container.pod.thing, "status", "startTime")
+            since = time_of(container.pod.manifest, "status", "startTime")
             waited = cluster.since(since if container.restarts else container.running_since)
             where = (
                 ""
@@ -116,7 +117,7 @@ class Dependencies:
     def reported(self, line: Line) -> Lead:
         """Return a lead that only repeats the gate's words."""
         name = without_values(line.name)
-        return self._lead(name, self._symptoms.reported(name, line.cause), line)
+        return self._lead(name, self._client_errors.reported(name, line.cause), line)
 
     def suspected(self, target: Target) -> list[Lead]:
         """Return the likely reason why a program that reports no cause waits for a target without blockers."""
@@ -132,15 +133,15 @@ class Dependencies:
         ):
             pods = cluster.selected(service, place.pod)
             if pods and not any(pod.is_ready(cluster.now) for pod in pods):
-                return [Lead(described(target), one) for one in cluster.down_behind(service)]
-        found = self._symptoms.explain(target, "")
+                return [Lead(described(target), member) for member in cluster.down_behind(service)]
+        found = self._client_errors.explain(target, "")
         return [Lead(described(target), found)] if found else []
 
     def failed(self, target: Target, cause: str) -> list[Lead]:
         """Return why an application's connection to a target without blockers has failed, if the cluster shows it."""
-        found = self._symptoms.explain(target, cause)
+        found = self._client_errors.explain(target, cause)
         # The other causes only repeat the log, and would hide that the application fails.
-        if found is None or (isinstance(found, Cause) and found.kind not in _DIAGNOSES):
+        if found is None or (isinstance(found, Diagnosis) and found.kind not in _DIAGNOSES):
             return []
         return [Lead(self._name(target), found)]
 
@@ -148,7 +149,7 @@ class Dependencies:
         """Return the lead that a target has just become ready."""
         service = self._cluster.service(self._cluster.place(target.host, self._waiter.namespace))
         name = self._cluster.called(service) if service else target.host
-        return Lead(self._name(target), self._symptoms.recovered(name))
+        return Lead(self._name(target), self._client_errors.recovered(name))
 
     def _name(self, target: Target) -> str:
         # A log may show only the address of a Service.
@@ -162,13 +163,15 @@ class Dependencies:
         is_choice = len(found) > 1 and (target.scheme.name != "kube" or "service" in target.path)
         leads = [Lead(name, to, _quotes(to), name * is_choice) for to in found]
         if line and (not leads or is_on_gates_side(target, line.cause)):
-            symptom = self._symptoms.explain(target, line.cause, line.text)
+            symptom = self._client_errors.explain(target, line.cause, line.text)
             assert symptom is not None
             leads.append(self._lead(name, symptom, line))
         return leads
 
-    def _lead(self, name: str, to: Subject | Cause, line: Line) -> Lead:
-        is_news = isinstance(to, Cause) and (to.kind != STARTING or line.cause == "starting")
+    def _lead(self, name: str, to: Subject | Diagnosis, line: Line) -> Lead:
+        is_news = isinstance(to, Diagnosis) and (
+            to.kind != STARTING or line.cause == Cause.STARTING
+        )
         is_news |= isinstance(to, Subject) and line.cause in WRONG_ANSWERS
         # The gate masks only its own secrets, but it may quote a server or a command.
         # In a line about Kubernetes, a name follows the word "secret".
@@ -177,7 +180,7 @@ class Dependencies:
         quotes = (f"{words} [{line.cause}]", *_quotes(to))
         return Lead(name, to, quotes if is_news else (), cause=line.cause)
 
-    def _blockers(self, target: Target, line: Line | None) -> list[Subject | Cause]:
+    def _blockers(self, target: Target, line: Line | None) -> list[Subject | Diagnosis]:
         if target.scheme.name == "kube":
             return kube_targets.blockers(
                 self._cluster, Spec.from_target(target), self._waiter, waits=bool(line)
@@ -189,29 +192,33 @@ class Dependencies:
         results = [self._host(host, port, line.cause if line else "") for host, port in hosts]
         # One of several hosts is enough, unless the gate reports that it is not.
         is_blocked = all(results) or line
-        return list(dict.fromkeys(one for found in results for one in found)) if is_blocked else []
+        return (
+            list(dict.fromkeys(blocker for found in results for blocker in found))
+            if is_blocked
+            else []
+        )
 
-    def _host(self, host: str, port: int, cause: str) -> list[Subject | Cause]:
+    def _host(self, host: str, port: int, cause: str) -> list[Subject | Diagnosis]:
         cluster, pod = self._cluster, self._container.pod
         name, host = host, pod.aliases.get(host, host)
         if host in LOCAL:
             hidden = cluster.service(cluster.place(name, pod.namespace)) if name != host else None
             if hidden and (hidden.is_external or not hidden.selects(pod)):
-                # The wait is for another workload, so the alias is the mistake. `Symptoms` reports it.
+                # The wait is for another workload, so the alias is the mistake. `ClientErrors` reports it.
                 return []
             if late := late_listener(pod, self._container.name, port):
-                waiter, (wrong, right) = self._waiter, late
+                waiter, (problem, remedy) = self._waiter, late
                 command = cluster.command(pod.namespace, f"get {waiter} -o yaml")
-                sentence = f"in {cluster.called(waiter)}, {wrong}"
-                return [Cause("cycle", sentence, (waiter,), command, f"then {right}")]
+                sentence = f"in {cluster.called(waiter)}, {problem}"
+                return [Diagnosis("cycle", sentence, (waiter,), command, f"then {remedy}")]
             # The main containers start only after the init containers. So only a sidecar or the node can listen.
             can_listen = pod.pod.get("hostNetwork") or any(
-                x.is_init and not x.must_end for x in pod.containers
+                container.is_init and not container.must_end for container in pod.containers
             )
             ports = (
-                number(one, "containerPort")
-                for each in pod.main
-                for one in parts(each.spec, "ports")
+                number(declared, "containerPort")
+                for container in pod.main
+                for declared in parts(container.spec, "ports")
             )
             return (
                 [cluster.subject(pod)]

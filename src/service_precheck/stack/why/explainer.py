@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from service_precheck.kubernetes.objects import parts
 
-from .answer import STARTING, Cause, Step, named
+from .answer import STARTING, Diagnosis, Step, named
 from .cluster import Cluster
 from .pods import Container, Pod
 
@@ -39,17 +39,17 @@ class Explainer:
         advice: str = "",
         command: str = "",
         evidence: tuple[str, ...] = (),
-    ) -> Cause:
+    ) -> Diagnosis:
         objects = () if kind == STARTING else (self._workload,)
-        return Cause(kind, sentence, objects, command or self._describe, advice, evidence)
+        return Diagnosis(kind, sentence, objects, command or self._describe, advice, evidence)
 
-    def _step(self, words: str, cause: Cause, *quotes: str) -> Step:
-        return Step(self._subject, words, cause, tuple(filter(None, quotes)))
+    def _step(self, words: str, cause: Diagnosis, *quotes: str, caption: str = "") -> Step:
+        return Step(self._subject, words, cause, tuple(filter(None, quotes)), caption=caption)
 
     def _event(self, *reasons: str, start: str = "", container: str = "") -> str:
         """Return the last warning about the pod with one of these reasons, or ""."""
-        events = (one for one in self._cluster.events(self._pod) if one.reason in reasons)
-        messages = (one.message for one in events if container in ("", one.container))
+        events = (event for event in self._cluster.events(self._pod) if event.reason in reasons)
+        messages = (event.message for event in events if container in ("", event.container))
         return next((message for message in messages if message.startswith(start)), "")
 
     def _which(self, container: Container) -> str:

@@ -10,6 +10,7 @@ import json
 import re
 from collections.abc import Sequence
 
+from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.kubernetes.objects import number, text
 from service_precheck.stack.containers import command
@@ -19,13 +20,13 @@ from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 
 from . import gate_log
-from .answer import STARTING, Cause, Step, Subject
+from .answer import STARTING, Diagnosis, Step, Subject
+from .client_errors import described
 from .cluster import Cluster
 from .dependencies import Dependencies, Lead
 from .gate_log import Line
 from .pods import Container
-from .problems import Problems
-from .symptoms import described
+from .started_pods import StartedPod
 
 
 def waiting(cluster: Cluster, container: Container) -> list[Step]:
@@ -52,32 +53,34 @@ def waiting(cluster: Cluster, container: Container) -> list[Step]:
         leads = [lead for target in targets for lead in dependencies.suspected(target)]
     if leads or not container.must_end:
         return dependencies.steps(leads)
-    problems = Problems(cluster, container.pod)
+    started_pod = StartedPod(cluster, container.pod)
     ready = [line for line in lines if not line.cause]
     pending = [node for node in nodes if not any(line.is_about(node.name) for line in ready)]
     if ready and not pending:
         # The status of the pod is a few seconds older than the log.
-        return [] if "--" in command(container.spec) else [problems.opened(container)]
-    return [problems.unexplained(container, (), [one for node in pending for one in leaves(node)])]
+        return [] if "--" in command(container.spec) else [started_pod.opened(container)]
+    return [
+        started_pod.unexplained(container, (), [leaf for node in pending for leaf in leaves(node)])
+    ]
 
 
 def ended(cluster: Cluster, container: Container) -> list[Step]:
     """Return why a gate has given up. The list is empty if something else has ended the container."""
-    problems = Problems(cluster, container.pod)
+    started_pod = StartedPod(cluster, container.pod)
     # The kubelet keeps the gate's termination log in the pod's status.
     log = text(container.end, "message") or cluster.requests.log(container)
     if re.match(r"service-precheck: \d+ mistake", log):
-        return [problems.mistakes(container, log.splitlines()[1:4])]
+        return [started_pod.mistakes(container, log.splitlines()[1:4])]
     lines = gate_log.read(log) or gate_log.read_termination_log(log)
     blocking = [line.name for line in lines if line.cause]
     if not blocking:
         return []
     leads = follow(cluster, container, nodes_of(cluster, container), lines)
-    if any(not isinstance(lead.to, Cause) or lead.to.kind != STARTING for lead in leads):
+    if any(not isinstance(lead.to, Diagnosis) or lead.to.kind != STARTING for lead in leads):
         return Dependencies(cluster, container).steps(leads)
     has_limit = number(container.end, "exitCode") != 1
     advice = "then remove the gate's time limit" if has_limit else ""
-    return [problems.back_off(container, without_values(blocking[0]), advice)]
+    return [started_pod.back_off(container, without_values(blocking[0]), advice)]
 
 
 def later(cluster: Cluster, container: Container) -> list[Step]:
@@ -121,8 +124,8 @@ def follow(
 
 def _lacks_data(lead: Lead) -> bool:
     """Return True if a server works, but lacks something in it."""
-    is_reported = isinstance(lead.to, Cause) and lead.to.kind in ("dependency", "outside")
-    return is_reported and lead.cause in ("missing-object", "no-such-database")
+    is_reported = isinstance(lead.to, Diagnosis) and lead.to.kind in ("dependency", "outside")
+    return is_reported and lead.cause in (Cause.MISSING_OBJECT, Cause.NO_SUCH_DATABASE)
 
 
 def _shows_all(container: Container) -> bool:

@@ -5,14 +5,14 @@ from __future__ import annotations
 from service_precheck.kubernetes.kinds import Kind, built_in
 from service_precheck.kubernetes.objects import text
 from service_precheck.kubernetes.rules import judge
-from service_precheck.protocols.kube.options import Criterion, Spec
+from service_precheck.protocols.kube.options import ENDPOINTS, RULES, Spec
 from service_precheck.stack.names import Place
 from service_precheck.stack.objects import Object, Workload
 
 from . import operators, services
-from .answer import Cause, Subject
+from .answer import Diagnosis, Subject
 from .cluster import Cluster
-from .obstacles import unbound
+from .pending_pods import unbound
 from .pods import time_of
 
 _WORKLOADS = ("daemonset", "deployment", "job", "pod", "statefulset")
@@ -20,7 +20,7 @@ _WORKLOADS = ("daemonset", "deployment", "job", "pod", "statefulset")
 
 def blockers(
     cluster: Cluster, spec: Spec, waiter: Workload, *, waits: bool
-) -> list[Subject | Cause]:
+) -> list[Subject | Diagnosis]:
     """Return what is in the way of a target. `waits` is True if the gate has reported that it is not ready.
 
     For built-in kinds that the search does not read, the list is empty. The log explains these.
@@ -31,7 +31,7 @@ def blockers(
     if not (kind := _visible_kind(cluster, spec, namespace)):
         return []
     rule = spec.judged_by(kind)
-    if rule == Criterion.ENDPOINTS:
+    if rule == ENDPOINTS:
         place = Place(spec.name, namespace)
         found = services.blockers(cluster, place, services.ANY_PORT, waiter)
         service = cluster.service(place)
@@ -40,13 +40,13 @@ def blockers(
     objects = _objects(cluster, spec, kind, namespace)
     if spec.name and not objects:
         return [services.no_object(cluster, kind.name, namespace, spec.name, waiter)]
-    if (rule != Criterion.RULES or spec.min_ready or spec.same_node) and not waits:
+    if (rule != RULES or spec.least or spec.same_node) and not waits:
         return []
     found = []
-    for one in objects:
-        if isinstance(one, Workload):
-            found += [] if cluster.is_up(one) else cluster.subjects(one)
-        elif kind.name != "service" and (claim := unbound(cluster, one, waiter)):
+    for resource in objects:
+        if isinstance(resource, Workload):
+            found += [] if cluster.is_up(resource) else cluster.subjects(resource)
+        elif kind.name != "service" and (claim := unbound(cluster, resource, waiter)):
             found.append(claim[0])
     return list(dict.fromkeys(found))
 
@@ -59,18 +59,20 @@ def has_recovered(cluster: Cluster, spec: Spec, waiter: Workload, last_attempt: 
     if spec.same_node or not (kind := _visible_kind(cluster, spec, namespace)):
         return False
     rule, objects = spec.judged_by(kind), _objects(cluster, spec, kind, namespace)
-    if rule == Criterion.ENDPOINTS:
+    if rule == ENDPOINTS:
         service = cluster.service(Place(spec.name, namespace))
         count = (
             sum(pod.is_ready(cluster.now) for pod in cluster.selected(service)) if service else 0
         )
-    elif rule == Criterion.RULES:
-        count = sum(judge(kind, one.thing).ready for one in objects)
+    elif rule == RULES:
+        count = sum(judge(kind, resource.manifest).ready for resource in objects)
     else:
         # Only the gate compares fields. But its line cannot be about an object that is younger than the line.
-        times = [time_of(one.thing, "metadata", "creationTimestamp") for one in objects]
+        times = [
+            time_of(resource.manifest, "metadata", "creationTimestamp") for resource in objects
+        ]
         count = len(times) if min(times, default=0) > last_attempt else 0
-    return count >= (spec.min_ready or 1)
+    return count >= (spec.least or 1)
 
 
 def _is_custom(spec: Spec) -> bool:
@@ -92,12 +94,12 @@ def _objects(cluster: Cluster, spec: Spec, kind: Kind, namespace: str) -> list[O
     """Return the objects that a target names or selects."""
     known = cluster.pods if kind.name == "pod" else cluster.stack.objects
     same = {
-        one.name: one
-        for one in known
-        if (one.kind.lower(), one.namespace) == (kind.name, namespace)
+        candidate.name: candidate
+        for candidate in known
+        if (candidate.kind.lower(), candidate.namespace) == (kind.name, namespace)
     }
     names = [spec.name]
     if not spec.name:
-        things = cluster.requests.get(kind.plural, namespace, f"--selector={spec.selector}")
-        names = [text(thing, "metadata", "name") for thing in things]
+        manifests = cluster.requests.get(kind.plural, namespace, f"--selector={spec.selector}")
+        names = [text(manifest, "metadata", "name") for manifest in manifests]
     return [same[name] for name in names if name in same]

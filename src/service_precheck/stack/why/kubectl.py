@@ -12,7 +12,7 @@ from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.kubernetes.objects import Json, parts
 
 # A login may need a browser, so requests for objects get a long time. A node that is down never returns a log.
-PATIENCE = {"get": 60, "logs": 5}
+TIMEOUT_SECONDS = {"get": 60, "logs": 5}
 # With fewer garbage collections, kubectl needs a quarter less time for a large namespace.
 _ENVIRONMENT = {"GOGC": "400"}
 
@@ -46,7 +46,7 @@ class Kubectl:
 
     def run(self, words: tuple[str, ...]) -> Reply:
         """Run one command. Raises OperatorError if kubectl cannot start."""
-        patience = PATIENCE[words[0]]
+        patience = TIMEOUT_SECONDS[words[0]]
         try:
             done = subprocess.run(
                 ["kubectl", *words, *self.options],
@@ -60,9 +60,9 @@ class Kubectl:
         except subprocess.TimeoutExpired:
             return Reply(error=f"no answer within {patience} s")
         except OSError as error:
-            wrong = f"cannot run kubectl: {error.strerror}"
+            problem = f"cannot run kubectl: {error.strerror}"
             raise OperatorError(
-                (Mistake("", wrong, "install it, and put it on the PATH"),)
+                (Mistake("", problem, "install it, and put it on the PATH"),)
             ) from None
         if done.returncode == 0 and words[0] == "get" and not done.stdout.startswith("{"):
             return Reply(error="its output is not JSON")

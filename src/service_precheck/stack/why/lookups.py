@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
+from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.objects import part, text
 from service_precheck.net.addresses import is_address
 from service_precheck.stack.objects import Service
@@ -13,9 +14,9 @@ from service_precheck.targets.target import Target
 from .answer import listed
 from .pods import Pod
 
-NO_DNS = ("resolver-failure", "resolver-timeout")
+NO_DNS = (Cause.RESOLVER_FAILURE, Cause.RESOLVER_TIMEOUT)
 # With these causes, the name has not resolved.
-NO_NAME = ("name-not-found", "no-addresses", "ambiguous-name", "wildcard", *NO_DNS)
+NO_NAME = (Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES, Cause.AMBIGUOUS_NAME, Cause.WILDCARD, *NO_DNS)
 
 
 class Difference(NamedTuple):
@@ -78,7 +79,7 @@ def _name_servers(pod: Pod) -> str:
 def _other_address(target: Target, service: Service, words: str) -> str:
     """Return the address in a gate's line if the Service does not have it, or ""."""
     found = re.search(rf": \[?([\da-f.:]+)\]?:{target.port} ", words)
-    own = part(service.thing, "spec").get("clusterIPs")
+    own = part(service.manifest, "spec").get("clusterIPs")
     # The addresses of a headless Service change with its pods, so a line may show an old one.
     if not found or service.is_headless or not isinstance(own, list):
         return ""

@@ -7,33 +7,33 @@ from dataclasses import replace
 
 from service_precheck.stack.objects import Workload
 
-from .answer import STARTING, Cause, Step, Subject, listed
+from .answer import STARTING, Diagnosis, Step, Subject, listed
 from .cluster import Cluster
 from .pods import controller_of
 
 # A sentence lists at most this many names.
-MOST_NAMES = 4
+MAX_NAMES = 4
 
 
 def merged(cluster: Cluster, known: dict[Subject, list[Step]]) -> dict[Subject, list[Step]]:
     """Return the steps, so that those with the same sentence or the same evidence lead to the same cause."""
-    keys: dict[Cause, object] = {}
-    groups: dict[object, dict[Step, Cause]] = {}
+    keys: dict[Diagnosis, object] = {}
+    groups: dict[object, dict[Step, Diagnosis]] = {}
     for step in (step for own in known.values() for step in own):
-        if isinstance(cause := step.to, Cause):
+        if isinstance(cause := step.to, Diagnosis):
             key = keys.setdefault(cause, _key(step, cause))
             groups.setdefault(key, {})[step] = cause
     shared = {key: _shared(cluster, group) for key, group in groups.items()}
     return {
         subject: [
-            replace(step, to=shared[keys[step.to]]) if isinstance(step.to, Cause) else step
+            replace(step, to=shared[keys[step.to]]) if isinstance(step.to, Diagnosis) else step
             for step in own
         ]
         for subject, own in known.items()
     }
 
 
-def _key(step: Step, cause: Cause) -> object:
+def _key(step: Step, cause: Diagnosis) -> object:
     """Return a value that is the same for causes that belong together."""
     if cause.kind == STARTING and not step.target:
         # The pods of a workload are often at different stages of their start.
@@ -41,7 +41,7 @@ def _key(step: Step, cause: Cause) -> object:
     return (cause.kind, cause.evidence) if cause.evidence else cause
 
 
-def _shared(cluster: Cluster, group: dict[Step, Cause]) -> Cause:
+def _shared(cluster: Cluster, group: dict[Step, Diagnosis]) -> Diagnosis:
     """Return one cause for a group of steps. Its objects and its advice include all that must be corrected."""
     steps = sorted(group, key=lambda step: step.subject.name)
     first = group[steps[0]]
@@ -53,18 +53,20 @@ def _shared(cluster: Cluster, group: dict[Step, Cause]) -> Cause:
     sources = list(dict.fromkeys(_source(step.subject.workload) for step in steps))
     mention = rf"(?<= in ){re.escape(str(steps[0].subject.workload))}(?![\w.-])"
     advice = re.sub(mention, lambda _: _few(sources), first.advice, count=1)
-    objects = tuple(dict.fromkeys(one for cause in group.values() for one in cause.objects))
+    objects = tuple(
+        dict.fromkeys(resource for cause in group.values() for resource in cause.objects)
+    )
     return replace(first, sentence=sentence, advice=advice, objects=objects)
 
 
 def _source(workload: Workload) -> str:
     """Return the object to edit. An operator or a CronJob would undo a change to its workload."""
-    kind, name = controller_of(workload.thing)
+    kind, name = controller_of(workload.manifest)
     return str(workload) if kind in ("", "Node") else f"{kind.lower()}/{name}"
 
 
 def _few(names: list[str]) -> str:
     """Return a list of names in words. If it is long, only count the last ones."""
-    if len(names) > MOST_NAMES:
-        names = [*names[: MOST_NAMES - 1], f"{len(names) - MOST_NAMES + 1} more"]
+    if len(names) > MAX_NAMES:
+        names = [*names[: MAX_NAMES - 1], f"{len(names) - MAX_NAMES + 1} more"]
     return listed(names)

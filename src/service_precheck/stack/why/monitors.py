@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.objects import parts, text
 from service_precheck.stack.containers import command
 from service_precheck.stack.names import LOCAL
@@ -12,13 +13,13 @@ from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 
 from . import gate_log, gates, programs
-from .answer import STARTING, Cause, Step
+from .answer import STARTING, Diagnosis, Step
+from .client_errors import ClientErrors
 from .cluster import Cluster
 from .dependencies import Dependencies
 from .gate_log import Line
 from .pods import Container, time_of
-from .problems import Problems
-from .symptoms import Symptoms
+from .started_pods import StartedPod
 
 
 def not_ready(cluster: Cluster, container: Container, log: str) -> list[Step]:
@@ -58,17 +59,19 @@ def _application(cluster: Cluster, monitor: Container, line: Line, node: Node | 
         return []
     pod = monitor.pod
     server = pod.server(node.port)
-    others = [one for one in pod.containers if one is not monitor and not one.must_end]
+    others = [other for other in pod.containers if other is not monitor and not other.must_end]
     # A container that crashes or fails its own probe has a step of its own.
-    if server not in others or any(not x.is_ready or x.is_crashing(cluster.now) for x in others):
+    if server not in others or any(
+        not other.is_ready or other.is_crashing(cluster.now) for other in others
+    ):
         return []
-    step = Problems(cluster, pod).not_ready(monitor)
-    if isinstance(step.to, Cause) and step.to.kind == STARTING:
+    step = StartedPod(cluster, pod).not_ready(monitor)
+    if isinstance(step.to, Diagnosis) and step.to.kind == STARTING:
         return [step]
     # Without a readiness probe, a container is ready while its command still waits.
-    if line.cause == "refused" and (found := programs.waiting(cluster, server)):
+    if line.cause == Cause.REFUSED and (found := programs.waiting(cluster, server)):
         return found
-    cause = Symptoms(cluster, monitor).in_own_pod(node, line.cause, server)
+    cause = ClientErrors(cluster, monitor).in_own_pod(node, line.cause, server)
     return [replace(step, to=cause, quotes=(*step.quotes, *cause.quotes))]
 
 
@@ -99,7 +102,7 @@ def _is_local(line: Line, node: Node | None) -> bool:
 def _was_ready(container: Container) -> bool:
     """Return True if the pod, which is not ready now, has been ready since the container started."""
     return any(
-        text(one, "type") == "Ready"
-        and time_of(one, "lastTransitionTime") > container.running_since
-        for one in parts(container.pod.thing, "status", "conditions")
+        text(condition, "type") == "Ready"
+        and time_of(condition, "lastTransitionTime") > container.running_since
+        for condition in parts(container.pod.manifest, "status", "conditions")
     )

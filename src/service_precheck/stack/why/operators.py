@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from service_precheck.core import causes
+from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes.discovery import split_kind
 from service_precheck.kubernetes.objects import text
@@ -16,7 +16,7 @@ from service_precheck.protocols.kube.fields import compare_fields
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.objects import Object, Reference, Workload
 
-from .answer import Cause, Step, Subject
+from .answer import Diagnosis, Step, Subject
 from .cluster import Cluster
 from .pods import should_be_up
 
@@ -44,14 +44,14 @@ def steps(cluster: Cluster, resource: Object) -> list[Step]:
 
 def verdict_on(resource: Object, spec: Spec | None = None) -> Verdict:
     """Return the gate's verdict on an object, with the options of a target if there is one."""
-    if text(resource.thing, "metadata", "deletionTimestamp"):
-        return Verdict(causes.Cause.NOT_READY, "is being deleted")
+    if text(resource.manifest, "metadata", "deletionTimestamp"):
+        return Verdict(Cause.NOT_READY, "is being deleted")
     if spec and (spec.conditions or spec.paths):
-        return compare_fields(resource.thing, spec.conditions, spec.paths, hidden=False)
+        return compare_fields(resource.manifest, spec.conditions, spec.paths, hidden=False)
     return resource.verdict
 
 
-def target_blockers(cluster: Cluster, spec: Spec, namespace: str) -> list[Subject | Cause]:
+def target_blockers(cluster: Cluster, spec: Spec, namespace: str) -> list[Subject | Diagnosis]:
     """Return what is in the way of a `kube:` target with a custom kind."""
     if not cluster.requests.can_read(namespace):
         return []
@@ -80,7 +80,7 @@ def has_enough(spec: Spec, verdicts: dict[Object, Verdict]) -> bool:
     return sum(verdict.ready for verdict in verdicts.values()) >= max(1, spec.min_ready, every)
 
 
-def _blockers(cluster: Cluster, resource: Object, verdict: Verdict) -> list[Subject | Cause]:
+def _blockers(cluster: Cluster, resource: Object, verdict: Verdict) -> list[Subject | Diagnosis]:
     if verdict.ready:
         return []
     sentence = f"the {resource.kind} {cluster.called(resource)} does not report that it is ready"
@@ -89,7 +89,7 @@ def _blockers(cluster: Cluster, resource: Object, verdict: Verdict) -> list[Subj
     )
     advice = verdict.hint or "then read the log of its operator"
     quotes = (f"it {verdict.seen}",)
-    cause = Cause("dependency", sentence, (resource,), command, advice, quotes=quotes)
+    cause = Diagnosis("dependency", sentence, (resource,), command, advice, quotes=quotes)
     return cluster.down_among(owned_by(cluster, resource.reference)) or [cause]
 
 

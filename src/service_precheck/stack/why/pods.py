@@ -24,10 +24,10 @@ STABLE_SECONDS = 600
 SPREAD = 10
 
 
-def time_of(thing: Json, *names: str) -> float:
+def time_of(manifest: Json, *names: str) -> float:
     """Return the time at the path `names`."""
     try:
-        return datetime.fromisoformat(text(thing, *names)).timestamp()
+        return datetime.fromisoformat(text(manifest, *names)).timestamp()
     except ValueError:
         return 0.0
 
@@ -40,9 +40,9 @@ def reachable_since(pods: Iterable[Pod]) -> float:
     return min((pod.ready_since + SPREAD for pod in pods if pod.ready_since), default=0)
 
 
-def controller_of(thing: Json) -> tuple[str, str]:
+def controller_of(manifest: Json) -> tuple[str, str]:
     """Return the kind and the name of the object that controls another one, or two empty texts."""
-    for owner in parts(thing, "metadata", "ownerReferences"):
+    for owner in parts(manifest, "metadata", "ownerReferences"):
         if owner.get("controller"):
             return text(owner, "kind"), text(owner, "name")
     return "", ""
@@ -52,7 +52,7 @@ def should_be_up(workload: Workload) -> bool:
     """Return False for a workload that matters only if something waits for it."""
     return not (
         workload.is_off
-        or controller_of(workload.thing)[0] == "CronJob"
+        or controller_of(workload.manifest)[0] == "CronJob"
         or "test" in str(workload.annotations.get(HOOK, ""))
         or (isinstance(workload, Pod) and not workload.is_active)
     )
@@ -68,12 +68,14 @@ class Event:
     time: float
 
     @classmethod
-    def of(cls, thing: Json) -> Event:
+    def of(cls, manifest: Json) -> Event:
         """Read an event of the API."""
-        container = text(thing, "involvedObject", "fieldPath").partition("{")[2].removesuffix("}")
+        container = (
+            text(manifest, "involvedObject", "fieldPath").partition("{")[2].removesuffix("}")
+        )
         paths = (("lastTimestamp",), ("eventTime",), ("series", "lastObservedTime"))
-        time = max(time_of(thing, *path) for path in paths)
-        return cls(text(thing, "reason"), text(thing, "message").strip(), container, time)
+        time = max(time_of(manifest, *path) for path in paths)
+        return cls(text(manifest, "reason"), text(manifest, "message").strip(), container, time)
 
 
 class Pod(Workload):
@@ -82,7 +84,7 @@ class Pod(Workload):
     @cached_property
     def owner(self) -> tuple[str, str]:
         """The kind and the name of the workload that the pod belongs to, or two empty texts."""
-        kind, name = controller_of(self.thing)
+        kind, name = controller_of(self.manifest)
         # A Deployment names each of its ReplicaSets after itself, so nobody has to request these.
         suffix = f"-{self.labels.get('pod-template-hash')}"
         if kind == "ReplicaSet" and name.endswith(suffix):
@@ -95,18 +97,19 @@ class Pod(Workload):
         found = []
         for field, is_init in (("initContainer", True), ("container", False)):
             states = {
-                text(one, "name"): one for one in parts(self.thing, "status", f"{field}Statuses")
+                text(status, "name"): status
+                for status in parts(self.manifest, "status", f"{field}Statuses")
             }
             specs = parts(self.pod, f"{field}s")
             found += [
-                Container(self, one, states.get(text(one, "name"), {}), is_init) for one in specs
+                Container(self, spec, states.get(text(spec, "name"), {}), is_init) for spec in specs
             ]
         return found
 
     @property
     def main(self) -> list[Container]:
         """The containers that are not init containers."""
-        return [one for one in self.containers if not one.is_init]
+        return [container for container in self.containers if not container.is_init]
 
     @property
     def is_initialized(self) -> bool:
@@ -116,17 +119,17 @@ class Pod(Workload):
     @property
     def phase(self) -> str:
         """`Pending`, `Running`, `Succeeded` or `Failed`."""
-        return text(self.thing, "status", "phase")
+        return text(self.manifest, "status", "phase")
 
     @property
     def created(self) -> float:
         """The time of the pod's creation."""
-        return time_of(self.thing, "metadata", "creationTimestamp")
+        return time_of(self.manifest, "metadata", "creationTimestamp")
 
     @property
     def deleted(self) -> float:
         """The time at which a deleted pod should be gone, or 0 if nobody has deleted it."""
-        return time_of(self.thing, "metadata", "deletionTimestamp")
+        return time_of(self.manifest, "metadata", "deletionTimestamp")
 
     @property
     def is_active(self) -> bool:
@@ -136,7 +139,7 @@ class Pod(Workload):
     @property
     def was_stopped(self) -> bool:
         """True if Kubernetes itself has stopped the pod, for example by an eviction."""
-        return bool(text(self.thing, "status", "reason"))
+        return bool(text(self.manifest, "status", "reason"))
 
     @property
     def ready_since(self) -> float:
@@ -151,42 +154,53 @@ class Pod(Workload):
 
     def is_ready(self, now: float) -> bool:
         """Return True if the pod is ready, and not only for a moment between two crashes."""
-        crashes = any(one.is_crashing(now) for one in self.containers)
+        crashes = any(container.is_crashing(now) for container in self.containers)
         return self.is_active and bool(self.ready_since) and not crashes
 
     def passes_probe_on(self, port: int | str) -> bool:
         """Return True if the kubelet reaches this port at the pod's address. `port` is a number or a name."""
-        numbers = {name: one for one, name in self.ports().items() if name}
+        numbers = {name: port_number for port_number, name in self.ports().items() if name}
         actions = (
-            part(one.spec, "readinessProbe", kind)
-            for one in self.containers
-            if one.is_ready
+            part(container.spec, "readinessProbe", kind)
+            for container in self.containers
+            if container.is_ready
             for kind in ("tcpSocket", "httpGet", "grpc")
         )
-        probed = (text(x, "port") or number(x, "port") for x in actions if x and not x.get("host"))
-        return any(numbers.get(str(one), one) == numbers.get(str(port), port) for one in probed)
+        probed = (
+            text(action, "port") or number(action, "port")
+            for action in actions
+            if action and not action.get("host")
+        )
+        return any(
+            numbers.get(str(probed_port), probed_port) == numbers.get(str(port), port)
+            for probed_port in probed
+        )
 
     def server(self, port: int | str) -> Container:
         """Return the container that declares this port, or else the one that kubectl would choose."""
-        for one in self.containers:
-            ports = parts(one.spec, "ports")
-            if any(port in (x.get("containerPort"), x.get("name")) for x in ports):
-                return one
+        for container in self.containers:
+            ports = parts(container.spec, "ports")
+            if any(
+                port in (port_number.get("containerPort"), port_number.get("name"))
+                for port_number in ports
+            ):
+                return container
         name = text(
-            self.thing, "metadata", "annotations", "kubectl.kubernetes.io/default-container"
+            self.manifest, "metadata", "annotations", "kubectl.kubernetes.io/default-container"
         )
-        return next((one for one in self.main if one.name == name), self.main[0])
+        return next((container for container in self.main if container.name == name), self.main[0])
 
     def ports(self) -> dict[int, str]:
         """Return the ports that the containers declare or that their readiness probes use, and their names."""
         found: dict[int, str] = {}
-        for one in self.containers:
+        for container in self.containers:
             found |= {
-                number(action, "port"): "" for action in part(one.spec, "readinessProbe").values()
+                number(action, "port"): ""
+                for action in part(container.spec, "readinessProbe").values()
             }
             found |= {
                 number(port, "containerPort"): text(port, "name")
-                for port in parts(one.spec, "ports")
+                for port in parts(container.spec, "ports")
             }
         return {port: name for port, name in found.items() if port}
 
@@ -312,9 +326,9 @@ class Container:
     def quoted(self, lines: Iterable[str]) -> tuple[str, ...]:
         """Return lines that the container has printed, without secrets."""
         values = (
-            text(one, "value")
-            for one in parts(self.spec, "env")
-            if SECRET_NAME.search(text(one, "name"))
+            text(variable, "value")
+            for variable in parts(self.spec, "env")
+            if SECRET_NAME.search(text(variable, "name"))
         )
         # A path or a URL only shows where a secret is.
         known = [value for value in values if len(value) > 5 and not re.match(r"/|\w+://", value)]

@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
+from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.objects import number, part
 from service_precheck.net.addresses import is_address
 from service_precheck.stack.containers import command, commands_run
@@ -24,8 +25,8 @@ from .cluster import Cluster
 from .dependencies import Dependencies, is_diagnosis
 from .lookups import NO_NAME
 from .pods import Container, Pod, reachable_since, time_of
-from .problems import Problems
 from .quotes import complaints, errors_in, failure, last_words, setbacks
+from .started_pods import StartedPod
 
 _LABEL = r"[a-z0-9][a-z0-9-]{0,62}"
 # A name or an address in a log, and its port.
@@ -72,22 +73,24 @@ def waiting(cluster: Cluster, container: Container) -> list[Step]:
         return found
     if not container.must_end or not (container.is_looping or complaints(log)):
         return []
-    problems = Problems(cluster, container.pod)
+    started_pod = StartedPod(cluster, container.pod)
     if broken := [line for line in log.splitlines()[-5:] if _NO_COMMAND.search(line[:500])]:
-        return [problems.broken_loop(container, broken[-1])]
+        return [started_pod.broken_loop(container, broken[-1])]
     targets = _targets(cluster, container)
     # If the log names some of the hosts, these are the ones that the loop has reached.
-    targets = [one for one in targets if one.host and one.host in log] or targets
+    targets = [target for target in targets if target.host and target.host in log] or targets
     quotes = container.quoted(last_words(log))
     leads = []
     for target in targets:
         is_unresolved = _is_unresolved(cluster, container, target)
-        failed = dependencies.failed(target, "name-not-found") if is_unresolved else []
+        failed = dependencies.failed(target, Cause.NAME_NOT_FOUND) if is_unresolved else []
         leads += failed or dependencies.suspected(target)
     # If the cluster shows the cause, only errors add to it. A line such as "waiting" does not.
-    errors = container.quoted(x for x in last_words(log) if errors_in([x]) or failure(x, log))
+    errors = container.quoted(
+        line for line in last_words(log) if errors_in([line]) or failure(line, log)
+    )
     leads = [replace(lead, quotes=errors if is_diagnosis(lead.to) else quotes) for lead in leads]
-    return dependencies.steps(leads) or [problems.unexplained(container, quotes, targets)]
+    return dependencies.steps(leads) or [started_pod.unexplained(container, quotes, targets)]
 
 
 def _is_unresolved(cluster: Cluster, container: Container, target: Target) -> bool:
@@ -96,7 +99,7 @@ def _is_unresolved(cluster: Cluster, container: Container, target: Target) -> bo
     def shows_it(log: str) -> bool:
         last = next((line for line in complaints(log) if failure(line, log)), "")
         words = re.findall(r"[\w.-]*\w", last[:500])
-        return target.host in words and failure(last, log) == "name-not-found"
+        return target.host in words and failure(last, log) == Cause.NAME_NOT_FOUND
 
     log, pods = cluster.requests.log, _ready_pods(cluster, container, target)
     if not pods or not shows_it(log(container)):
@@ -108,8 +111,8 @@ def in_command(cluster: Cluster, container: Container) -> list[Step]:
     """Return what is in the way of the hosts and objects that a container's command and variables name."""
     dependencies = Dependencies(cluster, container)
     leads = dependencies.follow_all(_targets(cluster, container))
-    waits = (one for one in cluster.waits(container) if one.where not in (PROBE, STARTUP))
-    if not leads or container.is_looping or any(one.is_sure for one in waits):
+    waits = (wait for wait in cluster.waits(container) if wait.where not in (PROBE, STARTUP))
+    if not leads or container.is_looping or any(wait.is_sure for wait in waits):
         return dependencies.steps(leads)
     # The container only names these hosts. If its log shows that it is busy with other things, it does not wait.
     log = cluster.requests.log(container)
@@ -123,7 +126,7 @@ def in_probe(cluster: Cluster, container: Container) -> list[Step]:
     probe = PROBE if container.status.get("started") else STARTUP
     dependencies = Dependencies(cluster, container)
     leads = dependencies.follow_all(
-        [one.node for one in cluster.waits(container) if one.where == probe]
+        [wait.node for wait in cluster.waits(container) if wait.where == probe]
     )
     return dependencies.steps(leads, f"is not ready, because its {probe} needs {{}}")
 
@@ -134,21 +137,23 @@ def in_probe_output(cluster: Cluster, container: Container) -> list[Step]:
     The spec alone proves nothing, because a container may listen on ports that it does not declare.
     """
     probe = PROBE if container.status.get("started") else STARTUP
-    waits = (one for one in cluster.waits(container) if one.where == probe)
+    waits = (wait for wait in cluster.waits(container) if wait.where == probe)
     targets = [target for wait in waits for target in leaves(wait.node)]
     events = cluster.events(container.pod) if targets else []
-    own = (one for one in events if one.container == container.name)
-    event = next((one for one in own if one.message.lower().startswith(f"{probe} failed")), None)
+    own = (event for event in events if event.container == container.name)
+    event = next(
+        (event for event in own if event.message.lower().startswith(f"{probe} failed")), None
+    )
     if event is None or event.time < container.running_since:
         return []
     dependencies, namespace, leads = Dependencies(cluster, container), container.pod.namespace, []
     for named, line in _complaints(cluster, container, event.message):
         place, cause = cluster.place(named.host, namespace), failure(line, event.message)
         meant = {
-            one.port: one
-            for one in targets
-            if cluster.place(one.host, namespace) == place
-            and (not named.port or named.port == one.port)
+            target.port: target
+            for target in targets
+            if cluster.place(target.host, namespace) == place
+            and (not named.port or named.port == target.port)
         }
         # Some clients do not print the port. Then the probe must use only one port of this Service.
         if not cause or len(meant) != 1:
@@ -187,7 +192,7 @@ def _is_current(cluster: Cluster, container: Container, target: Target) -> bool:
         return False
     previous = has_ended and bool(container.running_since)
     log = cluster.requests.log(container, previous=previous, since=since)
-    return any(one.host == target.host for one, _ in _complaints(cluster, container, log))
+    return any(named.host == target.host for named, _ in _complaints(cluster, container, log))
 
 
 def _ready_pods(cluster: Cluster, container: Container, target: Target) -> list[Pod]:
@@ -217,7 +222,10 @@ def just_ready(cluster: Cluster, container: Container, log: str) -> list[Step]:
     last_probe = cluster.now - period * number(spec, "successThreshold", default=1)
     probe = PROBE if is_started else STARTUP
     targets = [
-        x for one in cluster.waits(container) if one.where == probe for x in leaves(one.node)
+        leaf
+        for wait in cluster.waits(container)
+        if wait.where == probe
+        for leaf in leaves(wait.node)
     ]
     targets += [target for target, _ in _complaints(cluster, container, log)]
     for target in targets:
@@ -230,7 +238,7 @@ def just_ready(cluster: Cluster, container: Container, log: str) -> list[Step]:
 
 def _targets(cluster: Cluster, container: Container) -> list[Target]:
     """Return what a command probably waits for, including hosts in other namespaces and outside the cluster."""
-    waits = (one for one in cluster.waits(container) if one.where not in (PROBE, STARTUP))
+    waits = (wait for wait in cluster.waits(container) if wait.where not in (PROBE, STARTUP))
     targets = [target for wait in waits for target in leaves(wait.node)]
     if not container.is_looping:
         return targets
@@ -255,7 +263,7 @@ def _complaints(cluster: Cluster, container: Container, log: str) -> Iterator[tu
         if prints_host and container.must_end:
             # A word that the script itself contains may be prose.
             unknown += (
-                one for one in _AWAITED.findall(line[:500]) if one not in prints_host.string
+                word for word in _AWAITED.findall(line[:500]) if word not in prints_host.string
             )
         for host, port in _WORD.findall(_NO_HOST.sub(r" \1\2 ", _PORT.sub(":", line[:500]))):
             # Each other namespace costs a request, so a name with a dot must look like a host.
@@ -295,11 +303,11 @@ def _weak_gate(cluster: Cluster, container: Container, target: Target) -> list[s
     """Return a remark if the pod's gate has waited only for the name of a target."""
     nodes = (
         node
-        for one in container.pod.containers
-        if one.is_gate
-        for node in gates.nodes_of(cluster, one)
+        for other in container.pod.containers
+        if other.is_gate
+        for node in gates.nodes_of(cluster, other)
     )
-    if not any(isinstance(one, Target) and one.where() == target.host for one in nodes):
+    if not any(isinstance(node, Target) and node.where() == target.host for node in nodes):
         return []
     return [
         f"(its gate checks only the name {target.host}, which resolves even if no pod is ready)"
@@ -308,5 +316,7 @@ def _weak_gate(cluster: Cluster, container: Container, target: Target) -> list[s
 
 def _target(host: str, port: str | None) -> list[Target]:
     return [
-        one for node in valid_targets([f"{host}:{port}" if port else host]) for one in leaves(node)
+        leaf
+        for node in valid_targets([f"{host}:{port}" if port else host])
+        for leaf in leaves(node)
     ]

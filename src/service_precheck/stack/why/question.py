@@ -38,11 +38,13 @@ def asked(cluster: Cluster, question: str) -> Topic:
     def fits(other_kind: str, other_name: str) -> bool:
         return other_name == name and kind in ("", other_kind.lower())
 
-    found = [one for one in (*workloads, *cluster.pods) if fits(one.kind, one.name)]
+    found = [
+        workload for workload in (*workloads, *cluster.pods) if fits(workload.kind, workload.name)
+    ]
     # An operator's object stands for its pods and workloads, and a CronJob for its last job.
-    owned = [pod for pod in cluster.pods if fits(*pod.owner) or fits(*controller_of(pod.thing))]
+    owned = [pod for pod in cluster.pods if fits(*pod.owner) or fits(*controller_of(pod.manifest))]
     found = found or [pod for pod in owned if pod.is_active] or list(owned)
-    owners = [one for one in workloads if fits(*controller_of(one.thing))]
+    owners = [candidate for candidate in workloads if fits(*controller_of(candidate.manifest))]
     found = found or (owners[-1:] if owners and owners[0].kind == "Job" else owners)
     if found:
         return list(dict.fromkeys(found))
@@ -56,16 +58,18 @@ def asked(cluster: Cluster, question: str) -> Topic:
     for ingress in cluster.ingresses:
         if fits("Ingress", ingress.name):
             return ingress
-    meant = {one.name: one for one in workloads}.get(closest(name, (one.name for one in workloads)))
-    right = (
+    meant = {candidate.name: candidate for candidate in workloads}.get(
+        closest(name, (candidate.name for candidate in workloads))
+    )
+    remedy = (
         f"did you mean {meant}?" if meant else "leave out the name to explain the whole namespace"
     )
-    wrong = f"no pods belong to {question}"
+    problem = f"no pods belong to {question}"
     if kind in _KINDS:
-        wrong = f"there is no {kind or 'workload'} {name}"
+        problem = f"there is no {kind or 'workload'} {name}"
     if kind == "ingress" and cluster.requests.find("ingresses", cluster.home) is None:
-        wrong, right = "kubectl cannot list the ingresses", "check that you have the role view"
-    raise _none(cluster, wrong, right)
+        problem, remedy = "kubectl cannot list the ingresses", "check that you have the role view"
+    raise _none(cluster, problem, remedy)
 
 
 def _custom(cluster: Cluster, word: str, name: str) -> Topic:
@@ -79,13 +83,13 @@ def _custom(cluster: Cluster, word: str, name: str) -> Topic:
         return needed if needed and operators.verdict_on(found[0]).ready else found[0]
     is_unreadable = cluster.requests.find(word, cluster.home) is None
     if is_unreadable and owned and all(map(cluster.is_up, owned)):
-        wrong = f"the pods of {word}/{name} are up, but kubectl cannot read its status"
-        raise _none(cluster, wrong, f"check that kubectl get {word} works")
+        problem = f"the pods of {word}/{name} are up, but kubectl cannot read its status"
+        raise _none(cluster, problem, f"check that kubectl get {word} works")
     return owned
 
 
-def _none(cluster: Cluster, wrong: str, right: str) -> OperatorError:
+def _none(cluster: Cluster, problem: str, remedy: str) -> OperatorError:
     where = (
         f"the namespace {cluster.home}" if cluster.home else "the namespace of kubectl's context"
     )
-    return OperatorError((Mistake("", f"{wrong} in {where}", right),))
+    return OperatorError((Mistake("", f"{problem} in {where}", remedy),))

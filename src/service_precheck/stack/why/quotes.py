@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
+from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.masking import LABEL, MAX_LINE_LENGTH
 
 _COLOUR = re.compile(r"\x1b\[[\d;]*[mK]")
@@ -35,11 +36,11 @@ _SETBACK = re.compile(
 _FAILURES = {
     cause: re.compile(pattern, re.IGNORECASE)
     for cause, pattern in {
-        "refused": r"conn(?:ection)? ?refused|\d refused|' \(11[15]\)|curl: \(7\)(?!.*(?:route|unreach))",
-        "connect-timeout": r"(?<!read )timed ?out|i/o timeout|deadline exceeded|timeout expired|' \(110\)"
+        Cause.REFUSED: r"conn(?:ection)? ?refused|\d refused|' \(11[15]\)|curl: \(7\)(?!.*(?:route|unreach))",
+        Cause.CONNECT_TIMEOUT: r"(?<!read )timed ?out|i/o timeout|deadline exceeded|timeout expired|' \(110\)"
         r"|connect(?:ion)? ?timeout(?![\w=:])",
-        "unreachable": r"no route|unreach",
-        "name-not-found": r"no such host|unknown.{0,15}host|bad address|\bENOTFOUND|not (?:resolve|translate) host",
+        Cause.UNREACHABLE: r"no route|unreach",
+        Cause.NAME_NOT_FOUND: r"no such host|unknown.{0,15}host|bad address|\bENOTFOUND|not (?:resolve|translate) host",
     }.items()
 }
 # These failures to connect contain none of the usual words for an error.

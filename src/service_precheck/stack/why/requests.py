@@ -30,7 +30,7 @@ AT_ONCE = 8
 # the same purpose.
 SPARE_LOGS = 8
 # A log can name any number of namespaces.
-MOST_NAMESPACES = 20
+MAX_NAMESPACES = 20
 _KIND = re.compile(r"[a-z][a-z0-9-]*(\.[a-z0-9-]+)*")
 _LATER = Reply(error="not requested yet")
 
@@ -52,9 +52,11 @@ class Requests:
         first = (*KINDS, "ingresses")
         replies = self._run([_get(kinds, namespace) for kinds in first])
         if error := next((reply.error for reply in replies[: len(KINDS)] if reply.error), ""):
-            right = "check that kubectl get pods works, and that you have the role view"
-            raise OperatorError((Mistake("", f"kubectl failed: {without_values(error)}", right),))
-        names = (text(one, "metadata", "namespace") for reply in replies for one in reply.items)
+            remedy = "check that kubectl get pods works, and that you have the role view"
+            raise OperatorError((Mistake("", f"kubectl failed: {without_values(error)}", remedy),))
+        names = (
+            text(resource, "metadata", "namespace") for reply in replies for resource in reply.items
+        )
         self.home = namespace or next(names, "")
         self._namespaces = {self.home: [_get(kinds, self.home) for kinds in KINDS]}
         self._replies = dict(zip((_get(kinds, self.home) for kinds in first), replies, strict=True))
@@ -78,7 +80,7 @@ class Requests:
     def can_read(self, namespace: str) -> bool:
         """Return True if the objects of a namespace are known."""
         if namespace not in self._namespaces:
-            if not is_namespace(namespace) or len(self._namespaces) > MOST_NAMESPACES:
+            if not is_namespace(namespace) or len(self._namespaces) > MAX_NAMESPACES:
                 return False
             self._namespaces[namespace] = [_get(kinds, namespace) for kinds in KINDS]
         replies = [self._ask(request) for request in self._namespaces[namespace]]
@@ -94,7 +96,10 @@ class Requests:
         """Return the objects of all namespaces that are known."""
         known = (requests for name, requests in self._namespaces.items() if self.can_read(name))
         return [
-            one for requests in known for request in requests for one in self._ask(request).items
+            resource
+            for requests in known
+            for request in requests
+            for resource in self._ask(request).items
         ]
 
     def get(self, kind: str, namespace: str, *options: str) -> list[Json]:

@@ -12,7 +12,7 @@ from service_precheck.stack.names import Place
 from service_precheck.stack.objects import Backend, Ingress, Service, Workload
 
 from . import services
-from .answer import Cause, Step, Subject, listed
+from .answer import Diagnosis, Step, Subject, listed
 from .cluster import Cluster
 from .pods import controller_of
 
@@ -56,7 +56,7 @@ def faults(cluster: Cluster) -> list[Step]:
         # A broken port may be unused. It counts only if no other port works.
         if all(_port_blockers(cluster, service)):
             steps += service_steps(cluster, service)
-    return [step for step in steps if isinstance(step.to, Cause)]
+    return [step for step in steps if isinstance(step.to, Diagnosis)]
 
 
 def notes(cluster: Cluster, ingresses: list[Ingress]) -> Iterator[str]:
@@ -68,7 +68,7 @@ def notes(cluster: Cluster, ingresses: list[Ingress]) -> Iterator[str]:
         yield f"Switched off behind an ingress: {listed(dict.fromkeys(off))}."
 
 
-def _port_blockers(cluster: Cluster, service: Service) -> list[list[Subject | Cause]]:
+def _port_blockers(cluster: Cluster, service: Service) -> list[list[Subject | Diagnosis]]:
     place, waiter = Place(service.name, service.namespace), Subject.of(service).workload
     ports = service.ports or (services.ANY_PORT,)
     return [services.blockers(cluster, place, port, waiter) for port in ports]
@@ -104,7 +104,7 @@ def _other_templates(cluster: Cluster) -> list[Workload]:
     return [Workload(item) for item in items if controller_of(item)[0] != "Deployment"]
 
 
-def _missing_class(cluster: Cluster, ingress: Ingress) -> Cause | None:
+def _missing_class(cluster: Cluster, ingress: Ingress) -> Diagnosis | None:
     classes = cluster.requests.find("ingressclasses", "") if ingress.class_name else None
     if classes is None:
         return None
@@ -114,12 +114,14 @@ def _missing_class(cluster: Cluster, ingress: Ingress) -> Cause | None:
     sentence = f'there is no ingress class "{ingress.class_name}"'
     sentence += f", only {listed(names)}" if names else ""
     advice = f"then install its controller, or correct ingressClassName in {ingress}"
-    return Cause("missing", sentence, (ingress,), cluster.command("", "get ingressclass"), advice)
+    return Diagnosis(
+        "missing", sentence, (ingress,), cluster.command("", "get ingressclass"), advice
+    )
 
 
 def _backend_blockers(
     cluster: Cluster, ingress: Ingress, backend: Backend
-) -> list[Subject | Cause]:
+) -> list[Subject | Diagnosis]:
     place = Place(backend.service, ingress.namespace)
     service = cluster.service(place)
     if service is None:
@@ -128,11 +130,11 @@ def _backend_blockers(
             sentence += f", but there is {similar}"
         command = cluster.command(ingress.namespace, "get services")
         advice = f"then create it, or correct the backend in {ingress}"
-        return [Cause("missing", sentence, (ingress,), command, advice)]
+        return [Diagnosis("missing", sentence, (ingress,), command, advice)]
     if service.external_name:
         alias = services.broken_alias(cluster, service)
         return [alias] if alias else []
-    declared = parts(service.thing, "spec", "ports")
+    declared = parts(service.manifest, "spec", "ports")
     names = [(number(port, "port"), text(port, "name")) for port in declared]
     port = next((port for port, name in names if backend.port in (port, name)), None)
     waiter = Subject.of(ingress).workload
@@ -143,5 +145,5 @@ def _backend_blockers(
         sentence += shown and f", only {shown}"
         command = cluster.command(service.namespace, f"describe {service}")
         advice = f"then correct the port in {ingress}"
-        blockers.insert(0, Cause("port", sentence, (ingress,), command, advice))
+        blockers.insert(0, Diagnosis("port", sentence, (ingress,), command, advice))
     return blockers

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import re
 from collections import Counter
+from contextlib import suppress
 from dataclasses import replace
+from graphlib import CycleError, TopologicalSorter
 
 from service_precheck.stack.objects import Ingress, Object, Service, Workload
 
 from . import operators, routes
-from .answer import STARTING, Answer, Cause, Finding, Step, Subject, immutable, times
+from .answer import STARTING, Answer, Diagnosis, Finding, Step, Subject, immutable, times
 from .cluster import Cluster
 from .cycles import cycles
 from .merging import merged
@@ -19,7 +21,7 @@ from .workloads import steps
 
 Steps = dict[Subject, list[Step]]
 # The note about other causes names at most this many.
-MOST_OTHERS = 3
+MAX_OTHERS = 3
 # The singular, the plural and the examined aspects of each kind of object.
 _CHECKS = {
     Workload: ("workload", "workloads", "status, restarts"),
@@ -42,16 +44,16 @@ def why(cluster: Cluster, question: str) -> Answer:
         down = workloads if known else []
     if not workloads and not known:
         raise empty_namespace(cluster)
-    pods = ([] if one.kind == "Job" else cluster.pods_of(one) for one in down)
+    pods = ([] if workload.kind == "Job" else cluster.pods_of(workload) for workload in down)
     ready = tuple(sum(pod.is_ready(cluster.now) for pod in own) for own in pods)
     findings = _findings(cluster, known) if known or not question else _of_clients(cluster, found)
     # If something is broken, leave out what is only slow.
-    findings = [one for one in findings if one.cause.kind != STARTING] or findings
+    findings = [finding for finding in findings if finding.cause.kind != STARTING] or findings
     notes = tuple(cluster.requests.notes())
     # A workload may stay ready although it has lost a dependency.
-    if question and (not findings or any(_is_unexplained(one.cause) for one in findings)):
+    if question and (not findings or any(_is_unexplained(finding.cause) for finding in findings)):
         notes = (*_other_causes(cluster, findings), *notes)
-    if any(one.cause.kind == "unknown" for one in findings):
+    if any(finding.cause.kind == "unknown" for finding in findings):
         notes = (*_switched_off(cluster, findings), *notes)
     examined: list[Object] = [*found] if isinstance(found, list) else [found]
     examined += _fronts(cluster, workloads) if question else cluster.home_services
@@ -94,40 +96,42 @@ def _recent_restarts(cluster: Cluster, workloads: list[Workload]) -> list[str]:
     return _note("Restarted recently", sentences)
 
 
-def _is_unexplained(cause: Cause) -> bool:
+def _is_unexplained(cause: Diagnosis) -> bool:
     """Return True for a failing probe or a crash that may only follow from another cause."""
     return cause.kind == "probe" or (cause.kind == "crash" and not cause.advice)
 
 
 def _other_causes(cluster: Cluster, findings: list[Finding]) -> list[str]:
     """Return one sentence about the causes in the namespace that no known wait leads to, if there are any."""
-    explained = {workload for one in findings for workload in one.workloads}
+    explained = {workload for finding in findings for workload in finding.workloads}
     others = [
-        one.cause
-        for one in _findings(cluster, _search_namespace(cluster))
-        if one.cause.kind != STARTING and explained.isdisjoint(one.workloads)
+        finding.cause
+        for finding in _findings(cluster, _search_namespace(cluster))
+        if finding.cause.kind != STARTING and explained.isdisjoint(finding.workloads)
     ]
-    sentences = [one.sentence for one in sorted(others, key=_is_unexplained)]
+    sentences = [other.sentence for other in sorted(others, key=_is_unexplained)]
     return _note(f"{'Also broken' if findings else 'Broken'} in this namespace", sentences)
 
 
 def _switched_off(cluster: Cluster, findings: list[Finding]) -> list[str]:
     """Return one sentence about the workloads that are switched off and not in the answer, if there are any."""
-    explained = {workload for one in findings for workload in one.workloads}
+    explained = {workload for finding in findings for workload in finding.workloads}
     off = [
-        one
-        for one in cluster.stack.workloads
-        if one.is_off and one.namespace == cluster.home and one not in explained
+        workload
+        for workload in cluster.stack.workloads
+        if workload.is_off and workload.namespace == cluster.home and workload not in explained
     ]
     # A suspended migration is a more likely cause than an unused server.
-    off.sort(key=lambda one: one.kind != "Job")
-    return _note("Switched off in this namespace", [f"{one} {one.is_off}" for one in off])
+    off.sort(key=lambda workload: workload.kind != "Job")
+    return _note(
+        "Switched off in this namespace", [f"{workload} {workload.is_off}" for workload in off]
+    )
 
 
 def _note(title: str, sentences: list[str]) -> list[str]:
     """Return one line with the first few sentences, if there are any."""
-    if len(sentences) > MOST_OTHERS:
-        sentences = [*sentences[:MOST_OTHERS], f"and {len(sentences) - MOST_OTHERS} more"]
+    if len(sentences) > MAX_OTHERS:
+        sentences = [*sentences[:MAX_OTHERS], f"and {len(sentences) - MAX_OTHERS} more"]
     return [f"{title}: {'; '.join(sentences)}."] if sentences else []
 
 
@@ -153,12 +157,15 @@ def _of_clients(cluster: Cluster, found: Topic) -> list[Finding]:
     if isinstance(found, Service):
         servers, fronts = cluster.behind(found), [found]
     elif isinstance(found, list):
-        servers = [cluster.subject(x).workload if isinstance(x, Pod) else x for x in found]
-        servers = [one for one in servers if one.kind != "Job"]
+        servers = [
+            cluster.subject(finding).workload if isinstance(finding, Pod) else finding
+            for finding in found
+        ]
+        servers = [server for server in servers if server.kind != "Job"]
         fronts = _fronts(cluster, servers)
     else:
         return []
-    if not (up := [one for one in servers if cluster.is_up(one)]):
+    if not (up := [server for server in servers if cluster.is_up(server)]):
         return []
 
     has_working_front = not all(routes.service_steps(cluster, service) for service in fronts)
@@ -168,15 +175,21 @@ def _of_clients(cluster: Cluster, found: Topic) -> list[Finding]:
         if has_working_front and all(subject.kind == "Service" for subject in finding.workloads):
             # Nobody waits for this Service. It may be a minor one, unless it has their name.
             return finding.workloads[0].name in (server.name for server in up)
-        if any(one in (*up, *fronts) for one in (*cause.objects, *finding.workloads)):
+        if any(resource in (*up, *fronts) for resource in (*cause.objects, *finding.workloads)):
             return True
         backends = {
             step.target for step in finding.steps if step.subject.workload.kind == "Ingress"
         }
         if any(service.name in backends for service in fronts):
             return True
-        names = {(one.namespace, one.name) for one in cause.objects if one.kind == "Service"}
-        return cause.kind == "missing" and any((one.namespace, one.name) in names for one in up)
+        names = {
+            (resource.namespace, resource.name)
+            for resource in cause.objects
+            if resource.kind == "Service"
+        }
+        return cause.kind == "missing" and any(
+            (workload.namespace, workload.name) in names for workload in up
+        )
 
     return list(filter(is_about_them, _findings(cluster, _search_namespace(cluster))))
 
@@ -196,7 +209,7 @@ def _first_steps(cluster: Cluster, found: Topic, name: str) -> Steps:
         own = _resource_steps(cluster, found)
         return {Subject.of(found): own} if own else {}
     first: Steps = {}
-    for workload in (one for one in found if not cluster.is_up(one, name)):
+    for workload in (finding for finding in found if not cluster.is_up(finding, name)):
         subjects = cluster.subjects(workload)
         if isinstance(workload, Pod) and subjects[0].workload != workload:
             # The question is about this pod, and not about the others of its workload.
@@ -217,8 +230,8 @@ def _resource_steps(cluster: Cluster, resource: Object) -> list[Step]:
 
 def _steps(cluster: Cluster, subject: Subject) -> list[Step]:
     found = (
-        one if one.subject == subject else replace(one, subject=subject)
-        for one in steps(cluster, subject)
+        step if step.subject == subject else replace(step, subject=subject)
+        for step in steps(cluster, subject)
     )
     return list(dict.fromkeys(found))
 
@@ -237,24 +250,24 @@ def _findings(cluster: Cluster, known: Steps) -> list[Finding]:
     """Return each cause with the steps that lead to it, the one with the most workloads first."""
     known = merged(cluster, known)
     order = {step: number for number, step in enumerate(_in_order(known))}
-    arrivals: dict[Subject | Cause, list[Step]] = {}
+    arrivals: dict[Subject | Diagnosis, list[Step]] = {}
     for step in order:
         arrivals.setdefault(step.to, []).append(step)
-    ends = {cause: last for cause, last in arrivals.items() if isinstance(cause, Cause)}
+    ends = {cause: last for cause, last in arrivals.items() if isinstance(cause, Diagnosis)}
     findings = []
     for cause, last in (ends | cycles(cluster, known)).items():
         found, queue = set(last), list(last)
         for step in queue:
-            new = [one for one in arrivals.get(step.subject, ()) if one not in found]
+            new = [arrival for arrival in arrivals.get(step.subject, ()) if arrival not in found]
             found.update(new)
             queue += new
         findings.append(
             Finding(_with_immutables(cause), tuple(sorted(found, key=order.__getitem__)))
         )
-    return sorted(findings, key=lambda one: -len(one.workloads))
+    return sorted(findings, key=lambda finding: -len(finding.workloads))
 
 
-def _with_immutables(cause: Cause) -> Cause:
+def _with_immutables(cause: Diagnosis) -> Diagnosis:
     """Mark each Job and each pod that the advice asks to change. Kubernetes rejects almost all such updates."""
     advice = re.sub(r"(?<= )(?:job|pod)/[\w.-]+", lambda found: immutable(found[0]), cause.advice)
     return replace(cause, advice=advice)
@@ -262,16 +275,20 @@ def _with_immutables(cause: Cause) -> Cause:
 
 def _in_order(known: Steps) -> list[Step]:
     """Return all steps, so that those of a subject come before those of the subjects that it waits for."""
-    waiters = Counter(step.to for own in known.values() for step in own)
-    done: dict[Subject, None] = {}
-    # Start with the subjects that nobody waits for. In a cycle, go on with the one that the search has found first.
-    for queue in ([one for one in known if not waiters[one]], *([one] for one in known)):
-        for subject in queue:
-            if subject not in done:
-                done[subject] = None
-                for step in known[subject]:
-                    waiters[step.to] -= 1
-                    queue += (
-                        [step.to] if isinstance(step.to, Subject) and not waiters[step.to] else []
-                    )
-    return [step for subject in done for step in known[subject]]
+    remaining = dict(known)
+    ordered: list[Step] = []
+    while remaining:
+        sorter = TopologicalSorter[Subject](dict.fromkeys(remaining, ()))
+        for subject, own in remaining.items():
+            for step in own:
+                if isinstance(step.to, Subject) and step.to in remaining:
+                    sorter.add(step.to, subject)
+        with suppress(CycleError):
+            sorter.prepare()
+        while ready := sorter.get_ready():
+            ordered += (step for subject in ready for step in remaining.pop(subject))
+            sorter.done(*ready)
+        if remaining:
+            # In a cycle, go on with the subject that the search has found first.
+            ordered += remaining.pop(next(iter(remaining)))
+    return ordered

@@ -16,7 +16,7 @@ from service_precheck.stack.names import Place, place_of
 from service_precheck.stack.objects import Service, Workload, as_selector
 from service_precheck.stack.waits import containers
 
-from .answer import Cause, Subject, immutable, listed, named
+from .answer import Diagnosis, Subject, immutable, listed, named
 from .cluster import Cluster
 from .pods import Pod
 
@@ -26,7 +26,9 @@ _cached_similar = cache(similar)
 NAME, ANY_PORT = 0, -1
 
 
-def blockers(cluster: Cluster, place: Place, port: int, waiter: Workload) -> list[Subject | Cause]:
+def blockers(
+    cluster: Cluster, place: Place, port: int, waiter: Workload
+) -> list[Subject | Diagnosis]:
     """Return what keeps a Service, or one pod of it, from being used. Removing one of these is enough."""
     service = cluster.service(place)
     if service is None:
@@ -47,27 +49,29 @@ def blockers(cluster: Cluster, place: Place, port: int, waiter: Workload) -> lis
         return [] if exists else [wrong_port(cluster, service, port, waiter)]
     if service.publishes_early and any(_is_published(pod, port) for pod in pods):
         return []
-    if owner := next((one for one in workloads if place.pod in one.pods), None):
+    if owner := next((candidate for candidate in workloads if place.pod in candidate.pods), None):
         return [Subject(owner, place.pod if owner.kind == "StatefulSet" else "")]
-    return [subject for one in workloads for subject in cluster.subjects(one)]
+    return [subject for candidate in workloads for subject in cluster.subjects(candidate)]
 
 
 def _is_published(pod: Pod, port: int) -> bool:
     """Return True if a pod that is not ready is good enough for a Service that publishes such pods."""
     if port == NAME:
-        return bool(text(pod.thing, "status", "podIP"))
-    return port != ANY_PORT and any(one.running_since for one in pod.main)
+        return bool(text(pod.manifest, "status", "podIP"))
+    return port != ANY_PORT and any(container.running_since for container in pod.main)
 
 
 def target_port(service: Service, port: int) -> int | str:
     """Return the number or the name of the pods' port behind a port of a Service."""
-    for one in parts(service.thing, "spec", "ports"):
-        if number(one, "port") == port and not service.is_headless:
-            return text(one, "targetPort") or number(one, "targetPort", default=port)
+    for declared in parts(service.manifest, "spec", "ports"):
+        if number(declared, "port") == port and not service.is_headless:
+            return text(declared, "targetPort") or number(declared, "targetPort", default=port)
     return port
 
 
-def no_object(cluster: Cluster, kind: str, namespace: str, name: str, waiter: Workload) -> Cause:
+def no_object(
+    cluster: Cluster, kind: str, namespace: str, name: str, waiter: Workload
+) -> Diagnosis:
     """Return the cause that a Service, a workload or a claim does not exist. `kind` is in lower case."""
     sentence = f"there is no {kind} {cluster.called(named(kind, namespace, name))}"
     advice = f"then create it, or correct the wait {_source(cluster, waiter, name)}"
@@ -80,34 +84,43 @@ def no_object(cluster: Cluster, kind: str, namespace: str, name: str, waiter: Wo
         advice = f"then remove the wait in {waiter}, or run the job again without ttlSecondsAfterFinished"
     elif kind == "job":
         advice = "then create it; if it has run already, remove its ttlSecondsAfterFinished"
-    return Cause("missing", sentence, (waiter,), cluster.command(namespace, f"get {kind}s"), advice)
+    return Diagnosis(
+        "missing", sentence, (waiter,), cluster.command(namespace, f"get {kind}s"), advice
+    )
 
 
 def similar_names(cluster: Cluster, kind: str, namespace: str, name: str) -> str:
     """Return the names that a misspelt name probably means, joined by "or"; or ""."""
-    others = (one for one in (*cluster.stack.objects, *cluster.pods) if one.namespace == namespace)
-    names = tuple(one.name for one in others if one.kind.lower() == kind)
+    others = (
+        resource
+        for resource in (*cluster.stack.objects, *cluster.pods)
+        if resource.namespace == namespace
+    )
+    names = tuple(other.name for other in others if other.kind.lower() == kind)
     return " or ".join(_cached_similar(name, names))
 
 
-def no_service(cluster: Cluster, place: Place, waiter: Workload) -> Cause:
+def no_service(cluster: Cluster, place: Place, waiter: Workload) -> Diagnosis:
     """Return the cause that the Service of a place does not exist."""
     name, namespace = place.service, place.namespace
     cause = no_object(cluster, "service", namespace, name, waiter)
-    for one in cluster.stack.workloads:
-        governing = text(one.thing, "spec", "serviceName")
-        if one.namespace == namespace and governing and name in one.pods:
+    for candidate in cluster.stack.workloads:
+        governing = text(candidate.manifest, "spec", "serviceName")
+        if candidate.namespace == namespace and governing and name in candidate.pods:
             advice = f"then write {name}.{governing} {_source(cluster, waiter, name)}"
             return replace(cause, sentence=f"{name} is a pod, not a service", advice=advice)
     if similar_names(cluster, "service", namespace, name):
         return cause
-    for one in cluster.stack.workloads:
-        if (one.namespace, one.name) == (namespace, name) and one != waiter:
-            sentence, advice = f"{cause.sentence}, only {one}", f"then create a Service for {one}"
+    for candidate in cluster.stack.workloads:
+        if (candidate.namespace, candidate.name) == (namespace, name) and candidate != waiter:
+            sentence, advice = (
+                f"{cause.sentence}, only {candidate}",
+                f"then create a Service for {candidate}",
+            )
             objects = (named("Service", namespace, name),)
-            return Cause("missing", sentence, objects, cause.command, advice)
+            return Diagnosis("missing", sentence, objects, cause.command, advice)
     known = (*cluster.stack.objects, *cluster.pods)
-    if not any(one.namespace == namespace for one in known):
+    if not any(candidate.namespace == namespace for candidate in known):
         sentence = f"{cause.sentence}, which has no workloads or does not exist"
         cause = replace(cause, sentence=sentence, command=cluster.command("", "get namespaces"))
     found = cluster.requests.get(
@@ -115,7 +128,7 @@ def no_service(cluster: Cluster, place: Place, waiter: Workload) -> Cause:
     )
     if not 0 < len(found) <= 3:
         return cause
-    others = [text(one, "metadata", "namespace") for one in found]
+    others = [text(candidate, "metadata", "namespace") for candidate in found]
     hosts = listed((f"{name}.{other}.svc" for other in others), "or")
     return replace(
         cause, advice=f"then create it, or write {hosts} {_source(cluster, waiter, name)}"
@@ -124,9 +137,9 @@ def no_service(cluster: Cluster, place: Place, waiter: Workload) -> Cause:
 
 def _source(cluster: Cluster, waiter: Workload, name: str) -> str:
     """Return where to correct a name, such as "in deployment/shop". It may come from a ConfigMap or a Secret."""
-    specs = [one for one, _ in containers(waiter)]
+    specs = [waiter_spec for waiter_spec, _ in containers(waiter)]
     words = [word for spec in specs for word in command_of(spec)]
-    words += [text(one, "value") for spec in specs for one in parts(spec, "env")]
+    words += [text(variable, "value") for spec in specs for variable in parts(spec, "env")]
     sources = variable_sources(specs, ("configMap", "secret"))
     if not sources or name in re.findall(r"[\w-]+", " ".join(words)):
         return f"in {waiter}"
@@ -136,13 +149,16 @@ def _source(cluster: Cluster, waiter: Workload, name: str) -> str:
 
 def variable_sources(specs: list[Json], kinds: tuple[str, ...]) -> list[str]:
     """Return the objects that containers get variables from. `kinds` contains "configMap", "secret" or both."""
-    references = [one for spec in specs for one in parts(spec, "envFrom")]
-    references += [part(one, "valueFrom") for spec in specs for one in parts(spec, "env")]
+    references = [source for spec in specs for source in parts(spec, "envFrom")]
+    references += [part(variable, "valueFrom") for spec in specs for variable in parts(spec, "env")]
     sources = (
         f"{kind.lower()}/{found}"
         for kind in kinds
-        for one in references
-        if (found := text(one, f"{kind}Ref", "name") or text(one, f"{kind}KeyRef", "name"))
+        for reference in references
+        if (
+            found := text(reference, f"{kind}Ref", "name")
+            or text(reference, f"{kind}KeyRef", "name")
+        )
     )
     return list(dict.fromkeys(sources))
 
@@ -150,17 +166,17 @@ def variable_sources(specs: list[Json], kinds: tuple[str, ...]) -> list[str]:
 def restart_advice(cluster: Cluster, users: list[Workload]) -> str:
     """Return the end of advice to change a ConfigMap or a Secret that `users` get variables from, or ""."""
     ways = [
-        cluster.command(one.namespace, f"rollout restart {one}")
-        if one.kind in ("DaemonSet", "Deployment", "StatefulSet")
-        else f"recreate {one}"
-        for one in dict.fromkeys(users)
+        cluster.command(user.namespace, f"rollout restart {user}")
+        if user.kind in ("DaemonSet", "Deployment", "StatefulSet")
+        else f"recreate {user}"
+        for user in dict.fromkeys(users)
     ]
     if not ways:
         return ""
     return f"; variables keep their old values until the pods restart: {listed(ways, 'or')}"
 
 
-def broken_alias(cluster: Cluster, service: Service) -> Cause | None:
+def broken_alias(cluster: Cluster, service: Service) -> Diagnosis | None:
     """Return the cause if a Service is another name for a Service that does not exist."""
     host = service.external_name
     place = place_of(host, service.namespace, cluster.stack) if ".svc" in host else None
@@ -174,20 +190,20 @@ def broken_alias(cluster: Cluster, service: Service) -> Cause | None:
         sentence += f" (but there is {near})"
         advice = f"then correct externalName in {service}"
     command = cluster.command(place.namespace, "get services")
-    if not any(one.namespace == place.namespace for one in cluster.stack.services.values()):
+    if not any(service.namespace == place.namespace for service in cluster.stack.services.values()):
         # That list would be empty, and the Service may have moved.
         command = cluster.command("", "get services -A")
-    return Cause("missing", sentence, (service,), command, advice)
+    return Diagnosis("missing", sentence, (service,), command, advice)
 
 
-def _no_port(cluster: Cluster, service: Service, port: int, waiter: Workload) -> Cause:
+def _no_port(cluster: Cluster, service: Service, port: int, waiter: Workload) -> Diagnosis:
     ports = listed(service.ports)
     sentence = f"the service {cluster.called(service)} has no port {port}, only {ports}"
     command = cluster.command(service.namespace, f"get service {service.name}")
-    return Cause("port", sentence, (waiter,), command, f"then correct the port in {waiter}")
+    return Diagnosis("port", sentence, (waiter,), command, f"then correct the port in {waiter}")
 
 
-def _no_pods(cluster: Cluster, service: Service) -> Cause:
+def _no_pods(cluster: Cluster, service: Service) -> Diagnosis:
     selector = as_selector(service.selector)
     sentence = f"the selector {selector} of the service {cluster.called(service)} matches no pod"
     advice = "then create the workload, or correct the selector"
@@ -195,10 +211,10 @@ def _no_pods(cluster: Cluster, service: Service) -> Cause:
         sentence += f" (the pods of {near.name} have {near.labels_for(service)})"
         advice = "then correct the selector"
     command = cluster.command(service.namespace, "get pods --show-labels")
-    return Cause("selector", sentence, (service,), command, advice)
+    return Diagnosis("selector", sentence, (service,), command, advice)
 
 
-def wrong_port(cluster: Cluster, service: Service, port: int, waiter: Workload) -> Cause:
+def wrong_port(cluster: Cluster, service: Service, port: int, waiter: Workload) -> Diagnosis:
     """Return the cause that a port of a Service leads to a port that its pods do not have."""
     name, goal = cluster.called(service), target_port(service, port)
     ports = cluster.selected(service)[0].ports()
@@ -207,26 +223,29 @@ def wrong_port(cluster: Cluster, service: Service, port: int, waiter: Workload) 
         sentence = (
             f"the pods of the headless service {name} have no port {port}, only {listed(ports)}"
         )
-        return Cause("port", sentence, (waiter,), command, f"then correct the port in {waiter}")
-    own = [f"{one} ({ports[one] or 'no name'})" if isinstance(goal, str) else one for one in ports]
+        return Diagnosis("port", sentence, (waiter,), command, f"then correct the port in {waiter}")
+    own = [
+        f"{declared} ({ports[declared] or 'no name'})" if isinstance(goal, str) else declared
+        for declared in ports
+    ]
     sentence = f"the service {name} has the targetPort {goal}, but its pods have "
     sentence += listed(own) if own else "no named ports"
-    return Cause("port", sentence, (service,), command, "then correct targetPort")
+    return Diagnosis("port", sentence, (service,), command, "then correct targetPort")
 
 
-def _wrong_pod(cluster: Cluster, service: Service, pod: str, waiter: Workload) -> Cause | None:
+def _wrong_pod(cluster: Cluster, service: Service, pod: str, waiter: Workload) -> Diagnosis | None:
     """Return the cause if a pod can never have its name under a Service."""
     workloads = cluster.behind(service)
-    sets = {one.name: one for one in workloads if one.kind == "StatefulSet"}
+    sets = {candidate.name: candidate for candidate in workloads if candidate.kind == "StatefulSet"}
     owner = sets.get(pod.rpartition("-")[0])
     advice = f"then correct the name in {waiter}"
     if owner is None:
         if cluster.selected(service, pod) or any(
-            pod == text(one.pod, "hostname") for one in workloads
+            pod == text(candidate.pod, "hostname") for candidate in workloads
         ):
             return None
         sentence = f"the service {cluster.called(service)} has no pod {pod}"
-    elif (name := text(owner.thing, "spec", "serviceName")) != service.name:
+    elif (name := text(owner.manifest, "spec", "serviceName")) != service.name:
         sentence = (
             f"the pods of {cluster.called(owner)} have no names under the service {service.name}"
         )
@@ -240,10 +259,10 @@ def _wrong_pod(cluster: Cluster, service: Service, pod: str, waiter: Workload) -
     else:
         return _old_subdomain(cluster, service, pod)
     command = cluster.command(service.namespace, "get statefulsets,services")
-    return Cause("missing", sentence, (waiter,), command, advice)
+    return Diagnosis("missing", sentence, (waiter,), command, advice)
 
 
-def _old_subdomain(cluster: Cluster, service: Service, name: str) -> Cause | None:
+def _old_subdomain(cluster: Cluster, service: Service, name: str) -> Diagnosis | None:
     """Return the cause if a pod has outlived a StatefulSet with another serviceName, as with `--cascade=orphan`."""
     for pod in cluster.selected(service, name):
         if (old := text(pod.pod, "subdomain")) != service.name:
@@ -253,11 +272,11 @@ def _old_subdomain(cluster: Cluster, service: Service, name: str) -> Cause | Non
     return None
 
 
-def kept_old(cluster: Cluster, pods: list[Pod]) -> Cause | None:
+def kept_old(cluster: Cluster, pods: list[Pod]) -> Diagnosis | None:
     """Return the cause if a StatefulSet's update strategy keeps all of these pods on an old template."""
     owner = cluster.subject(pods[0]).workload
-    newest = text(owner.thing, "status", "updateRevision")
-    strategy = part(owner.thing, "spec", "updateStrategy")
+    newest = text(owner.manifest, "status", "updateRevision")
+    strategy = part(owner.manifest, "spec", "updateStrategy")
     if text(strategy, "type") == "OnDelete":
         kept, setting = owner.pods, "the update strategy OnDelete"
         names = " ".join(sorted(pod.name for pod in pods))
@@ -274,12 +293,12 @@ def kept_old(cluster: Cluster, pods: list[Pod]) -> Cause | None:
     )
     command = cluster.command(owner.namespace, "get pods -L controller-revision-hash")
     advice = f"if the client needs the revision {newest}, {remedy}; otherwise check its request"
-    return Cause("outdated", sentence, (owner,), command, advice)
+    return Diagnosis("outdated", sentence, (owner,), command, advice)
 
 
-def outdated(cluster: Cluster, pod: Pod, sentence: str, what: str) -> Cause:
+def outdated(cluster: Cluster, pod: Pod, sentence: str, what: str) -> Diagnosis:
     """Return the cause that only a replacement of a pod gets the new `what` of its StatefulSet."""
     command = cluster.command(pod.namespace, f"describe pod {pod.name}")
     delete = cluster.command(pod.namespace, f"delete pod {pod.name}")
     advice = f"then run {delete} so that its replacement gets the new {what}"
-    return Cause("outdated", sentence, (pod,), command, advice)
+    return Diagnosis("outdated", sentence, (pod,), command, advice)

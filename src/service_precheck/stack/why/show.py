@@ -12,14 +12,14 @@ from service_precheck.core.text import escaped
 from service_precheck.stack.diagram import diagram
 from service_precheck.stack.objects import Object
 
-from .answer import STARTING, UP, Answer, Cause, Finding, Step, Subject, listed
+from .answer import STARTING, UP, Answer, Diagnosis, Finding, Step, Subject, listed
 
 VERSION = 1
 # The first line contains at most this many causes, or names.
-MOST_CAUSES, MOST_NAMES = 3, 5
+MAX_CAUSES, MAX_NAMES = 3, 5
 # If more workloads than this wait for a cause, the text only lists their names.
-MOST_ROWS = 12
-LONGEST_QUOTE = 300
+MAX_ROWS = 12
+MAX_QUOTE_LENGTH = 300
 WIDTH = 90
 _ROUTES = ("Ingress", "Service")
 _NUMBERS = ("one", "two", "three", "four", "five", "six", "seven", "eight", "nine")
@@ -30,21 +30,19 @@ def headline(answer: Answer) -> str:
     if answer.verdict == UP:
         return _up(answer)
     causes = [finding.cause for finding in answer.findings]
-    sentences = "; ".join(cause.sentence for cause in causes[:MOST_CAUSES])
+    sentences = "; ".join(cause.sentence for cause in causes[:MAX_CAUSES])
     if answer.verdict == STARTING:
-        more = (
-            f"; {len(causes) - MOST_CAUSES} more are starting" if len(causes) > MOST_CAUSES else ""
-        )
+        more = f"; {len(causes) - MAX_CAUSES} more are starting" if len(causes) > MAX_CAUSES else ""
         return f"Nothing is broken: {sentences}{more}."
     number = _NUMBERS[len(causes) - 1] if len(causes) <= len(_NUMBERS) else len(causes)
     reasons = f"{number} reason{'s' * (len(causes) > 1)}"
-    if len(causes) > MOST_CAUSES:
-        sentences += f"; and {len(causes) - MOST_CAUSES} more below"
+    if len(causes) > MAX_CAUSES:
+        sentences += f"; and {len(causes) - MAX_CAUSES} more below"
     if not answer.name and (len(answer.workloads) > 1 or _broken_routes(answer)):
         return f"{_namespace_state(answer)}, for {reasons}: {sentences}."
     # A step with a quote rests on a log, which may mislead.
-    cycles = (one for one in answer.findings if one.cause.kind == "cycle")
-    is_final = any(not any(step.quotes for step in one.steps) for one in cycles)
+    cycles = (finding for finding in answer.findings if finding.cause.kind == "cycle")
+    is_final = any(not any(step.quotes for step in finding.steps) for finding in cycles)
     state = "will never be up" if is_final else "is not up"
     if count := sum(answer.ready_pods):
         state = f"is only partly up ({_ready(count)})"
@@ -60,7 +58,7 @@ def headline(answer: Answer) -> str:
 def _namespace_state(answer: Answer) -> str:
     """Return the start of the headline about a whole namespace that is broken."""
     routes = _broken_routes(answer)
-    names = listed(routes) if len(routes) <= MOST_CAUSES else f"{len(routes)} services or ingresses"
+    names = listed(routes) if len(routes) <= MAX_CAUSES else f"{len(routes)} services or ingresses"
     count = len(answer.down) - len(_only_slow(answer))
     if not count:
         return f"Traffic cannot pass {names}"
@@ -82,15 +80,15 @@ def _ready(count: int) -> str:
 def _up(answer: Answer) -> str:
     if answer.name:
         return f"{answer.name} is {'complete' if answer.workloads[0].kind == 'Job' else 'up'}."
-    names = [one.name for one in answer.workloads]
-    shown = listed(names) if len(names) <= MOST_NAMES else f"{len(names)} workloads"
+    names = [workload.name for workload in answer.workloads]
+    shown = listed(names) if len(names) <= MAX_NAMES else f"{len(names)} workloads"
     return f"Everything in {answer.namespace} is up: {shown}."
 
 
 def _only_slow(answer: Answer) -> list[Object]:
     """Return the workloads that are not up, although no cause in the answer is in their way."""
-    explained = {one for finding in answer.findings for one in finding.workloads}
-    return [one for one in answer.down if one not in explained]
+    explained = {workload for finding in answer.findings for workload in finding.workloads}
+    return [workload for workload in answer.down if workload not in explained]
 
 
 def text(answer: Answer) -> Iterator[str]:
@@ -101,7 +99,7 @@ def text(answer: Answer) -> Iterator[str]:
     for count, finding in enumerate(answer.findings):
         cause = finding.cause
         yield ""
-        if count >= MOST_CAUSES:
+        if count >= MAX_CAUSES:
             yield escaped(f"Also: {cause.sentence}.")
             yield ""
         yield from _rows(answer, finding)
@@ -116,42 +114,44 @@ def _remarks(answer: Answer) -> Iterator[str]:
     """Yield the sentences that follow the causes."""
     choices = Counter(
         key
-        for one in answer.findings
-        for key in {(x.subject, x.choice) for x in one.steps if x.choice}
+        for finding in answer.findings
+        for key in {(step.subject, step.choice) for step in finding.steps if step.choice}
     )
     names = dict.fromkeys(subject.name for (subject, _), count in choices.items() if count > 1)
     if names and answer.verdict != STARTING:
         yield f"Fixing only some of these may be enough for {listed(names)}."
     counts = zip(answer.down, answer.ready_pods, strict=True)
-    partly = [f"{one.name} ({_ready(count)})" for one, count in counts if count]
+    partly = [f"{amount.name} ({_ready(count)})" for amount, count in counts if count]
     if partly and len(answer.workloads) > 1:
         yield f"Partly up: {listed(partly)}."
     if slow := _only_slow(answer):
-        yield f"Still starting: {listed(one.name for one in slow)}."
+        yield f"Still starting: {listed(workload.name for workload in slow)}."
 
 
 def _rows(answer: Answer, finding: Finding) -> Iterator[str]:
     """Yield a row for each subject on the way to a cause, with the cause last."""
     steps = finding.steps
-    last = [step for step in steps if isinstance(step.to, Cause)] or steps[-MOST_ROWS:]
+    last = [step for step in steps if isinstance(step.to, Diagnosis)] or steps[-MAX_ROWS:]
     at_fault = {step.subject.workload for step in last}
-    waiters = [one for one in finding.workloads if one not in at_fault]
-    shown = steps if len(finding.workloads) <= MOST_ROWS else last[:MOST_NAMES]
+    waiters = [workload for workload in finding.workloads if workload not in at_fault]
+    shown = steps if len(finding.workloads) <= MAX_ROWS else last[:MAX_NAMES]
     width = max(len(_name(answer, step.subject)) for step in shown)
     before = ""
-    for name, words, quotes in dict.fromkeys(
-        (_name(answer, x.subject), x.text, x.quotes) for x in shown
+    for name, words, caption, quotes in dict.fromkeys(
+        (_name(answer, step.subject), step.full_text, step.caption, step.quotes) for step in shown
     ):
         row = escaped(f"  {name if name != before else '':{width}}  {words}{':' * bool(quotes)}")
-        lines = [escaped(quote, LONGEST_QUOTE) for quote in quotes]
-        if len(lines) == 1 and len(row + lines[0]) < WIDTH and "; its" not in words:
+        lines = [escaped(quote, MAX_QUOTE_LENGTH) for quote in quotes]
+        if len(lines) == 1 and len(row + lines[0]) < WIDTH and not caption:
             row += f" {lines.pop()}"
         yield row
         yield from (f"  {'':{width}}  {line}" for line in lines)
         before = name
     if shown is not steps:
         seen = {step.subject.workload for step in shown}
-        names = sorted(_called(answer, one) for one in finding.workloads if one not in seen)
+        names = sorted(
+            _called(answer, workload) for workload in finding.workloads if workload not in seen
+        )
         words = f"{len(names)} more workloads are not up because of this: {', '.join(names)}."
         yield ""
         lines = wrap(escaped(words, len(words)), WIDTH, break_on_hyphens=False)
@@ -161,9 +161,9 @@ def _rows(answer: Answer, finding: Finding) -> Iterator[str]:
         yield f"  {len(waiters)} workloads only wait, and need no change."
 
 
-def _called(answer: Answer, one: Object, name: str = "") -> str:
-    where = "" if one.namespace == answer.namespace else f"{one.namespace}/"
-    return f"{where}{name or one.name}"
+def _called(answer: Answer, resource: Object, name: str = "") -> str:
+    where = "" if resource.namespace == answer.namespace else f"{resource.namespace}/"
+    return f"{where}{name or resource.name}"
 
 
 def _name(answer: Answer, subject: Subject) -> str:
@@ -176,13 +176,17 @@ def as_json(answer: Answer) -> Iterator[str]:
     """Yield the lines of the answer for programs. docs/schemas/why-v1.json describes it."""
 
     def names(objects: Iterable[Object]) -> list[str]:
-        return [_called(answer, one, str(one)) for one in objects]
+        return [_called(answer, resource, str(resource)) for resource in objects]
 
     def fields(step: Step) -> dict[str, object]:
-        to = None if isinstance(step.to, Cause) else _called(answer, step.to.workload, str(step.to))
-        quotes = [escaped(quote, LONGEST_QUOTE) for quote in step.quotes]
+        to = (
+            None
+            if isinstance(step.to, Diagnosis)
+            else _called(answer, step.to.workload, str(step.to))
+        )
+        quotes = [escaped(quote, MAX_QUOTE_LENGTH) for quote in step.quotes]
         subject = _called(answer, step.subject.workload, str(step.subject))
-        return {"from": subject, "to": to, "text": step.text, "quotes": quotes}
+        return {"from": subject, "to": to, "text": step.full_text, "quotes": quotes}
 
     causes = [
         {
@@ -212,11 +216,15 @@ def as_json(answer: Answer) -> Iterator[str]:
 def mermaid(answer: Answer) -> Iterator[str]:
     """Yield the lines of a diagram of who waits for whom, with the causes marked."""
 
-    def box(one: Subject | Cause) -> str:
-        return one.sentence if isinstance(one, Cause) else _called(answer, one.workload, str(one))
+    def box(node: Subject | Diagnosis) -> str:
+        return (
+            node.sentence
+            if isinstance(node, Diagnosis)
+            else _called(answer, node.workload, str(node))
+        )
 
     steps = (step for finding in answer.findings for step in finding.steps)
-    arrows = ((box(one.subject), one.text.partition(";")[0], box(one.to)) for one in steps)
+    arrows = ((box(step.subject), step.text, box(step.to)) for step in steps)
     return diagram(
         arrows, [finding.cause.sentence for finding in answer.findings] or [headline(answer)]
     )

@@ -11,17 +11,17 @@ from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 
 from . import gates, monitors, programs
-from .answer import STARTING, Cause, Step, Subject, times
+from .answer import STARTING, Diagnosis, Step, Subject, times
+from .client_errors import not_listening
 from .cluster import Cluster
-from .obstacles import Obstacles, rejected, unlabelled
+from .pending_pods import PendingPod, rejected, unlabelled
 from .pods import Container, Pod, controller_of, time_of
-from .problems import WITHOUT_WORDS, Problems
 from .quotes import complaints, fails_to_connect
 from .services import outdated
-from .symptoms import not_listening
+from .started_pods import WITHOUT_WORDS, StartedPod
 
 # The pods of a workload are usually alike. The search examines at most this many that differ.
-MOST_PODS = 3
+MAX_PODS = 3
 
 
 def steps(cluster: Cluster, subject: Subject) -> list[Step]:
@@ -35,7 +35,9 @@ def steps(cluster: Cluster, subject: Subject) -> list[Step]:
     if found := _failed_job(cluster, subject, pods):
         return found
     found = _present_steps(cluster, subject, pods)
-    is_only_slow = all(isinstance(step.to, Cause) and step.to.kind == STARTING for step in found)
+    is_only_slow = all(
+        isinstance(step.to, Diagnosis) and step.to.kind == STARTING for step in found
+    )
     return (_failed_attempt(cluster, subject, pods) if is_only_slow else []) or found
 
 
@@ -49,7 +51,7 @@ def _present_steps(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[
     # During a rollout, the pods with the old template are about to go.
     down = [pod for pod in down if pod.revision == pods[0].revision] or down
     if different := list({_state(pod): pod for pod in reversed(down)}.values()):
-        found = [step for pod in different[:MOST_PODS] for step in _pod(cluster, pod)]
+        found = [step for pod in different[:MAX_PODS] for step in _pod(cluster, pod)]
         return _if_outdated(cluster, subject, different[0], found)
     if pods and (subject.pod or cluster.is_up(workload)):
         return _ready_too_early(cluster, pods[0])
@@ -58,7 +60,10 @@ def _present_steps(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[
 
 def _state(pod: Pod) -> tuple[object, ...]:
     """Return a value that is the same for pods that probably have the same problem."""
-    states = ((one.holds_back, one.is_ready, one.end.get("exitCode")) for one in pod.containers)
+    states = (
+        (container.holds_back, container.is_ready, container.end.get("exitCode"))
+        for container in pod.containers
+    )
     return "nodeName" in pod.pod, *states
 
 
@@ -70,7 +75,7 @@ def _if_outdated(cluster: Cluster, subject: Subject, pod: Pod, found: list[Step]
     has_old_waits = not _awaited(cluster, pod) <= _awaited(cluster, workload)
 
     def may_be_fixed(step: Step) -> bool:
-        if isinstance(step.to, Cause):
+        if isinstance(step.to, Diagnosis):
             # A slow pod needs only time, and deleting a pod does not help if its node is lost.
             return step.to.kind not in (STARTING, "node")
         # Another workload is down. It remains the cause if the new template waits for it, too.
@@ -82,41 +87,41 @@ def _if_outdated(cluster: Cluster, subject: Subject, pod: Pod, found: list[Step]
     if workload.kind == "StatefulSet" or _updates_on_delete(workload):
         sentence = f"{cluster.called(pod)} still has the old template of its {workload.kind}"
         cause = outdated(cluster, pod, sentence, "template")
-        return [replace(one, to=cause) if may_be_fixed(one) else one for one in found]
+        return [replace(step, to=cause) if may_be_fixed(step) else step for step in found]
     rollout = _without_pods(cluster, subject)
     old = (
-        replace(one, text=f"has an old pod that {one.text}", to=rollout.to, choice="", target="")
-        if may_be_fixed(one)
-        else one
-        for one in found
+        replace(step, text=f"has an old pod that {step.text}", to=rollout.to, choice="", target="")
+        if may_be_fixed(step)
+        else step
+        for step in found
     )
     return [*old, rollout]
 
 
 def _is_left_over(cluster: Cluster, subject: Subject, pod: Pod) -> bool:
     """Return True if a pod has an old template, and its workload has not created a replacement."""
-    workload, status = subject.workload, part(subject.workload.thing, "status")
+    workload, status = subject.workload, part(subject.workload.manifest, "status")
     if workload.kind == "StatefulSet":
-        kept = number(workload.thing, "spec", "updateStrategy", "rollingUpdate", "partition")
+        kept = number(workload.manifest, "spec", "updateStrategy", "rollingUpdate", "partition")
         is_new = text(status, "updateRevision") in ("", pod.revision)
         return not is_new and pod.name not in workload.pods[:kept]
     if subject.pod or workload.kind not in ("Deployment", "DaemonSet"):
         return False
-    revisions = [one.revision for one in cluster.current_pods(workload)]
+    revisions = [pod.revision for pod in cluster.current_pods(workload)]
     is_older = pod.revision != revisions[0]
     if workload.kind == "DaemonSet":
         # During a surge, the status counts only the older pod on each node.
         all_old = len(set(revisions)) == 1 and not number(status, "updatedNumberScheduled")
         return all_old or (is_older and _updates_on_delete(workload))
     # The youngest pod may only replace an old one. The condition names the newest ReplicaSet, if any.
-    if f'"{controller_of(pod.thing)[1]}"' in text(workload.condition("Progressing"), "message"):
+    if f'"{controller_of(pod.manifest)[1]}"' in text(workload.condition("Progressing"), "message"):
         is_older = False
-    is_held = workload.condition("ReplicaFailure") or part(workload.thing, "spec").get("paused")
+    is_held = workload.condition("ReplicaFailure") or part(workload.manifest, "spec").get("paused")
     return not number(status, "updatedReplicas") or (is_older and bool(is_held))
 
 
 def _updates_on_delete(workload: Workload) -> bool:
-    return text(workload.thing, "spec", "updateStrategy", "type") == "OnDelete"
+    return text(workload.manifest, "spec", "updateStrategy", "type") == "OnDelete"
 
 
 def _awaited(cluster: Cluster, workload: Workload) -> set[Target]:
@@ -134,23 +139,25 @@ def _off(cluster: Cluster, subject: Subject, state: str) -> Step:
     sentence = f"{'the job ' * (workload.kind == 'Job')}{cluster.called(workload)} {state}"
     start = cluster.command(workload.namespace, words)
     advice = f"unless somebody has stopped it on purpose, run {start}"
-    return Step(subject, "starts no pods", Cause("off", sentence, (workload,), command, advice))
+    return Step(subject, "starts no pods", Diagnosis("off", sentence, (workload,), command, advice))
 
 
 def _failed_job(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[Step]:
     """Return why a job has failed, or keeps failing. The list is empty if it does neither."""
     job = subject.workload
     ends = (job.condition(name) for name in ("Failed", "FailureTarget"))
-    end = next((one for one in ends if text(one, "status") == "True"), {})
-    failures = number(job.thing, "status", "failed")
+    end = next((container for container in ends if text(container, "status") == "True"), {})
+    failures = number(job.manifest, "status", "failed")
     # After one failure, or if other pods succeed, the present attempt comes first.
     is_hopeful = failures <= any(pod.is_active for pod in pods) or number(
-        job.thing, "status", "succeeded"
+        job.manifest, "status", "succeeded"
     )
     if is_hopeful and not end:
         return []
-    containers = (one for pod in pods for one in pod.containers)
-    crashed = next((one for one in containers if one.is_crashing(cluster.now)), None)
+    containers = (container for pod in pods for container in pod.containers)
+    crashed = next(
+        (container for container in containers if container.is_crashing(cluster.now)), None
+    )
     name, state = cluster.called(job), "has failed and is not retried" if end else "keeps failing"
     evicted = pods[0] if pods and pods[0].was_stopped else None
     words = f"describe {job}"
@@ -158,24 +165,24 @@ def _failed_job(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[Ste
         words = f"logs {job if len(pods) == 1 else crashed.pod.name} -c {crashed.name}"
     command = cluster.command(job.namespace, words)
     advice = "then fix it, and create the job again" if end else ""
-    cause = Cause("job", f"the job {name} {state}", (job,), command, advice)
+    cause = Diagnosis("job", f"the job {name} {state}", (job,), command, advice)
     reason = (
         f"{text(end, 'reason')}: {text(end, 'message')}" if end else f"{failures} pods have failed"
     )
     failed = Step(subject, "has failed", cause, (reason,))
     if evicted:
-        return [replace(Problems(cluster, evicted).other(), to=cause)]
+        return [replace(StartedPod(cluster, evicted).other(), to=cause)]
     if crashed is None or text(end, "reason") == "DeadlineExceeded":
         return [failed]
     found = _crash(cluster, crashed)
     if others := [
-        one
-        for one in found
-        if not isinstance(one.to, Cause) or one.to.kind not in ("back-off", "crash")
+        step
+        for step in found
+        if not isinstance(step.to, Diagnosis) or step.to.kind not in ("back-off", "crash")
     ]:
         # Something else has made the job fail. If it has given up, somebody must also create it again.
         return [*others, failed] if end else others
-    return [replace(Problems(cluster, crashed.pod).crash(crashed), to=cause)]
+    return [replace(StartedPod(cluster, crashed.pod).crash(crashed), to=cause)]
 
 
 def _failed_attempt(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[Step]:
@@ -185,18 +192,20 @@ def _failed_attempt(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list
     work = [item for pod in pods for item in pod.containers if item.must_end or not item.is_init]
     failed = [container for container in work if number(container.end, "exitCode")]
     # With restartPolicy: OnFailure, the attempts are restarts within one pod.
-    count = number(job.thing, "status", "failed") + sum(container.restarts for container in failed)
+    count = number(job.manifest, "status", "failed") + sum(
+        container.restarts for container in failed
+    )
     if not count and not failed:
         return []
     sentence = f"the job {cluster.called(job)} has already failed {times(count)}, and is retrying"
-    cause = Cause("job", sentence, (job,), cluster.command(job.namespace, f"describe {job}"))
-    if number(job.thing, "status", "succeeded") > 10 * count:
+    cause = Diagnosis("job", sentence, (job,), cluster.command(job.namespace, f"describe {job}"))
+    if number(job.manifest, "status", "succeeded") > 10 * count:
         # A job with many completions may have rare failures on its way.
         cause = replace(cause, kind=STARTING, objects=())
     if not failed:
         return [Step(subject, "has lost a pod", cause)]
-    step = Problems(cluster, failed[0].pod).crash(failed[0])
-    assert isinstance(step.to, Cause)
+    step = StartedPod(cluster, failed[0].pod).crash(failed[0])
+    assert isinstance(step.to, Diagnosis)
     return [replace(step, to=replace(cause, command=step.to.command, advice=step.to.advice))]
 
 
@@ -216,92 +225,98 @@ def _without_pods(cluster: Cluster, subject: Subject) -> Step:
             f"does not exist yet, because the StatefulSet first waits for {first.pod}",
             first,
         )
-    events = [one for one in cluster.events(workload) if one.reason == "FailedCreate"]
+    events = [event for event in cluster.events(workload) if event.reason == "FailedCreate"]
     if failure := workload.condition("ReplicaFailure"):
         # The condition shows only the first refusal.
-        time = max([time_of(failure, "lastUpdateTime"), *(one.time for one in events)])
+        time = max([time_of(failure, "lastUpdateTime"), *(event.time for event in events)])
         return rejected(cluster, subject, text(failure, "message"), time)
     # A Deployment without this condition is no longer refused, whatever its events show.
     if events and workload.kind != "Deployment":
         return rejected(cluster, subject, events[0].message, events[0].time)
-    if part(workload.thing, "spec").get("paused") is True:
+    if part(workload.manifest, "spec").get("paused") is True:
         return replace(_off(cluster, subject, "is paused"), text="does not continue its rollout")
     command = cluster.command(workload.namespace, f"describe {workload}")
     if workload.kind == "DaemonSet" and cluster.is_up(workload):
         advice = "then compare its affinity and tolerations with the labels and taints of the nodes"
         show = cluster.command(workload.namespace, f"get {workload} -o yaml")
-        cause = Cause("scheduling", f"no node fits {name}", (workload,), show, advice)
+        cause = Diagnosis("scheduling", f"no node fits {name}", (workload,), show, advice)
         if labels := as_selector(part(workload.pod, "nodeSelector")):
             cause = unlabelled(cluster, workload, name, labels, taints=True)
         return Step(subject, "has no pods", cause)
     if (pods := cluster.pods_of(workload)) and pods[0].was_stopped:
-        return Problems(cluster, pods[0]).other()
+        return StartedPod(cluster, pods[0]).other()
     progress = workload.condition("Progressing")
     if text(progress, "status") == "False":
-        cause = Cause("unknown", f"the rollout of {name} is stuck", (workload,), command)
+        cause = Diagnosis("unknown", f"the rollout of {name} is stuck", (workload,), command)
         return Step(subject, "has too few pods", cause, (text(progress, "message"),))
     words = "has no pods yet" if workload.verdict.ready else workload.verdict.seen
     is_partly_up = any(pod.is_ready(cluster.now) for pod in pods)
     sentence = f"the rollout of {name} has not ended yet" if is_partly_up else f"{name} is starting"
-    return Step(subject, words, Cause(STARTING, sentence, (), command))
+    return Step(subject, words, Diagnosis(STARTING, sentence, (), command))
 
 
 def _pod(cluster: Cluster, pod: Pod) -> list[Step]:
-    problems = Problems(cluster, pod)
+    started_pod = StartedPod(cluster, pod)
     if pod.deleted or pod.was_stopped:
-        return [problems.other()]
+        return [started_pod.other()]
     if "nodeName" not in pod.pod:
-        return Obstacles(cluster, pod).unscheduled()
-    if not pod.is_initialized and (holding := [one for one in pod.containers if one.holds_back]):
+        return PendingPod(cluster, pod).unscheduled()
+    if not pod.is_initialized and (
+        holding := [container for container in pod.containers if container.holds_back]
+    ):
         first, *rest = holding
         later = [
             step
-            for one in rest
-            if one.is_gate and first.running_since
-            for step in gates.later(cluster, one)
+            for sibling in rest
+            if sibling.is_gate and first.running_since
+            for step in gates.later(cluster, sibling)
         ]
         return [*_container(cluster, first), *later]
     is_job = pod.owner[0] == "Job"
-    down = [one for one in pod.containers if one.is_crashing(cluster.now)]
-    for one in pod.containers:
-        is_done = one.must_end or one.has_succeeded or one in down
-        if not is_done and (not one.is_ready or (is_job and not one.is_init)):
-            down.append(one)
-    return [step for one in down for step in _container(cluster, one)] or [problems.other()]
+    down = [container for container in pod.containers if container.is_crashing(cluster.now)]
+    for candidate in pod.containers:
+        is_done = candidate.must_end or candidate.has_succeeded or candidate in down
+        if not is_done and (not candidate.is_ready or (is_job and not candidate.is_init)):
+            down.append(candidate)
+    return [step for sibling in down for step in _container(cluster, sibling)] or [
+        started_pod.other()
+    ]
 
 
 def _container(cluster: Cluster, container: Container) -> list[Step]:
-    problems = Problems(cluster, container.pod)
+    started_pod = StartedPod(cluster, container.pod)
     is_waiting_again = container.is_gate and container.must_end and container.running_since
     if container.is_crashing(cluster.now) and not is_waiting_again:
         return _crash(cluster, container)
     if not container.running_since:
         is_early = text(container.waiting, "reason") in ("", "ContainerCreating", "PodInitializing")
-        obstacles = Obstacles(cluster, container.pod)
-        return obstacles.not_set_up() if is_early else [obstacles.not_created(container)]
+        pending_pod = PendingPod(cluster, container.pod)
+        return pending_pod.not_set_up() if is_early else [pending_pod.not_created(container)]
     if found := programs.waiting(cluster, container):
         return found
     if container.must_end or container.is_ready:
-        return [problems.busy(container)]
+        return [started_pod.busy(container)]
     if found := programs.in_probe(cluster, container):
         return found
-    log, wrong = cluster.requests.log(container), problems.wrong_probe(container)
+    log, problem = cluster.requests.log(container), started_pod.wrong_probe(container)
     # An application may serve the probe's page only after it has connected.
-    if not wrong or ("statuscode" in wrong and fails_to_connect(log)):
+    if not problem or ("statuscode" in problem and fails_to_connect(log)):
         found = monitors.not_ready(cluster, container, log)
         found = found or programs.in_log(cluster, container, log, "is not ready")
         found = found or programs.in_probe_output(cluster, container)
         found = found or programs.just_ready(cluster, container, log)
-        found = [replace(one, quotes=(*one.quotes, wrong)) if wrong else one for one in found]
-    return found or [problems.not_ready(container)]
+        found = [
+            replace(step, quotes=(*step.quotes, problem)) if problem else step for step in found
+        ]
+    return found or [started_pod.not_ready(container)]
 
 
 def _crash(cluster: Cluster, container: Container) -> list[Step]:
     """Return why a container has ended. If its last words complain about a Service, the search goes on there."""
-    problems = Problems(cluster, container.pod)
+    started_pod = StartedPod(cluster, container.pod)
     if text(container.end, "reason") in WITHOUT_WORDS:
-        return [problems.crash(container)]
-    log, status = problems.last_log(container), number(container.end, "exitCode")
+        return [started_pod.crash(container)]
+    log, status = started_pod.last_log(container), number(container.end, "exitCode")
     found = gates.ended(cluster, container) if container.is_gate else []
     found = found or programs.in_log(cluster, container, log, f"exited with {status}")
     found = found or programs.in_probe(cluster, container)
@@ -311,8 +326,12 @@ def _crash(cluster: Cluster, container: Container) -> list[Step]:
         found = programs.in_command(cluster, container)
     if not found and (host := programs.recovered(cluster, container, log)):
         if not container.running_since:
-            return [problems.back_off(container, host, "a gate would prevent the back-off")]
+            return [started_pod.back_off(container, host, "a gate would prevent the back-off")]
         # The reason for the last crash is gone, so only the present run counts.
         is_probed = not container.must_end and not container.is_ready
-        return [problems.not_ready(container) if is_probed else problems.restarted(container, host)]
-    return found or [problems.crash(container)]
+        return [
+            started_pod.not_ready(container)
+            if is_probed
+            else started_pod.restarted(container, host)
+        ]
+    return found or [started_pod.crash(container)]

@@ -10,7 +10,7 @@ from service_precheck.kubernetes.objects import number, part, parts, text
 from service_precheck.stack import containers
 from service_precheck.targets.target import Target
 
-from .answer import STARTING, Cause, Step, duration, listed, named, times
+from .answer import STARTING, Diagnosis, Step, duration, listed, named, times
 from .explainer import ASK_AGAIN, STUCK, Explainer
 from .pods import Container, time_of
 from .quotes import errors_in, last_words
@@ -37,7 +37,7 @@ _EXEC_ERRORS = {
 }
 
 
-class Problems(Explainer):
+class StartedPod(Explainer):
     """Explains why the containers of one pod have ended, or why the pod is not ready."""
 
     def last_log(self, container: Container) -> str:
@@ -59,8 +59,10 @@ class Problems(Explainer):
             elif not new and self._has_default_limit(container):
                 advice = f"the limit is the default of a LimitRange; set a higher one in {self._workload}"
             quotes = container.quoted(last_words(self.last_log(container))[-1:])
-            words = f"was OOMKilled{which}{'; its last words' if quotes else ''}"
-            return self._step(words, self._cause("crash", sentence, advice), *quotes)
+            words = f"was OOMKilled{which}"
+            return self._step(
+                words, self._cause("crash", sentence, advice), *quotes, caption="its last words"
+            )
         if reason in WITHOUT_WORDS:
             message = text(container.end, "message").rpartition("process: ")[2]
             message = message.removeprefix("error during container init: ").removesuffix(
@@ -102,7 +104,7 @@ class Problems(Explainer):
             sentence = f"{self._name} keeps exiting with status 0, but must keep running"
         elif text(self._pod.pod, "restartPolicy") == "Never":
             sentence = f"{self._name} has failed with exit status {how}"
-        words = f"exited with {how}{which}{'; its last words' if quotes else ''}"
+        words = f"exited with {how}{which}"
         # Different programs, and programs that report no error, may end with the same words by chance.
         errors = errors_in(quotes)
         evidence = (self._pod.namespace, image, how, *errors) if errors else ()
@@ -112,7 +114,7 @@ class Problems(Explainer):
             or self._read_only(container, quotes)
         )
         cause = self._cause("crash", sentence, advice, logs, evidence)
-        return self._step(words, cause, *quotes, *self._addresses(quotes))
+        return self._step(words, cause, *quotes, *self._addresses(quotes), caption="its last words")
 
     def _wrong_probe_port(self, message: str) -> str:
         """Return a clause if a probe has failed on a port that the pod does not have, or ""."""
@@ -124,12 +126,12 @@ class Problems(Explainer):
     def _template_limit(self, container: Container) -> str:
         """Return the memory limit that the workload's template sets for a container, or ""."""
         specs = parts(self._workload.pod, "initContainers" if container.is_init else "containers")
-        spec = next((one for one in specs if text(one, "name") == container.name), {})
+        spec = next((spec for spec in specs if text(spec, "name") == container.name), {})
         return text(spec, "resources", "limits", "memory")
 
     def _has_default_limit(self, container: Container) -> bool:
         """Return True if a LimitRange has set the memory limit of a container."""
-        note = text(self._pod.thing, "metadata", "annotations", "kubernetes.io/limit-ranger")
+        note = text(self._pod.manifest, "metadata", "annotations", "kubernetes.io/limit-ranger")
         pattern = rf"memory[^;]* limit for (?:init )?container {re.escape(container.name)}(?:;|$)"
         return bool(re.search(pattern, note))
 
@@ -150,7 +152,7 @@ class Problems(Explainer):
         if not place or place.namespace != self._pod.namespace or not has_links:
             return ""
         name = f"{place.service.upper().replace('-', '_')}_PORT"
-        if any(text(one, "name") == name for one in parts(container.spec, "env")):
+        if any(text(variable, "name") == name for variable in parts(container.spec, "env")):
             return ""
         return (
             f"Kubernetes sets {name} to this tcp:// address; "
@@ -224,9 +226,12 @@ class Problems(Explainer):
             quotes = container.quoted(
                 last_words(self._cluster.requests.log(container, spare="quotes"))[-1:]
             )
-            words = f"is starting{which}{'; its log ends with' if quotes else ''}"
+            words = f"is starting{which}"
             return self._step(
-                words, self._cause(STARTING, sentence, command=f"{logs} --follow"), *quotes
+                words,
+                self._cause(STARTING, sentence, command=f"{logs} --follow"),
+                *quotes,
+                caption="its log ends with",
             )
         spec = part(container.spec, f"{probe}Probe")
         asks = re.split("[?;]", text(spec, "httpGet", "path"))[0]
@@ -266,32 +271,40 @@ class Problems(Explainer):
         words = f"is still at work{self._which(container)}"
         if container.must_end and (server := self._server(container, quotes)):
             words, cause = f"has run for {runs}{self._which(container)}", server
-        elif done := [one for one in self._pod.main if one.has_succeeded and not one.is_gate]:
-            last = max(done, key=lambda one: time_of(one.end, "finishedAt"))
+        elif done := [
+            container
+            for container in self._pod.main
+            if container.has_succeeded and not container.is_gate
+        ]:
+            last = max(done, key=lambda container: time_of(container.end, "finishedAt"))
             words = (
                 f"still runs{self._which(container)}, but its container {last.name} has finished"
             )
             cause = self._kept_open(last) or cause
-        return self._step(f"{words}{'; its log ends with' if quotes else ''}", cause, *quotes)
+        return self._step(words, cause, *quotes, caption="its log ends with")
 
-    def _server(self, container: Container, quotes: tuple[str, ...]) -> Cause | None:
+    def _server(self, container: Container, quotes: tuple[str, ...]) -> Diagnosis | None:
         """Return the cause if an init container has a port of its own, or its last line is that of a server."""
         # A migration may have a copy of the application's ports, but a sidecar cannot share them.
-        taken = {x.get("containerPort") for one in self._pod.main for x in parts(one.spec, "ports")}
-        ports = {one.get("containerPort") for one in parts(container.spec, "ports")}
+        taken = {
+            declared.get("containerPort")
+            for container in self._pod.main
+            for declared in parts(container.spec, "ports")
+        }
+        ports = {declared.get("containerPort") for declared in parts(container.spec, "ports")}
         if ports <= taken and not any(map(_SERVES.search, quotes)):
             return None
         sentence = f"the init container {container.name} of {self._name} seems to be a server, so it may never end"
         advice = f"if it is a sidecar, give it restartPolicy: Always in {self._workload}"
         return self._cause("container", sentence, advice, self._logs(container))
 
-    def _kept_open(self, last: Container) -> Cause | None:
+    def _kept_open(self, last: Container) -> Diagnosis | None:
         """Return the cause if other containers of a job still run long after `last` has finished."""
-        running = [one for one in self._pod.main if one.running_since]
+        running = [container for container in self._pod.main if container.running_since]
         end = time_of(last.end, "finishedAt")
         if not running or self._cluster.now - end < STUCK:
             return None
-        names = listed(one.name for one in running)
+        names = listed(container.name for container in running)
         sentence = (
             f"the container {last.name} of the job {self._name} exited with 0, "
             f"but {names} still {'runs' if len(running) == 1 else 'run'} {self._cluster.since(end)} later"
@@ -309,8 +322,10 @@ class Problems(Explainer):
     ) -> Step:
         """Explain that an init container keeps waiting, although its `targets` seem to be ready."""
         kind, sentence = "unknown", f"the cluster does not show what {self._name} waits for"
-        targets = [one for one in targets if self._cluster.place(one.host, self._pod.namespace)]
-        hosts = listed(one.where() for one in targets)
+        targets = [
+            target for target in targets if self._cluster.place(target.host, self._pod.namespace)
+        ]
+        hosts = listed(target.where() for target in targets)
         if hosts:
             sentence = f"{hosts} {'seems' if len(targets) == 1 else 'seem'} ready, but {self._name} keeps waiting"
         if self._cluster.now - container.running_since < 10:
@@ -318,7 +333,7 @@ class Problems(Explainer):
         words = f"has waited {self._cluster.since(container.running_since)}{self._which(container)}"
         advice = "" if kind == STARTING else ASK_AGAIN
         cause = self._cause(kind, sentence, advice, self._logs(container) if quotes else "")
-        return self._step(f"{words}{'; its log ends with' if quotes else ''}", cause, *quotes)
+        return self._step(words, cause, *quotes, caption="its log ends with")
 
     def opened(self, container: Container) -> Step:
         """Explain that a gate has found everything ready, although its container still seems to run."""
@@ -351,7 +366,7 @@ class Problems(Explainer):
         node = text(pod.pod, "nodeName")
         if pod.deleted:
             kind = "node" if cluster.now - pod.deleted > 10 else STARTING
-            finalizers = part(pod.thing, "metadata").get("finalizers")
+            finalizers = part(pod.manifest, "metadata").get("finalizers")
             words = "is being deleted, and is about to end"
             if (left := pod.deleted - cluster.now) >= 1:
                 words = f"is being deleted, and may take {duration(left)} more to end"
@@ -364,7 +379,7 @@ class Problems(Explainer):
             return self._step(words, self._cause(kind, sentence), reason)
         if pod.phase == "Failed" or pod.was_stopped:
             reason = ": ".join(
-                filter(None, (text(pod.thing, "status", name) for name in ("reason", "message")))
+                filter(None, (text(pod.manifest, "status", name) for name in ("reason", "message")))
             )
             return self._step(
                 "has failed",
@@ -381,7 +396,7 @@ class Problems(Explainer):
                 "is about to become ready", self._cause(STARTING, f"{self._starter} is starting")
             )
         command = cluster.command("", f"describe node {node}")
-        cause = Cause(
+        cause = Diagnosis(
             "node", f"the node {node} does not report its pods", (named("Node", "", node),), command
         )
         return self._step("is not ready", cause, self._event("NodeNotReady"))

@@ -10,9 +10,9 @@ from service_precheck.stack.objects import Stack, classified
 Json = dict[str, Any]
 
 
-def graph_of(*things: Json) -> Graph:
+def graph_of(*manifests: Json) -> Graph:
     """Return who waits for whom among these objects."""
-    return Graph(Stack(classified(thing, "default") for thing in things))
+    return Graph(Stack(classified(manifest, "default") for manifest in manifests))
 
 
 def workload(name: str, *targets: str, kind: str = "Deployment", **spec: object) -> Json:
@@ -48,10 +48,10 @@ def three(*targets: str, policy: str = "Parallel") -> Json:
     return workload("zk", *targets, kind="StatefulSet", **spec)
 
 
-def with_pod(thing: Json, **fields: object) -> Json:
+def with_pod(manifest: Json, **fields: object) -> Json:
     """Return a workload after setting fields in the spec of its pods."""
-    thing["spec"]["template"]["spec"].update(fields)
-    return thing
+    manifest["spec"]["template"]["spec"].update(fields)
+    return manifest
 
 
 def shell(script: str, name: str = "setup", **variables: str) -> Json:

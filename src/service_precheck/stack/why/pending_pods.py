@@ -13,7 +13,7 @@ from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import part, parts, text
 from service_precheck.stack.objects import Object, Workload, as_selector
 
-from .answer import STARTING, Cause, Step, Subject, immutable, listed, named
+from .answer import STARTING, Diagnosis, Step, Subject, immutable, listed, named
 from .cluster import Cluster
 from .explainer import STUCK, Explainer
 from .pods import Container, time_of
@@ -36,27 +36,27 @@ _VOLUME_REASONS = ("FailedMount", "FailedAttachVolume", "FailedMapVolume")
 _PASSING = re.compile(r"failed to sync \w+ cache|no relationship found|not registered")
 
 
-def missing(cluster: Cluster, one: Object, user: Workload) -> Cause:
+def missing(cluster: Cluster, resource: Object, user: Workload) -> Diagnosis:
     """Return the cause that an object does not exist which a workload needs."""
-    known = built_in(one.kind)
-    kind = known.name if known else one.kind.lower()
-    command = cluster.command(one.namespace, f"get {known.plural if known else kind}")
+    known = built_in(resource.kind)
+    kind = known.name if known else resource.kind.lower()
+    command = cluster.command(resource.namespace, f"get {known.plural if known else kind}")
     advice = f"then create it, or correct its name in {user}"
-    sentence = f"there is no {_WORDS.get(kind, kind)} {cluster.called(one)}"
-    return Cause("missing", sentence, (one,), command, advice)
+    sentence = f"there is no {_WORDS.get(kind, kind)} {cluster.called(resource)}"
+    return Diagnosis("missing", sentence, (resource,), command, advice)
 
 
-def _missing_in(cluster: Cluster, message: str, user: Workload) -> Cause | None:
+def _missing_in(cluster: Cluster, message: str, user: Workload) -> Diagnosis | None:
     """Return the cause if a message of Kubernetes names a missing object or key."""
     if found := _NOT_FOUND.search(message):
         return missing(cluster, named(found[1], user.namespace, found[2] or found[3]), user)
     if found := _NO_KEY.search(message):
         key, kind, name = found.groups()
-        one = named(kind, user.namespace, name)
-        sentence = f"the {kind.lower()} {cluster.called(one)} has no key {key}"
+        resource = named(kind, user.namespace, name)
+        sentence = f"the {kind.lower()} {cluster.called(resource)} has no key {key}"
         command = cluster.command(user.namespace, f"describe {kind.lower()}s {name}")
-        return Cause(
-            "missing", sentence, (one,), command, f"then add the key, or correct it in {user}"
+        return Diagnosis(
+            "missing", sentence, (resource,), command, f"then add the key, or correct it in {user}"
         )
     return None
 
@@ -68,34 +68,38 @@ def rejected(cluster: Cluster, subject: Subject, message: str, time: float) -> S
     message = message.rpartition("is forbidden: ")[2]
     cause = _missing_in(cluster, message, workload)
     if quota := re.search(r"(exceeded|failed) quota: ([\w.-]+)", message):
-        one = named("ResourceQuota", workload.namespace, quota[2])
-        wrong = (
+        quota_object = named("ResourceQuota", workload.namespace, quota[2])
+        problem = (
             "is too small for more pods"
             if quota[1] == "exceeded"
             else "requires requests or limits"
         )
         if short := re.findall(r"([\w./-]+)=", message.partition("limited: ")[2]):
-            wrong += f" ({listed(short)})"
-        command = cluster.command(workload.namespace, f"describe resourcequota {one.name}")
+            problem += f" ({listed(short)})"
+        command = cluster.command(workload.namespace, f"describe resourcequota {quota_object.name}")
         advice = f"then change the quota, or the resources of {workload}"
-        objects = (one if quota[1] == "exceeded" else workload,)
-        cause = Cause(
-            "rejected", f"the quota {cluster.called(one)} {wrong}", objects, command, advice
+        objects = (quota_object if quota[1] == "exceeded" else workload,)
+        cause = Diagnosis(
+            "rejected",
+            f"the quota {cluster.called(quota_object)} {problem}",
+            objects,
+            command,
+            advice,
         )
     elif re.search(r"(?:usage|ratio) per (?:Container|Pod)", message):
         sentence = f"a limit range does not allow the resources of {cluster.called(workload)}"
         command = cluster.command(workload.namespace, "describe limitrange")
         advice = f"then change the limit range, or the resources of {workload}"
-        cause = Cause("rejected", sentence, (workload,), command, advice)
+        cause = Diagnosis("rejected", sentence, (workload,), command, advice)
     elif resource := _defaulted_limit(workload, message):
         sentence = f"{cluster.called(workload)} requests more {resource} than the default limit of a limit range"
         command = cluster.command(workload.namespace, "describe limitrange")
         advice = f"then raise the default, or set the {resource} limit in {workload}"
-        cause = Cause("rejected", sentence, (workload,), command, advice)
+        cause = Diagnosis("rejected", sentence, (workload,), command, advice)
     sentence = f"Kubernetes refuses to create the pods of {cluster.called(workload)}"
     command = cluster.command(workload.namespace, f"get {workload} -o yaml")
     advice = f"then correct the template in {workload}"
-    cause = cause or Cause("rejected", sentence, (workload,), command, advice)
+    cause = cause or Diagnosis("rejected", sentence, (workload,), command, advice)
     if workload.kind != "Job":
         # The pauses between attempts grow to 16 min, and the old refusal stays until the next attempt.
         restart = cluster.command(workload.namespace, f"rollout restart {workload}")
@@ -115,7 +119,7 @@ def _defaulted_limit(workload: Workload, message: str) -> str:
 
 def unlabelled(
     cluster: Cluster, workload: Workload, name: str, labels: str, *, taints: bool
-) -> Cause:
+) -> Diagnosis:
     """Return the cause that no node fits a workload with a node selector. `name` is its name in the sentence.
 
     `taints` is True if a taint may keep the workload off a node that has these labels.
@@ -128,14 +132,14 @@ def unlabelled(
         columns = "custom-columns=NAME:.metadata.name,TAINTS:.spec.taints"
         command = cluster.command("", f"get nodes -l {for_shell(labels)} -o {columns}")
         advice = f"then correct tolerations in {workload}, or nodeSelector if no node is listed"
-    return Cause("scheduling", sentence, (workload,), command, advice)
+    return Diagnosis("scheduling", sentence, (workload,), command, advice)
 
 
 def unbound(
     cluster: Cluster, claim: Object, user: Workload
-) -> tuple[Cause, tuple[str, ...]] | None:
+) -> tuple[Diagnosis, tuple[str, ...]] | None:
     """Return why a claim is not bound, and the words of Kubernetes. Return None if it is, or waits for its pod."""
-    if text(claim.thing, "status", "phase") == "Bound":
+    if text(claim.manifest, "status", "phase") == "Bound":
         return None
     events = cluster.events(claim, "involvedObject.kind=PersistentVolumeClaim")
     # A provisioner that fails keeps reporting that it is at work, too.
@@ -147,7 +151,7 @@ def unbound(
     if found := re.search(r'storageclass\S* "([^"]+)" not found', message):
         command = cluster.command("", "get storageclass")
         advice = f"then create it, or correct storageClassName in {_origin(cluster, claim)}"
-        return Cause(
+        return Diagnosis(
             "storage", f'there is no storage class "{found[1]}"', (claim,), command, advice
         ), quotes
     if found := re.search(r'volume "([\w.-]+)" already bound to a different claim', message):
@@ -157,13 +161,13 @@ def unbound(
             "if it is Released and its data belongs to this claim, remove its claimRef; "
             f"otherwise correct volumeName in {_origin(cluster, claim)}"
         )
-        return Cause("storage", sentence, (claim,), command, advice), quotes
+        return Diagnosis("storage", sentence, (claim,), command, advice), quotes
     command = cluster.command(claim.namespace, f"describe pvc {claim.name}")
     if (
         "Failed" not in reason
-        and cluster.now - time_of(claim.thing, "metadata", "creationTimestamp") < STUCK
+        and cluster.now - time_of(claim.manifest, "metadata", "creationTimestamp") < STUCK
     ):
-        return Cause(
+        return Diagnosis(
             STARTING, f"{cluster.called(user)} waits for a new volume", (), command
         ), quotes
     advice = ""
@@ -174,13 +178,13 @@ def unbound(
             "otherwise create a matching volume or a default storage class"
         )
     sentence = f"the claim {cluster.called(claim)} has no volume"
-    return Cause("storage", sentence, (claim,), command, advice), quotes
+    return Diagnosis("storage", sentence, (claim,), command, advice), quotes
 
 
 def _origin(cluster: Cluster, claim: Object) -> str:
     """Return the object whose manifest contains the spec of a claim, for advice to change it."""
     for workload in cluster.stack.workloads:
-        templates = parts(workload.thing, "spec", "volumeClaimTemplates")
+        templates = parts(workload.manifest, "spec", "volumeClaimTemplates")
         stems = (f"{text(template, 'metadata', 'name')}-{workload.name}" for template in templates)
         if workload.namespace == claim.namespace and claim.name.rpartition("-")[0] in stems:
             return immutable(workload, "it and its claims")
@@ -189,7 +193,7 @@ def _origin(cluster: Cluster, claim: Object) -> str:
     return next((str(cluster.subject(pod).workload) for pod in owners), immutable(claim))
 
 
-class Obstacles(Explainer):
+class PendingPod(Explainer):
     """Explains why one pod has no node, or why the kubelet cannot create its containers."""
 
     def unscheduled(self) -> list[Step]:
@@ -197,7 +201,7 @@ class Obstacles(Explainer):
         cluster, pod = self._cluster, self._pod
         if steps := [step for volume in parts(pod.pod, "volumes") if (step := self._claim(volume))]:
             return steps
-        if gates := [text(one, "name") for one in parts(pod.pod, "schedulingGates")]:
+        if gates := [text(gate, "name") for gate in parts(pod.pod, "schedulingGates")]:
             sentence = f"the scheduling gate {gates[0]} holds back {self._name}"
             return [self._step("has no node", self._cause("scheduling", sentence))]
         message = text(pod.condition("PodScheduled"), "message")
@@ -214,7 +218,7 @@ class Obstacles(Explainer):
             cause = self._no_node(message)
         return [self._step("has no node", cause, message)]
 
-    def _no_node(self, message: str) -> Cause:
+    def _no_node(self, message: str) -> Diagnosis:
         spec = self._pod.pod
         # The scheduler lists the reasons of all nodes. A shortage is the cause on those that passed its other checks.
         if "Insufficient " in message or "Too many pods" in message:
@@ -245,7 +249,7 @@ class Obstacles(Explainer):
             return self._cause("scheduling", sentence, advice, command)
         return self._cause("scheduling", f"no node fits {self._name}")
 
-    def _shortage(self, message: str) -> Cause:
+    def _shortage(self, message: str) -> Diagnosis:
         """Return the cause that names every resource that the scheduler's message calls short."""
         resources = list(dict.fromkeys(re.findall(r"Insufficient ([\w./-]*\w)", message)))
         requests = [part(item.spec, "resources", "requests") for item in self._pod.containers]
@@ -264,7 +268,7 @@ class Obstacles(Explainer):
             advice = f"then lower the request{plural} in {self._workload}, or add a node"
         return self._cause("scheduling", sentence, advice, evidence=(message, *amounts))
 
-    def _unlabelled(self, labels: str, message: str) -> Cause:
+    def _unlabelled(self, labels: str, message: str) -> Diagnosis:
         # The scheduler checks cordons and taints before labels, so such a node may have the right labels.
         if "were unschedulable" not in message:
             taints = "taint" in message
@@ -334,7 +338,11 @@ class Obstacles(Explainer):
         # The time without a node and the time in its init containers do not count.
         scheduled = time_of(self._pod.condition("PodScheduled"), "lastTransitionTime")
         arrived = max(self._pod.created, scheduled)
-        ends = (time_of(one.end, "finishedAt") for one in self._pod.containers if one.has_succeeded)
+        ends = (
+            time_of(container.end, "finishedAt")
+            for container in self._pod.containers
+            if container.has_succeeded
+        )
         begun = max([arrived, *ends])
         age = self._cluster.since(begun)
         cause = self._cause(STARTING, f"{self._starter} is starting")
@@ -347,11 +355,13 @@ class Obstacles(Explainer):
 
     def _volumes(self) -> list[Step]:
         """Return a step for each object that a volume lacks, or one for another problem with a volume."""
-        events = [one for one in self._cluster.events(self._pod) if one.reason in _VOLUME_REASONS]
-        events = [one for one in events if not _PASSING.search(one.message)]
-        steps: dict[Cause, Step] = {}
+        events = [
+            event for event in self._cluster.events(self._pod) if event.reason in _VOLUME_REASONS
+        ]
+        events = [event for event in events if not _PASSING.search(event.message)]
+        steps: dict[Diagnosis, Step] = {}
         # The kubelet tries each volume every two minutes. An older warning is about a problem that is gone.
-        for event in (one for one in events if one.time > events[0].time - 150):
+        for event in (event for event in events if event.time > events[0].time - 150):
             if cause := _missing_in(self._cluster, event.message, self._workload):
                 steps.setdefault(cause, self._step("cannot start", cause, event.message))
         other = self._cause("storage", f"a volume of {self._name} cannot be mounted")
@@ -359,5 +369,5 @@ class Obstacles(Explainer):
             # A first attempt often fails, and the kubelet retries within seconds.
             other = self._cause(STARTING, f"{self._starter} is starting")
         return [*steps.values()] or [
-            self._step("cannot start", other, x.message) for x in events[:1]
+            self._step("cannot start", other, event.message) for event in events[:1]
         ]
