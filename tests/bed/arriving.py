@@ -1,6 +1,6 @@
 """Run both sides of a line of the page "What you have, what you write".
 
-    @each("nc -z db")                           # one test for each line that starts like this
+    @for_lines("nc -z db")                           # one test for each line that starts like this
     def test_port(line: Line) -> None:
         line = line.swap({"db": "127.0.0.1", "5432": "1"})
         expect(NEITHER, line)                   # neither the old command nor the gate succeeds
@@ -41,7 +41,7 @@ OPTIONAL = {
 }
 # The programs that read the variables on the page.
 READERS = {"WAIT_": "docker-compose-wait", "DEPENDENCY_": "kubernetes-entrypoint"}
-PATIENCE = 100.0
+TIMEOUT_SECONDS = 100.0
 
 
 def provided(program: str) -> str | None:
@@ -99,7 +99,7 @@ def starting(*starts: str) -> list[Line]:
     return [line for line in LINES if line.old.startswith(starts)]
 
 
-def each(*starts: str) -> pytest.MarkDecorator:
+def for_lines(*starts: str) -> pytest.MarkDecorator:
     """Run a test once for each line that starts with one of these texts. Its parameter is `line`."""
     return pytest.mark.parametrize("line", starting(*starts), ids=lambda line: line.old)
 
@@ -158,7 +158,7 @@ def expect(outcome: Outcome, *lines: Line, side: Side = PLAIN, old: Side | None 
 
 def _check(program: Gate, succeeds: bool, retries: str) -> None:
     """Check that a program succeeds, or that it does not. It prints `retries` if it keeps waiting."""
-    end = time.monotonic() + PATIENCE
+    end = time.monotonic() + TIMEOUT_SECONDS
     while program.running() and time.monotonic() < end:
         if not succeeds and retries and retries in program.stdout + program.stderr:
             return

@@ -24,8 +24,8 @@ from tests.bed.arriving import (
     Line,
     Outcome,
     Side,
-    each,
     expect,
+    for_lines,
     together,
 )
 from tests.bed.process import GATE
@@ -176,7 +176,7 @@ def test_jobs(lines: list[Line], sides: Sides) -> None:
         sides.expect(others, *(case for case in on[name] if not case.old.startswith(different)))
 
 
-@each("pod ")
+@for_lines("pod ")
 def test_pods(line: Line, sides: Sides) -> None:
     """At least one pod must have the label, and all pods with the label must be ready."""
     namespace = sides.namespace
@@ -193,7 +193,7 @@ def test_pods(line: Line, sides: Sides) -> None:
         gate.wait_output("[forbidden]")
 
 
-@each("DEPENDENCY_SERVICE")
+@for_lines("DEPENDENCY_SERVICE")
 def test_services(line: Line, sides: Sides, shop: Namespace) -> None:
     """Each service needs a ready pod, also the service in another namespace."""
     line = line.swap({"shop": shop.name})
@@ -211,7 +211,7 @@ def test_services(line: Line, sides: Sides, shop: Namespace) -> None:
     sides.expect(BOTH, line)
 
 
-@each("DEPENDENCY_DAEMONSET")
+@for_lines("DEPENDENCY_DAEMONSET")
 def test_daemonset(line: Line, sides: Sides) -> None:
     """Only the pod on the same node counts.
 
@@ -234,7 +234,7 @@ def test_daemonset(line: Line, sides: Sides) -> None:
     sides.expect(BOTH, line)
 
 
-@each("DEPENDENCY_SOCKET")
+@for_lines("DEPENDENCY_SOCKET")
 def test_socket(line: Line, sides: Sides, folder: Path) -> None:
     """kubernetes-entrypoint also succeeds if the server has crashed, because its socket still
     exists."""

@@ -8,20 +8,21 @@ import shlex
 import pytest
 
 from service_precheck.cli.gate import understand
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import OperatorError, suggestion
 from tests.bed.arriving import LINES, PAGE
 
 ROWS = [(line.old, line.new) for line in LINES]
 
 
-@pytest.mark.parametrize(("command", "right"), ROWS)
-def test_the_message_contains_the_translation(command: str, right: str) -> None:
-    """If somebody gives the gate the old command, the message shows what the page shows."""
-    with pytest.raises(OperatorError) as caught:
-        understand(shlex.split(command), {})
-    shown = str(caught.value).partition(" (use exec:// only")[0].partition("; write ")[2]
-    shown = shown.removesuffix(" (in an init container, leave out the time limit)")
-    assert shlex.split(shown) == shlex.split(right)
+@pytest.mark.parametrize(
+    ("command", "targets"), [row for row in ROWS if "exec:" not in row[1] and "|" not in row[0]]
+)
+def test_the_message_contains_the_translation(command: str, targets: str) -> None:
+    """For a known tool without a pipe, the gate suggests what the page shows."""
+    for arguments in ([command], shlex.split(command)):
+        with pytest.raises(OperatorError) as caught:
+            understand(arguments, {})
+        assert str(caught.value).endswith(suggestion(*targets.split()))
 
 
 def test_the_page_contains_all_tools() -> None:

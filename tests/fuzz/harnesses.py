@@ -26,6 +26,7 @@ from service_precheck.net.dns.config import Files
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.json_rules import Rule, shown
 from service_precheck.net.tls import TlsClient
+from service_precheck.stack.shell.suggestions import suggest
 from service_precheck.targets import grammar, schemes
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
@@ -208,7 +209,22 @@ def _example(name: str) -> bytes:
     return scheme.example.encode()
 
 
+def _shell(data: bytes) -> None:
+    """Read a script, and suggest targets for it."""
+    assert str(suggest(["sh", "-c", data.decode(errors="surrogateescape")])).isprintable()
+
+
 PARSERS = (
+    Harness(
+        "shell",
+        _shell,
+        (
+            b'w() { until nc -z "${1%:*}" ${1#*:}; do :; done; }; for h in a:1 b:2; do w $h; done',
+            b"cat <<E | sh\nwhile ! (exec 3<>/dev/tcp/${H:-a}/$(P)); do sleep 1; done\nE",
+            b'if [ "$(curl -fu a:b http://a:1/b)" = 1 ]; then IFS=: read a b <<< $c; fi || exit 1',
+            b"env A=1 kubectl -n a wait --for=condition=Ready pod -lb=c && psql -h a -U b -d c",
+        ),
+    ),
     Harness(
         "targets",
         _targets,

@@ -22,8 +22,8 @@ from tests.bed.arriving import (
     PLAIN,
     Line,
     Side,
-    each,
     expect,
+    for_lines,
     provided,
 )
 from tests.bed.nameservers import Bind
@@ -66,7 +66,7 @@ def postgresql() -> Iterator[PostgreSQL]:
         yield server
 
 
-@each("nslookup", "getent")
+@for_lines("nslookup", "getent")
 def test_names(line: Line) -> None:
     """`nslookup` and `getent` need a name that exists."""
     need_root("a network with its own DNS server")
@@ -81,7 +81,7 @@ def test_names(line: Line) -> None:
             server.add("db.shop.svc", "A", "10.0.0.1")
 
 
-@each("nc ", "wait-for-it.sh", "dockerize", "wait4x tcp", "WAIT_HOSTS")
+@for_lines("nc ", "wait-for-it.sh", "dockerize", "wait4x tcp", "WAIT_HOSTS")
 def test_ports(line: Line) -> None:
     """The tools for ports need all their ports to be open."""
     with Server(hang, opened=False) as db, Server(hang, opened=False) as cache:
@@ -101,7 +101,7 @@ def test_ports(line: Line) -> None:
         expect(BOTH, line, side=side)
 
 
-@each("curl http", "curl -f", "wget")
+@for_lines("curl http", "curl -f", "wget")
 def test_status(line: Line) -> None:
     """`curl -f` and `wget` need a page without an error. `curl -L` and `wget` follow redirects to other servers."""
     fails, follows = not line.old.startswith("curl http"), line.old.startswith(("curl -fL", "wget"))
@@ -118,7 +118,7 @@ def test_status(line: Line) -> None:
         expect(BOTH, line)
 
 
-@each("wait4x http")
+@for_lines("wait4x http")
 def test_exact_status(line: Line) -> None:
     """If wait4x expects the status 204, then 200 is not enough."""
     with ScriptedHTTP() as pages:
@@ -128,7 +128,7 @@ def test_exact_status(line: Line) -> None:
             expect(outcome, line)
 
 
-@each("curl -s")
+@for_lines("curl -s")
 def test_text(line: Line) -> None:
     """`grep` needs a text on the page, and also finds it within another word."""
     with ScriptedHTTP() as pages:
@@ -142,7 +142,7 @@ def test_text(line: Line) -> None:
         expect(ONLY_OLD, line.swap({"#contains=": "#json=status:"}))
 
 
-@each("mysqladmin")
+@for_lines("mysqladmin")
 def test_mysqladmin(line: Line, mariadb: MariaDB) -> None:
     """`mysqladmin ping` accepts a wrong password, and `curl` never accepts MySQL. The gate gets both right."""
     expect(NEITHER, at(line, 1))
@@ -153,7 +153,7 @@ def test_mysqladmin(line: Line, mariadb: MariaDB) -> None:
     expect(ONLY_GATE, replace(line, old=f"curl -m 5 http://127.0.0.1:{mariadb.port}"))
 
 
-@each("mysql ")
+@for_lines("mysql ")
 def test_mysql(line: Line, mariadb: MariaDB) -> None:
     """`mysql` needs the right password."""
     line = at(line, mariadb.port)
@@ -161,7 +161,7 @@ def test_mysql(line: Line, mariadb: MariaDB) -> None:
     expect(BOTH, line, side=Side({"DB_PASSWORD": "right"}))
 
 
-@each("pg_isready")
+@for_lines("pg_isready")
 def test_pg_isready(line: Line, postgresql: PostgreSQL) -> None:
     """`pg_isready` accepts a database that does not exist. The gate does not, if it has a user."""
     expect(NEITHER, at(line, 1))
@@ -171,7 +171,7 @@ def test_pg_isready(line: Line, postgresql: PostgreSQL) -> None:
     expect(ONLY_OLD, login, side=Side({"RIGHT": "right"}))
 
 
-@each("psql")
+@for_lines("psql")
 def test_psql(line: Line, postgresql: PostgreSQL) -> None:
     """`psql` needs its database and the right password."""
     line, right = at(line, postgresql.port), Side({"PGPASSWORD": "right"})
@@ -181,7 +181,7 @@ def test_psql(line: Line, postgresql: PostgreSQL) -> None:
     expect(NEITHER, line, side=Side({"PGPASSWORD": "wrong"}))
 
 
-@each("redis-cli")
+@for_lines("redis-cli")
 def test_redis(line: Line) -> None:
     """`redis-cli ping` needs a server that runs. Unlike the gate, it accepts a wrong or missing password."""
     has_password, right = "-a" in line.old, Side({"DB_PASSWORD": "right"})
@@ -198,7 +198,7 @@ def test_redis(line: Line) -> None:
         expect(NEITHER, line, side=right)
 
 
-@each("test -e", "test -f", "test -d", "test -s", "test ! -f")
+@for_lines("test -e", "test -f", "test -d", "test -s", "test ! -f")
 def test_file(line: Line, folder: Path) -> None:
     """`test` and the gate distinguish a missing path, a folder, an empty file and a file with content."""
     test = line.old.removeprefix("test ").partition(" /")[0]
@@ -216,7 +216,7 @@ def test_file(line: Line, folder: Path) -> None:
     expect(BOTH if test in ("-e", "-f", "-s") else NEITHER, line)
 
 
-@each("test -S")
+@for_lines("test -S")
 def test_socket(line: Line, folder: Path) -> None:
     """`test -S` also succeeds if the server has crashed, because its socket still exists."""
     line = line.swap({"/run": str(folder)})
@@ -233,7 +233,7 @@ def installed(line: Line) -> Line:
     return line.swap({"/usr/local/bin": str(Path(sys.executable).parent)})
 
 
-@each("python manage.py")
+@for_lines("python manage.py")
 def test_django(line: Line, folder: Path) -> None:
     """Django's own check succeeds after the migrations."""
     (folder / "manage.py").write_text(
@@ -251,7 +251,7 @@ def test_django(line: Line, folder: Path) -> None:
     expect(BOTH, installed(line), side=side)
 
 
-@each("alembic")
+@for_lines("alembic")
 def test_alembic(line: Line, folder: Path) -> None:
     """Alembic's own check succeeds after the last migration."""
     side = Side(cwd=folder)
@@ -269,7 +269,7 @@ def test_alembic(line: Line, folder: Path) -> None:
     expect(BOTH, installed(line), side=side)
 
 
-@each("airflow")
+@for_lines("airflow")
 def test_airflow(line: Line, folder: Path) -> None:
     """Airflow's own check succeeds after the migrations. Without Airflow, a script takes its place."""
     airflow = provided("airflow")

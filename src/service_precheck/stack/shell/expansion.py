@@ -28,12 +28,14 @@ class Scope:
 
     may_be_set: returns True for a variable that may have a value although `variables` lacks it.
     output_of: returns the output of a `$(...)`.
+    spend: counts steps, and raises an exception after too many.
     arguments: the values of `$0`, `$1` and so on.
     """
 
     variables: dict[str, str] = field(repr=False)
     may_be_set: Callable[[str], bool]
     output_of: Callable[[Node], str]
+    spend: Callable[[int], None]
     arguments: list[str] = field(default_factory=list, repr=False)
 
     def words(self, nodes: Iterable[Node]) -> list[str]:
@@ -55,6 +57,7 @@ class Scope:
 
     def _expand(self, node: Node, *, is_quoted: bool) -> str:
         text = source(node)
+        self.spend(1 + len(text) // 20)
         match node.type:
             case "raw_string":
                 return text[1:-1]
@@ -78,6 +81,7 @@ class Scope:
                 return UNKNOWN
             case _:
                 return re.sub(r"\\(.)", r"\1", text)
+        self.spend(len(value) // 20)
         value = value if len(value) <= MAX_VALUE_LENGTH else UNKNOWN
         return value if is_quoted else _SEPARATOR.join(self.split(value))
 
@@ -110,6 +114,7 @@ class Scope:
             return value
         if operand in ("[@]", "[*]"):
             return _SEPARATOR.join(value.split())
+        self.spend(len(value) * len(operand) // 20)
         return _edit(value, operator, operand)
 
     def _value(self, name: str) -> str | None:
@@ -137,7 +142,7 @@ def _unescape(text: str) -> str:
 
 def _edit(value: str, operator: str, pattern: str) -> str:
     """Return a value without a prefix (`#`) or a suffix (`%`), or with a replacement (`/`)."""
-    if not operator or "$" in value + pattern or len(value + pattern) > MAX_VALUE_LENGTH:
+    if not operator or "$" in value + pattern:
         return UNKNOWN
     if operator.startswith("/"):
         old, _, new = pattern.partition("/")

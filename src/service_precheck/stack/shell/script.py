@@ -21,7 +21,7 @@ from .expansion import MAX_VALUE_LENGTH, SECRET_NAME, Scope, sequence
 from .syntax import UNKNOWN, TooComplex, children, parse, redirects, source
 
 # A step is a visit to a node, or about 20 characters of text.
-MAX_STEPS = 20_000
+MAX_STEPS = 30_000
 MAX_DEPTH = 60
 SHELLS = ("ash", "bash", "dash", "ksh", "sh", "zsh")
 # The program of the command that stands in for a redirection to /dev/tcp/HOST/PORT.
@@ -109,7 +109,7 @@ class _Walk:
         self, variables: dict[str, str], files: dict[str, str], may_be_set: Callable[[str], bool]
     ) -> None:
         self.commands: list[Command] = []
-        self._scope = Scope(variables, may_be_set, self._substitute)
+        self._scope = Scope(variables, may_be_set, self._substitute, self._spend)
         self._files = files
         self._functions: dict[str, Node] = {}
         self._contexts: list[Context] = []
@@ -320,7 +320,6 @@ class _Walk:
 
     def _assignment(self, node: Node) -> tuple[str, str]:
         """Return the name and the value in an assignment."""
-        self._spend(len(source(node)) // 20)
         value = self._scope.text(node.child_by_field_name("value"))
         appends = any(child.type == "+=" for child in node.children)
         is_known = not appends and len(value) <= MAX_VALUE_LENGTH
@@ -381,7 +380,11 @@ class _Walk:
         """Follow `while` or `until`. If a loop has several ways out, none of them is certain."""
         condition, body = node.children_by_field_name("condition"), node.children[-1]
         is_endless = bool(condition and _ENDLESS.fullmatch(source(condition[0])))
-        ways_out = self._jumps(body)[_Jump.LEAVE] + (not is_endless)
+        ways_out = self._jumps(body)[_Jump.LEAVE]
+        # If the script fails after the loop, the condition only limits the number of attempts.
+        is_counter = ways_out and condition and condition[0].type == "test_command"
+        if not is_endless and not (is_counter and self._may_fail(node)):
+            ways_out += 1
         # A loop without a way out is the container's work, and not a wait.
         context = replace(context, is_retried=ways_out > 0).doubted(ways_out != 1)
         self._block(condition, replace(context, goal=node.children[0].type == "until"))

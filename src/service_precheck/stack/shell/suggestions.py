@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import dropwhile
+from posixpath import basename
 
 from service_precheck.core.errors import Mistake, OperatorError, suggestion
 from service_precheck.kubernetes.kinds import built_in
@@ -24,6 +25,8 @@ from .waits import Address, Arguments, File, Resource, Wait, waits_in_variables,
 MAX_TARGETS = 20
 _PAGE = "see 'What you have, what you write' in the documentation (docs/arriving.md)"
 _VARIABLE = re.compile(r"\$\{([A-Za-z_]\w*)\}")
+# These names of tools are usual names of hosts, too.
+_ALSO_HOSTS = ("host", "mongo", "ping")
 # The statuses that an HTTP client accepts, by whether it fails for errors and follows redirects.
 _STATUSES = {
     (False, False): "#status=200-599",
@@ -53,7 +56,8 @@ def suggest(arguments: Sequence[str]) -> Mistake | None:
     if re.search(r"\$\{\w+:?[-=]", " ".join(words)):
         advice.left_out.append("the defaults of variables")
     is_script = any(command.context.is_retried for command in commands)
-    if advice.targets or is_script or (arguments and arguments[0].rpartition("/")[2] in SHELLS):
+    is_shell = bool(words) and basename(arguments[0]) in SHELLS
+    if advice.targets or is_script or is_shell:
         return advice.mistake("this is a command, not a target")
     return None
 
@@ -74,15 +78,18 @@ def _command_line(arguments: Sequence[str]) -> list[str]:
     """Return the command in the gate's arguments, with the program that an image would add."""
     words = list(dropwhile(re.compile(r"--|\d+[a-z]*$").match, arguments))
     words = [re.sub(r"\$\(([A-Z_]\w*)\)|\$([A-Z_]\w*)", r"${\1\2}", word) for word in words]
-    if not words:
+    if not words or re.match(r"[\w+.-]+(?:[:#]|\((?!\)))", words[0]):
+        # This is a URL, an address or a group.
         return []
+    if WAIT_FOR_KIND.fullmatch(words[0].partition(" ")[0]):
+        return ["k8s-wait-for", *" ".join(words).split()]
     if " " in words[0] or "=" in words[0] or words[0] in ("until", "while"):
         return ["sh", "-c", "\n".join(words) if " " in words[0] else " ".join(words)]
+    if words[0] in _ALSO_HOSTS and not any(re.match(r"-\w|--host", word) for word in words):
+        return []
     if words[0] in ("-wait", "-timeout"):
         return ["dockerize", *words]
-    if words[0] == "-c":
-        return ["sh", *words]
-    return ["k8s-wait-for", *words] if WAIT_FOR_KIND.fullmatch(words[0]) else words
+    return ["sh", *words] if words[0] == "-c" else words
 
 
 class _Advice:
@@ -152,6 +159,8 @@ class _Advice:
             return server + path
         if wait.scheme == "tcp" and not address.port and not _VARIABLE.fullmatch(server):
             return ""
+        if wait.arguments.tool.scheme == "etcd":
+            return f"etcd://{server}{'#tls' if address.scheme == 'https' else ''}"
         return server if wait.scheme in ("", "dns", "tcp") else f"{wait.scheme}://{server}{path}"
 
     def _options(self, arguments: Arguments, *, is_inspected: bool) -> Iterator[str]:

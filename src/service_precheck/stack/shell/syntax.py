@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import time
 from collections.abc import Iterator
 
 import tree_sitter_bash
@@ -14,6 +15,8 @@ MAX_SCRIPT_LENGTH = 32_000
 # The parser needs quadratic memory for a pipeline, and has a fixed buffer for here-documents.
 MAX_PIPES = 300
 MAX_HEREDOCS = 16
+MAX_PARSE_SECONDS = 0.25
+_CHUNK_BYTES = 64
 
 _BASH = Language(tree_sitter_bash.language())
 # A redirection after one of these nodes applies to its last command.
@@ -36,7 +39,21 @@ def parse(script: str) -> Node:
     script = re.sub(r"[^\t\n\r -~]+", UNKNOWN, script)
     # The grammar splits `$A-x.$B/c` into two words, and lacks the operator `<>`.
     script = re.sub(r"\$([A-Za-z_]\w*|\d)", r"${\1}", script).replace("<>", "<")
-    return Parser(_BASH).parse(f"{script}\n".encode()).root_node
+    code = f"{script}\n".encode()
+    _check_parse_time(code)
+    return Parser(_BASH).parse(code).root_node
+
+
+def _check_parse_time(code: bytes) -> None:
+    """Raise TooComplex if parsing is slow. The recovery from syntax errors takes quadratic time."""
+    deadline = time.thread_time() + MAX_PARSE_SECONDS
+
+    def read(offset: int, _point: object) -> bytes:
+        return code[offset : offset + _CHUNK_BYTES] if time.thread_time() < deadline else b""
+
+    Parser(_BASH).parse(read)
+    if time.thread_time() >= deadline:
+        raise TooComplex
 
 
 def source(node: Node | None) -> str:

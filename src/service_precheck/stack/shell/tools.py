@@ -89,7 +89,7 @@ _KUBERNETES: dict[str, Role | str] = {
     "-o --output -f --filename": Role.LEFT_OUT,
 }
 
-# The keys are patterns for the names of programs, without `.sh`. The first match counts.
+# The keys are patterns for the names of programs, which may end with `.sh`. The first match counts.
 TOOLS = {
     "nslookup|host": Tool("dns", (Role.ADDRESS, "#server={}"), {"-type -t": "#type={}"}),
     "dig": Tool("dns", _ADDRESS, {"-t": "#type={}"}, verbs=r"\+.*|A"),
@@ -214,7 +214,7 @@ TOOLS = {
     "wait-for-port": Tool("tcp", (Role.PORT,), _SERVER, retries=True, is_local=True),
     "wait-on|wait-port": Tool("tcp", _ADDRESS, repeats=True, retries=True),
     # wait-for-it and its many relatives
-    r"wait[\w.-]+": Tool(
+    r"wait(?:[-_]|for)[\w.-]*|wait\.sh": Tool(
         "tcp",
         _ADDRESS,
         _SERVER | {"-t --timeout": Role.TIMEOUT},
@@ -251,5 +251,11 @@ INERT = frozenset(
 
 def tool_named(program: str) -> Tool | None:
     """Return the row for a program, or None."""
-    name = program.removesuffix(".sh")
-    return next((tool for pattern, tool in TOOLS.items() if re.fullmatch(pattern, name)), None)
+    return next(
+        (
+            tool
+            for pattern, tool in TOOLS.items()
+            if re.fullmatch(rf"(?:{pattern})(?:\.sh)?", program)
+        ),
+        None,
+    )

@@ -1,0 +1,113 @@
+"""The targets that a message suggests in place of a command."""
+
+from __future__ import annotations
+
+import shlex
+
+import pytest
+
+from service_precheck.core.errors import suggestion
+from service_precheck.stack.shell.suggestions import suggest, suggest_for_variables
+from tests.protocols.kube.documented import TRANSLATIONS
+
+
+@pytest.mark.parametrize(
+    ("command", "targets"),
+    [
+        *TRANSLATIONS,
+        ("kubectl get secret tls", "kube://secret/tls#exists"),
+        ("oc -n shop wait pod/a pod/b", "kube://shop/pod/a kube://shop/pod/b"),
+        ("for h in a b; do until nc -z $h 80; do echo no; sleep 1; done; done", "a:80 b:80"),
+        ("while ! nc -z $(HOST) $PORT; do :; done", "$(HOST):$(PORT)"),
+        ("while nc -z db 80; do :; done", "not(db:80)"),
+        ("while [ ! -e /done ]; do :; done", "file:///done"),
+        ("until psql $DATABASE_URL; do :; done", "$(DATABASE_URL)"),
+        ("curl -fkL https://api", "https://api#insecure#redirects=any"),
+        ("redis-cli -a word ping", "redis://localhost#password-file=PATH"),
+        ("pg_isready -h db -d shop", "postgresql://db/shop"),
+        ("mongosh --host db --quiet", "mongodb://db"),
+        ("cqlsh db 9042", "cassandra://db:9042"),
+        ("etcdctl --endpoints http://db:2379 endpoint health", "etcd://db:2379"),
+        ("grpc_health_probe -addr=api:50051", "grpc://api:50051"),
+    ],
+)
+def test_targets(command: str, targets: str) -> None:
+    """These suggestions leave nothing out."""
+    assert str(suggest([command])).endswith(suggestion(*targets.split()))
+
+
+@pytest.mark.parametrize(
+    ("command", "part"),
+    [
+        ("curl -X PUT http://api", "the option -X"),
+        ("curl --new-option value http://api", "the option --new-option"),
+        ("curl http://api | grep ok", "the test of the output"),
+        ("curl http://api/?a=1", "the login or the query in the URL"),
+        ("psql -h db -c 'select * from t'", "the query"),
+        ("wait-for-it db:80 -- serve", "other commands"),
+        ("nc -z a 80 || nc -z b 80", "the script's conditions and alternatives"),
+        ("nc -z a 80; nc -z $(find-host) 80", "other commands, a wait"),
+        ("nc -z db ${PORT:-80}", "the defaults of variables"),
+    ],
+)
+def test_omissions(command: str, part: str) -> None:
+    """A suggestion names what it leaves out."""
+    assert str(suggest([command])).endswith(f"(this leaves out {part})")
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "curl -u hunter2: http://api",
+        "curl -H 'Authorization: Bearer hunter2' http://api",
+        "curl --oauth2-bearer hunter2 api",
+        "curl http://hunter2@api/?token=hunter2",
+        "curl http://app:a/hunter2,hunter2@api",
+        "curl http://api:80/?token=a@hunter2",
+        "curl http://api | grep hunter2",
+        "TOKEN=hunter2; curl http://api/$TOKEN",
+        "mysql -h db -u app -p hunter2",
+        "mysql -h db -u app -pa;hunter2",
+        "mysql -h db -u app '-p$hunter2' --passwordhunter2",
+        "PGPASSWORD=hunter2 psql 'host=db password=hunter2'",
+        "redis-cli -u redis://hunter2@cache auth hunter2",
+        "wait4x mysql 'app:hunter2@tcp(db:3306)/shop'",
+        "wait-for-it db:80 -- serve hunter2",
+        "kubectl wait --token hunter2 job a",
+        "kubectl wait secret/a --for=jsonpath={.data.a}=hunter2",
+    ],
+)
+def test_no_secrets(command: str) -> None:
+    """No suggestion shows a secret, whether the command is one argument or several."""
+    assert "hunter2" not in f"{suggest([command])} {suggest(shlex.split(command))}"
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        "",
+        "db:x",
+        "mysql redis --bad",
+        "'any(a, b'",
+        "http://api/sh --bad",
+        "http://a/curl db:80",
+        "mongo db:80 --bad",
+        "waiter db:80 --bad",
+        "exec:///bin/sh",
+    ],
+)
+def test_targets_are_not_commands(arguments: str) -> None:
+    """A mistake in ordinary arguments keeps its own message."""
+    assert suggest(shlex.split(arguments)) is None
+
+
+def test_a_loop_with_an_unknown_program() -> None:
+    """The message refers to the documentation."""
+    assert "docs/arriving.md" in str(suggest(["until ./check; do sleep 1; done"]))
+
+
+def test_variables() -> None:
+    """Some tools read their targets from variables."""
+    mistake = suggest_for_variables({"WAIT_HOSTS": "a:1, b:2", "WAIT_AFTER": "5"})
+    assert str(mistake).endswith("write a:1 b:2 (this leaves out WAIT_AFTER)")
+    assert suggest_for_variables({"WAIT_AFTER": "5"}) is None
