@@ -5,9 +5,9 @@
         line = line.swap({"db": "127.0.0.1", "5432": "1"})
         expect(NEITHER, line)                   # neither the old command nor the gate succeeds
 
-The project does not install the programs in `OPTIONAL`. Without them, the tests still check the gate's side of their
-lines. To run such a program too, put it into a folder under its name in `OPTIONAL`, and set `PRECHECK_ORIGINALS` to
-that folder.
+The project does not install the programs in `OPTIONAL`. Without them, the tests still check the
+gate's side of their lines. To run such a program too, put it into a folder under its name in
+`OPTIONAL`, and set `PRECHECK_ORIGINALS` to that folder.
 """
 
 from __future__ import annotations
@@ -56,7 +56,8 @@ def provided(program: str) -> str | None:
 class Line:
     """A line of the page. `old` is a command for a shell, and `new` contains the gate's arguments.
 
-    `tool` is the program that needs `old` as its arguments or as its variable, if `old` does not name it.
+    `tool` is the program that needs `old` as its arguments or as its variable, if `old` does not
+    name it.
     """
 
     old: str
@@ -100,12 +101,18 @@ def starting(*starts: str) -> list[Line]:
 
 
 def for_lines(*starts: str) -> pytest.MarkDecorator:
-    """Run a test once for each line that starts with one of these texts. Its parameter is `line`."""
+    """Run a test once for each line that starts with one of these texts.
+
+    Its parameter is `line`.
+    """
     return pytest.mark.parametrize("line", starting(*starts), ids=lambda line: line.old)
 
 
 def together(*starts: str) -> pytest.MarkDecorator:
-    """Run a test once for all lines that start with one of these texts. Its parameter is `lines`."""
+    """Run a test once for all lines that start with one of these texts.
+
+    Its parameter is `lines`.
+    """
     return pytest.mark.parametrize("lines", [starting(*starts)], ids=[""])
 
 
@@ -157,7 +164,10 @@ def expect(outcome: Outcome, *lines: Line, side: Side = PLAIN, old: Side | None 
 
 
 def _check(program: Gate, succeeds: bool, retries: str) -> None:
-    """Check that a program succeeds, or that it does not. It prints `retries` if it keeps waiting."""
+    """Check that a program succeeds, or that it does not.
+
+    It prints `retries` if it keeps waiting.
+    """
     end = time.monotonic() + TIMEOUT_SECONDS
     while program.running() and time.monotonic() < end:
         if not succeeds and retries and retries in program.stdout + program.stderr:

@@ -16,7 +16,10 @@ def graph_of(*manifests: Json) -> Graph:
 
 
 def workload(name: str, *targets: str, kind: str = "Deployment", **spec: object) -> Json:
-    """Return a workload whose gate has these targets. `hook` is the annotation of a hook of Helm."""
+    """Return a workload whose gate has these targets.
+
+    `hook` is the annotation of a hook of Helm.
+    """
     gate = {"name": "gate", "image": "service-precheck", "args": list(targets)}
     pod = {
         "initContainers": [gate] if targets else [],
@@ -32,7 +35,8 @@ def workload(name: str, *targets: str, kind: str = "Deployment", **spec: object)
 
 
 def service(name: str, app: str = "", **spec: object) -> Json:
-    """Return a Service with port 80 for the workload `app` (default: the one with the same name)."""
+    """Return a Service with port 80 for the workload `app` (default: the one with the same
+    name)."""
     spec = {"selector": {"app": app or name}, "ports": [{"port": 80}], **spec}
     return {"apiVersion": "v1", "kind": "Service", "metadata": {"name": name}, "spec": spec}
 

@@ -1,7 +1,7 @@
 """Snapshots of a real cluster, and a kubectl that answers from them.
 
-`tests/cluster/test_why.py` takes the snapshots. A test may change one to show what our cluster cannot, such as a
-node that is lost.
+`tests/cluster/test_why.py` takes the snapshots. A test may change one to show what our cluster
+cannot, such as a node that is lost.
 """
 
 from __future__ import annotations
@@ -61,9 +61,10 @@ NOISE = frozenset(
 class Snapshot:
     """The objects and logs of a cluster at the time `now`.
 
-    The keys of `logs` are `NAMESPACE/POD/CONTAINER`, followed by ` --previous` for the run before the current one.
-    A key that ends with ` --since-time` has the recent lines, if these differ from the whole log.
-    `forbidden` contains words such as `logs` or `--namespace=x`. Requests with one of these words fail.
+    The keys of `logs` are `NAMESPACE/POD/CONTAINER`, followed by ` --previous` for the run before
+    the current one. A key that ends with ` --since-time` has the recent lines, if these differ from
+    the whole log. `forbidden` contains words such as `logs` or `--namespace=x`. Requests with one
+    of these words fail.
     """
 
     now: float
@@ -142,7 +143,10 @@ class Snapshot:
 
 
 def install_kubectl(folder: Path, stack: str) -> Path:
-    """Create a program `kubectl` that answers from a stack's snapshot. Return the file that lists its requests."""
+    """Create a program `kubectl` that answers from a stack's snapshot.
+
+    Return the file that lists its requests.
+    """
     requests, program = folder / "requests", folder / "kubectl"
     program.write_text(f"""#!{sys.executable}
 import sys

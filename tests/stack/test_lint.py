@@ -48,13 +48,17 @@ def test_broken_stacks(folder: Path) -> None:
 
 
 def test_the_examples_are_healthy() -> None:
-    """Some of the examples have quorums, StatefulSets that wait for their peers' names, and ConfigMaps."""
+    """Some of the examples have quorums, StatefulSets that wait for their peers' names, and
+    ConfigMaps."""
     done = lint(str(EXAMPLES))
     assert done.status == 0
     assert [
         line for line in done.stdout.splitlines() if "warning: " in line or "error: " in line
     ] == [
-        f"{EXAMPLES}/first.yaml:9: warning: pod/first: it waits for the name cache, which resolves even if no pod of service/cache runs; write cache:80"
+        (
+            f"{EXAMPLES}/first.yaml:9: warning: pod/first: it waits for the name cache, "
+            "which resolves even if no pod of service/cache runs; write cache:80"
+        )
     ]
 
 
@@ -178,7 +182,10 @@ def test_same_node_needs_the_name_of_the_node() -> None:
 
 
 def test_kube_needs_a_token() -> None:
-    """The first example turns the token off. A volume may contain another token, or a kubeconfig file."""
+    """The first example turns the token off.
+
+    A volume may contain another token, or a kubeconfig file.
+    """
     manifest = workload("a", "kube://pod#selector=app=b")
     pod = manifest["spec"]["template"]["spec"]
 
@@ -195,7 +202,10 @@ def test_kube_needs_a_token() -> None:
 
 
 def test_output(tmp_path: Path) -> None:
-    """The exit status is 1 only if there are errors. Each line starts with the file, as a compiler's does."""
+    """The exit status is 1 only if there are errors.
+
+    Each line starts with the file, as a compiler's does.
+    """
     file = tmp_path / "stack.yml"
     manifests = [workload("a", "postgres:80"), workload("postgresql"), service("postgresql")]
     file.write_text(yaml.safe_dump_all(manifests))
@@ -203,7 +213,10 @@ def test_output(tmp_path: Path) -> None:
         done = lint("-", stdin=stdin)
     assert done.status == 1
     assert done.stdout.splitlines() == [
-        "standard input:1: error: deployment/a: it waits for postgres:80, but there is no service postgres; did you mean postgresql?",
+        (
+            "standard input:1: error: deployment/a: it waits for postgres:80, "
+            "but there is no service postgres; did you mean postgresql?"
+        ),
         "1 of 2 workloads waits for something: 1 error, 0 warnings",
     ]
     found = json.loads(lint(str(file), "--output=json").stdout)["findings"]
@@ -217,7 +230,10 @@ def test_output(tmp_path: Path) -> None:
 
 
 def test_templates_are_skipped(tmp_path: Path) -> None:
-    """Nobody can read a template of Helm without Helm. If nothing else remains to check, the build fails."""
+    """Nobody can read a template of Helm without Helm.
+
+    If nothing else remains to check, the build fails.
+    """
     (tmp_path / "templates" / "web").mkdir(parents=True)
     (tmp_path / "templates" / "web" / "a.yaml").write_text("name: {{ .Release.Name }}")
     done = lint(str(tmp_path))
@@ -278,7 +294,10 @@ FOR_JOB = with_pod(workload("a"), initContainers=[shell("kubectl wait job/b", "w
     [
         (
             [workload("a", "b:80"), workload("b", "a:80"), A, B],
-            "a and b wait for each other: a waits for b:80; b waits for a:80; remove one of these waits",
+            (
+                "a and b wait for each other: a waits for b:80; b waits for a:80; "
+                "remove one of these waits"
+            ),
         ),
         (
             [with_pod(workload("a"), initContainers=[shell("nc -z a 80", "wait")]), A],
@@ -287,7 +306,10 @@ FOR_JOB = with_pod(workload("a"), initContainers=[shell("kubectl wait job/b", "w
         ([workload("a", "a:80"), A], "it waits for itself: a waits for a:80; remove this wait"),
         (
             [three(*PEERS, policy="OrderedReady"), headless("zk")],
-            "; set podManagementPolicy: Parallel, and set publishNotReadyAddresses: true in service/zk",
+            (
+                "; set podManagementPolicy: Parallel, and set publishNotReadyAddresses: "
+                "true in service/zk"
+            ),
         ),
         (
             [three("zk", policy="OrderedReady"), headless("zk")],
@@ -299,7 +321,10 @@ FOR_JOB = with_pod(workload("a"), initContainers=[shell("kubectl wait job/b", "w
         ),
         (
             [job("b", hook="post-install"), FOR_JOB],
-            "(container wait); helm install --wait creates the post-install hook b only after a is ready; make b a plain Job: remove its annotation helm.sh/hook",
+            (
+                "(container wait); helm install --wait creates the post-install hook b only after "
+                "a is ready; make b a plain Job: remove its annotation helm.sh/hook"
+            ),
         ),
         (
             [
@@ -344,7 +369,10 @@ def serving(port: str) -> Json:
         ([workload("a", "kube://job/migrat"), job("migrate")], "error: did you mean migrate?"),
         (
             [workload("a", "kube://job/migrate")],
-            "warning: create it or remove the wait, unless the job migrate is already in the cluster",
+            (
+                "warning: create it or remove the wait, unless the job migrate is already in the "
+                "cluster"
+            ),
         ),
         ([workload("a", "kube://secret/db", "kube://job/b#absent")], ""),
         ([workload("a", "kube://service/b"), B], "warning: correct the selector"),
@@ -400,7 +428,10 @@ def serving(port: str) -> Json:
     ],
 )
 def test_objects_and_names(manifests: list[Json], expected: str) -> None:
-    """`lint` checks the object behind each target. A wrong name is an error only if the right one is clear."""
+    """`lint` checks the object behind each target.
+
+    A wrong name is an error only if the right one is clear.
+    """
     found = [finding for finding in findings(graph_of(*manifests)) if finding.rule != "role"]
     texts = [f"{finding.level}: {finding.remedy}"[: len(expected) or None] for finding in found]
     assert texts == [expected] * bool(expected)
@@ -563,7 +594,10 @@ def test_the_short_options_of_kubectl(tmp_path: Path, words: tuple[str, ...]) ->
 
 
 def test_the_advice_for_a_role(tmp_path: Path) -> None:
-    """One command ends all warnings about a service account. A second role would replace the first."""
+    """One command ends all warnings about a service account.
+
+    A second role would replace the first.
+    """
     manifests = [
         with_pod(workload(name, target), serviceAccountName="shop")
         for name, target in (("a", "kube://secret/db"), ("b", "kube://other/pod#selector=app=c"))
@@ -701,7 +735,8 @@ def test_variables_in_targets(tmp_path: Path, target: str, fields: Json, remedy:
     ],
 )
 def test_another_name_for_a_missing_service(host: str, levels: list[str]) -> None:
-    """An ExternalName must lead to a Service, if the manifests define the namespace of this Service."""
+    """An ExternalName must lead to a Service, if the manifests define the namespace of this
+    Service."""
     alias = service("db", type="ExternalName", externalName=host)
     graph = graph_of(workload("a", "db:80"), alias, workload("postgresql"), service("postgresql"))
     found = list(findings(graph))
@@ -724,7 +759,8 @@ def test_another_name_for_a_missing_service(host: str, levels: list[str]) -> Non
     ],
 )
 def test_the_option_table_decides_what_is_unknown(target: str, count: int) -> None:
-    """With a value from a Secret, `lint` still reports each option that is not in the scheme's table."""
+    """With a value from a Secret, `lint` still reports each option that is not in the scheme's
+    table."""
     manifest = workload("a", target)
     (container,) = manifest["spec"]["template"]["spec"]["initContainers"]
     container["envFrom"] = [{"secretRef": {"name": "hosts"}}]
@@ -752,7 +788,8 @@ LOOP = shell("until nc -z 127.0.0.1 5432; do sleep 1; done", "wait")
     ],
 )
 def test_a_wait_for_a_later_container(first: list[Json], more: list[Json], remedy: str) -> None:
-    """An init container can reach only the sidecars before it, and the servers that it starts itself."""
+    """An init container can reach only the sidecars before it, and the servers that it starts
+    itself."""
     manifest = with_pod(workload("a"), initContainers=first, containers=[{"name": "main"}, *more])
     assert (
         "".join(finding.remedy.partition(":")[0] for finding in findings(graph_of(manifest)))

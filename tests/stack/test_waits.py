@@ -37,7 +37,10 @@ def waits_of(container: Json, *more: Json, **pod: object) -> str:
         ("until nslookup gone; do :; done", "gone"),
         ("until nslookup db.default.svc; do sleep 5; done", "db.default.svc"),
         (
-            "until nslookup db.$(cat /var/run/secrets/kubernetes.io/serviceaccount/namespace).svc; do :; done",
+            (
+                "until nslookup db.$(cat "
+                "/var/run/secrets/kubernetes.io/serviceaccount/namespace).svc; do :; done"
+            ),
             "db.default.svc",
         ),
         ("until curl -u admin:1234 http://db/ready; do :; done", "db:80"),
@@ -200,7 +203,8 @@ def test_a_script_changes_its_variables(start: str, targets: str) -> None:
 
 
 def test_variables_that_the_shell_does_not_insert() -> None:
-    """Kubernetes replaces `$(NAME)` before the script runs, but a client reads PGHOST afterwards."""
+    """Kubernetes replaces `$(NAME)` before the script runs, but a client reads PGHOST
+    afterwards."""
     assert waits_of(shell("H=x; until nc -z $(H) 80; do :; done", H="db")) == "db:80"
     assert waits_of(shell("PGHOST=$1; until pg_isready; do :; done", PGHOST="db")) == "db?"
 

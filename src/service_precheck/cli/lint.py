@@ -107,7 +107,7 @@ def _notes(graph: Graph) -> Iterator[str]:
 def _lines(found: list[Finding], graph: Graph) -> Iterator[str]:
     for one in found:
         yield escaped(
-            f"{one.subject.source}: {one.level}: {one.subject}: {one.wrong}; {one.right}", 2000
+            f"{one.subject.source}: {one.level}: {one.subject}: {one.problem}; {one.remedy}", 2000
         )
     # A gate also waits if the values in its targets are unknown here.
     waiting = sum(
@@ -136,8 +136,8 @@ def _fields(finding: Finding) -> dict[str, object]:
         "object": str(subject),
         "namespace": subject.namespace,
         "source": subject.source,
-        "wrong": finding.wrong,
-        "right": finding.right,
+        "wrong": finding.problem,
+        "right": finding.remedy,
     }
 
 

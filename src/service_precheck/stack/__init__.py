@@ -1,4 +1,6 @@
-"""The stack: workloads that wait for each other. `lint` finds them in files, and `why` in a cluster.
+"""The stack: workloads that wait for each other.
+
+`lint` finds them in files, and `why` in a cluster.
 
 Both use these modules:
 

@@ -20,7 +20,8 @@ _TOOL_IMAGE = re.compile(r"dockerize|wait4x|(?:k8s-)?wait-for|(?:curl|kubectl)(?
 _NAMESPACE_FILE = "/run/secrets/kubernetes.io/serviceaccount/namespace"
 # The container runtime sets these variables.
 _AUTOMATIC = ("HOME", "HOSTNAME", "PATH")
-# Kubernetes sets these variables, the service links, for each Service. Those that match `url` contain `tcp://IP:PORT`.
+# Kubernetes sets these variables, the service links, for each Service. Those that match `url`
+# contain `tcp://IP:PORT`.
 _LINK = re.compile(
     r"(?P<service>[A-Z\d_]+?)_(?:SERVICE_(?:HOST|PORT(?:_\w+)?)"
     r"|PORT_\d+_(?:TCP|UDP|SCTP)_(?:ADDR|PORT|PROTO)|(?P<url>PORT(?:_\d+_(?:TCP|UDP|SCTP))?))"
@@ -88,7 +89,8 @@ def variables(container: Json, workload: Workload, stack: Stack) -> dict[str, st
 def may_have(
     name: str, container: Json, workload: Workload, stack: Stack, *, as_port: bool = False
 ) -> bool:
-    """Return True if a container may get a variable from its manifest, from Kubernetes or from its runtime.
+    """Return True if a container may get a variable from its manifest, from Kubernetes or from its
+    runtime.
 
     With `as_port`, a service link that contains a URL does not count.
     """
@@ -101,7 +103,8 @@ def may_have(
 
 
 def is_url_link(name: str, workload: Workload, stack: Stack) -> bool:
-    """Return True if Kubernetes sets a variable to `tcp://IP:PORT`, because of a Service in the stack."""
+    """Return True if Kubernetes sets a variable to `tcp://IP:PORT`, because of a Service in the
+    stack."""
     link = _LINK.fullmatch(name)
     return bool(
         link and link["url"] and f"{link['service']}_SERVICE_HOST" in links(workload, stack)
@@ -121,7 +124,8 @@ def _service_of(link: re.Match[str]) -> str:
 
 
 def _may_link(name: str, workload: Workload, stack: Stack) -> bool:
-    """Return True if a workload's pods may get the variables of a Service, which may be outside the stack."""
+    """Return True if a workload's pods may get the variables of a Service, which may be outside the
+    stack."""
     service = stack.services.get((workload.namespace, name))
     has_no_address = service and (service.is_headless or service.external_name)
     are_on = workload.pod.get("enableServiceLinks") is not False
@@ -142,7 +146,10 @@ def may_set(name: str, container: Json, workload: Workload, stack: Stack) -> boo
 
 
 def links(workload: Workload, stack: Stack) -> dict[str, str]:
-    """Return the variables that Kubernetes sets for each Service. The name takes the place of the address."""
+    """Return the variables that Kubernetes sets for each Service.
+
+    The name takes the place of the address.
+    """
     found = {}
     for (namespace, name), service in stack.services.items():
         if namespace == workload.namespace and service.ports and _may_link(name, workload, stack):

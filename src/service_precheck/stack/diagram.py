@@ -8,7 +8,10 @@ from service_precheck.core.text import escaped
 
 
 def diagram(arrows: Iterable[tuple[str, str, str]], marked: Iterable[str] = ()) -> Iterator[str]:
-    """Yield the lines of a diagram. Each arrow has a start, a text and an end. The `marked` boxes stand out."""
+    """Yield the lines of a diagram.
+
+    Each arrow has a start, a text and an end. The `marked` boxes stand out.
+    """
     numbers: dict[str, int] = {}
 
     def box(name: str) -> str:

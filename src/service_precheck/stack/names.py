@@ -29,7 +29,8 @@ class Place:
 
 
 def place_of(host: str, namespace: str, stack: Stack) -> Place | None:
-    """Return what a host name means in a pod of `namespace`, or None for a host outside the cluster."""
+    """Return what a host name means in a pod of `namespace`, or None for a host outside the
+    cluster."""
     labels = host.lower().removesuffix(".").split(".")
     if is_address(host) or labels == ["localhost"]:
         return None
@@ -60,6 +61,9 @@ def set_of(label: str) -> str:
 
 
 def lacking_svc(host: str) -> str:
-    """Return `db.shop` for `db.shop.cluster.local`, which lacks `.svc`. For other names, return ""."""
+    """Return `db.shop` for `db.shop.cluster.local`, which lacks `.svc`.
+
+    For other names, return "".
+    """
     short, _, rest = host.lower().removesuffix(".").partition(".cluster.")
     return short if rest == "local" and "svc" not in short.split(".") else ""

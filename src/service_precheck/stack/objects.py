@@ -23,7 +23,8 @@ TEMPLATES = {
 HOOK = "helm.sh/hook"
 # If a StatefulSet has more replicas, the names of its pods count as unknown.
 MAX_NAMES = 1000
-# The API groups of Kubernetes itself. Other groups belong to operators, which may create further objects.
+# The API groups of Kubernetes itself. Other groups belong to operators, which may create further
+# objects.
 _OWN_GROUPS = ("", "apps", "autoscaling", "batch", "extensions", "policy")
 
 
@@ -120,7 +121,10 @@ class Workload(Object):
 
     @property
     def aliases(self) -> dict[str, str]:
-        """The names in the pods' `hostAliases`, and their addresses. The first address of a name counts."""
+        """The names in the pods' `hostAliases`, and their addresses.
+
+        The first address of a name counts.
+        """
         return {
             str(name): text(alias, "ip")
             for alias in reversed(parts(self.pod, "hostAliases"))
@@ -153,7 +157,10 @@ class Workload(Object):
 
     @property
     def pods(self) -> tuple[str, ...]:
-        """The names of the pods, if they are known in advance. This is so for a StatefulSet and a single pod."""
+        """The names of the pods, if they are known in advance.
+
+        This is so for a StatefulSet and a single pod.
+        """
         if self.kind == "Pod":
             return (self.name,)
         if self.kind != "StatefulSet" or self.replicas > MAX_NAMES:
@@ -167,7 +174,8 @@ class Workload(Object):
         return next((condition for condition in conditions if text(condition, "type") == name), {})
 
     def labels_for(self, service: Service) -> str:
-        """Return the labels of the pods that a Service's selector is about, or all if it is about none."""
+        """Return the labels of the pods that a Service's selector is about, or all if it is about
+        none."""
         shared = {k: v for k, v in self.labels.items() if k in service.selector}
         return as_selector(shared or self.labels) or "no labels"
 
@@ -301,7 +309,8 @@ class Stack:
         )
 
     def named(self, kind: str, namespace: str, name: str) -> Object | None:
-        """Return an object by its name and its kind in lower case, as kubectl writes it, or None."""
+        """Return an object by its name and its kind in lower case, as kubectl writes it, or
+        None."""
         found = (
             resource
             for resource in self.objects

@@ -15,7 +15,8 @@ from .waits import waits
 def rbac_command(workload: Workload, target: Target, stack: Stack) -> str:
     """Return the command that prints the role for a workload's target.
 
-    The new role replaces the one that the service account has. So it must allow the account's other targets, too.
+    The new role replaces the one that the service account has. So it must allow the account's other
+    targets, too.
     """
     namespace, account = workload.namespace, workload.account
     targets = dict.fromkeys((*_targets(stack, namespace, account), str(target)))

@@ -1,7 +1,7 @@
 """Find out what the containers of a pod wait for.
 
-A gate names its targets. Other people's containers wait in shell loops and programs, so this module looks for
-hosts in their commands and variables, and judges whether they really wait for them.
+A gate names its targets. Other people's containers wait in shell loops and programs, so this module
+looks for hosts in their commands and variables, and judges whether they really wait for them.
 """
 
 from __future__ import annotations
@@ -12,12 +12,12 @@ from contextlib import suppress
 from dataclasses import dataclass
 from operator import attrgetter
 
-from service_precheck.cli.gate import OPTIONS, explained, information, read_words
 from service_precheck.core.errors import Masked, Mistake, OperatorError, similar
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import Json, number, part, parts, text
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.targets import schemes
+from service_precheck.targets.command_line import read_gate_arguments, with_advice
 from service_precheck.targets.grammar import TARGETS_VARIABLE, leaves, lines, parse_all
 from service_precheck.targets.groups import Node
 from service_precheck.targets.target import COMMON, Target
@@ -37,6 +37,7 @@ from .mentions import Mentions, targets_at
 from .names import LOCAL, place_of
 from .objects import Service, Stack, Workload
 from .shell.script import Command
+from .shell.suggestions import suggest
 from .shell.waits import Address, is_waiting, waits_in_variables, waits_of
 
 GATES = ("precheck", "service-precheck")
@@ -60,7 +61,8 @@ class ContainerWait:
     where: INIT, MAIN, SIDECAR, PROBE or STARTUP.
     container: the name of the container that waits.
     is_gate: False if the target was found in the command of another program.
-    is_sure: False if that program may not wait for the target, for example because only a variable names it.
+    is_sure: False if that program may not wait for the target, for example because only a variable
+        names it.
     connects: True if that program connects to a host, although the target has no port.
     """
 
@@ -76,8 +78,8 @@ class ContainerWait:
 class Gate:
     """A container with a gate: its options, its targets, and the mistakes in them.
 
-    `unknown` contains the variables in its targets that may be set, but whose values are unknown. `partial`
-    contains the targets with such variables whose hosts and ports are known anyway.
+    `unknown` contains the variables in its targets that may be set, but whose values are unknown.
+    `partial` contains the targets with such variables whose hosts and ports are known anyway.
     """
 
     options: dict[str, object]
@@ -116,7 +118,8 @@ def containers(workload: Workload) -> Iterator[tuple[Json, str]]:
 
 
 def late_listener(workload: Workload, waiter: str, port: int | None) -> tuple[str, str] | None:
-    """Return the mistake and its remedy if an init container waits for the port of a later container, or None."""
+    """Return the mistake and its remedy if an init container waits for the port of a later
+    container, or None."""
     places = {text(container, "name"): where for container, where in containers(workload)}
     owners = (
         text(container, "name")
@@ -127,7 +130,10 @@ def late_listener(workload: Workload, waiter: str, port: int | None) -> tuple[st
     name, order = next(owners, ""), list(places)
     if not name or places[waiter] != INIT or order.index(name) < order.index(waiter):
         return None
-    problem = f"the init container {waiter} waits for port {port} of the container {name}, which starts only after it"
+    problem = (
+        f"the init container {waiter} waits for port {port} of the container {name}, "
+        "which starts only after it"
+    )
     if places[name] == SIDECAR:
         return problem, f"move {name} before {waiter} in initContainers"
     if list(places.values()).count(MAIN) == 1:
@@ -162,7 +168,10 @@ def is_gate(container: Json) -> bool:
         runs = program in GATES and (program != "precheck" or _NO_GATE.isdisjoint(words[1:2]))
     else:
         runs = has_gate_image(container)
-    return runs and not information(_words(container))
+    if not runs:
+        return False
+    parsed = read_gate_arguments(_words(container), {})
+    return not (parsed.wants_help or parsed.wants_version)
 
 
 def has_gate_image(container: Json) -> bool:
@@ -173,7 +182,10 @@ def has_gate_image(container: Json) -> bool:
 def gate(
     container: Json, workload: Workload, stack: Stack, assumed: dict[str, str] | None = None
 ) -> Gate:
-    """Read the arguments and variables of a gate. `assumed` contains variables that its manifest does not set."""
+    """Read the arguments and variables of a gate.
+
+    `assumed` contains variables that its manifest does not set.
+    """
     whole = command(container)
     after = whole[whole.index("--") :] if "--" in whole else []
     return read_arguments([*_words(container), *after], container, workload, stack, assumed)
@@ -188,18 +200,17 @@ def read_arguments(
 ) -> Gate:
     """Read `arguments` as a gate would, with the variables and files of a container.
 
-    Some values are unknown here, such as those from Secrets. If a target contains one, this checks only the names of
-    its options and its other variables.
+    Some values are unknown here, such as those from Secrets. If a target contains one, this checks
+    only the names of its options and its other variables.
     """
     given = (assumed or {}) | variables(container, workload, stack)
     values = {name: value for name, value in given.items() if "$(" not in value}
 
-    mistakes: list[Mistake] = []
-    rows = {option.name: option for option in OPTIONS}
     end = arguments.index("--") if "--" in arguments else len(arguments)
     words = [as_started(word, values) for word in arguments[:end]]
-    options, texts = read_words(words, rows, "service-precheck", mistakes)
-    mistakes = [mistake for mistake in mistakes if "$(" not in mistake.given]
+    parsed = read_gate_arguments([*words, *arguments[end:]], {})
+    options, texts = parsed.options, list(parsed.operands)
+    mistakes = [mistake for mistake in parsed.mistakes if not mistake.is_unset]
     paths = options.get("from")
     for path in paths if isinstance(paths, tuple) else ():
         texts += lines(files(container, workload, stack).get(path, ""), path)
@@ -244,20 +255,25 @@ def read_arguments(
         mistakes += error.mistakes
     made_up = values | dict.fromkeys((*unknown, *unknown_in(_NAMED_VARIABLE)), "1")
     mistakes += [mistake for mistake in _unset_variables(texts, made_up) if mistake not in mistakes]
-    urls = [name for name in ports if is_url_link(name, workload, stack)]
-    mistakes = [_about_link(mistake, urls) for mistake in mistakes]
-    shown = explained(mistakes, [*words, *arguments[end:]], texts, rows)
-    if shown != mistakes:
+    for name in ports:
+        if is_url_link(name, workload, stack):
+            others = _unset_variables(texts, made_up | {name: "1"})
+            own = [mistake for mistake in _unset_variables(texts, made_up) if mistake not in others]
+            mistakes = [
+                _about_link(mistake, name) if mistake in own else mistake for mistake in mistakes
+            ]
+    if mistakes and (replacement := suggest(words)):
         # The arguments of another tool are not targets, even if they look like hosts.
+        return Gate(options, (), (replacement,), unknown, ())
+    shown = with_advice(mistakes, arguments)
+    if shown != mistakes:
         targets, partial = [], []
     return Gate(options, tuple(targets), tuple(shown), unknown, tuple(partial))
 
 
-def _about_link(mistake: Mistake, urls: list[str]) -> Mistake:
-    """Return a mistake, corrected if it calls a variable unset that Kubernetes sets to a URL."""
-    name = next((name for name in urls if name in mistake.wrong.split()), "")
-    if not name or not mistake.is_unset:
-        return mistake
+def _about_link(mistake: Mistake, name: str) -> Mistake:
+    """Return the true mistake for a variable that seems unset, but that Kubernetes sets to a
+    URL."""
     problem = f"Kubernetes sets the variable {name} to tcp://IP:PORT, not to a number"
     remedy = "write the number of the port, or set the variable in the container's env"
     return Mistake(Masked(mistake.given), problem, remedy, mistake.place)
@@ -266,7 +282,8 @@ def _about_link(mistake: Mistake, urls: list[str]) -> Mistake:
 def _with_known_hosts(
     target: str, place: str, values: dict[str, str], unknown: tuple[str, ...]
 ) -> tuple[Node, ...]:
-    """Return the target if its unknown variables are only in free text, such as a login or a path."""
+    """Return the target if its unknown variables are only in free text, such as a login or a
+    path."""
     # The parser rejects `$(NAME)` as a host, a port, a number or a flag.
     kept = {name: f"$({name})" for name in unknown}
     try:
@@ -277,7 +294,10 @@ def _with_known_hosts(
 
 
 def _unset_variables(texts: list[tuple[str, str]], values: dict[str, str]) -> list[Mistake]:
-    """Return the mistakes about variables that are not set. Others do not count, because some values are made up."""
+    """Return the mistakes about variables that are not set.
+
+    Others do not count, because some values are made up.
+    """
     try:
         parse_all(texts, values)
     except OperatorError as error:
@@ -286,7 +306,8 @@ def _unset_variables(texts: list[tuple[str, str]], values: dict[str, str]) -> li
 
 
 def _unknown_options(target: str, place: str) -> list[Mistake]:
-    """Return the mistakes about options that a target's scheme does not have, whatever its variables contain."""
+    """Return the mistakes about options that a target's scheme does not have, whatever its
+    variables contain."""
 
     def restored(words: str) -> str:
         return re.sub(r"___([\w.-]+?)___", r"$(\1)", words)
@@ -406,7 +427,8 @@ def _strongest(found: list[ContainerWait]) -> Iterator[ContainerWait]:
 
 
 def _is_own(target: Target, stack: Stack, workload: Workload) -> bool:
-    """Return True if the workload's own pods are behind a host, or if a `kube:` target names one of them."""
+    """Return True if the workload's own pods are behind a host, or if a `kube:` target names one of
+    them."""
     if target.scheme.name == "kube":
         spec = Spec.from_target(target)
         return spec.name in workload.pods and spec.namespace in ("", workload.namespace)
@@ -427,7 +449,10 @@ def targets_of(node: Node) -> Iterator[Target]:
 
 
 def meant_by(service: Service, stack: Stack) -> Workload | None:
-    """Return the workload that a Service without pods is probably for, or None. Its clients do not count."""
+    """Return the workload that a Service without pods is probably for, or None.
+
+    Its clients do not count.
+    """
     others = {
         workload.name: workload
         for workload in stack.workloads

@@ -1,7 +1,9 @@
-"""The page "What you have, what you write": both commands succeed in the same states of real servers.
+"""The page "What you have, what you write": both commands succeed in the same states of real
+servers.
 
-Each test takes a line from the page, replaces the addresses in it, and runs both sides. `tests/bed/arriving.py`
-explains how to provide the programs that the project does not install. The lines for Kubernetes are in `tests/cluster`.
+Each test takes a line from the page, replaces the addresses in it, and runs both sides.
+`tests/bed/arriving.py` explains how to provide the programs that the project does not install. The
+lines for Kubernetes are in `tests/cluster`.
 """
 
 from __future__ import annotations
@@ -103,7 +105,10 @@ def test_ports(line: Line) -> None:
 
 @for_lines("curl http", "curl -f", "wget")
 def test_status(line: Line) -> None:
-    """`curl -f` and `wget` need a page without an error. `curl -L` and `wget` follow redirects to other servers."""
+    """`curl -f` and `wget` need a page without an error.
+
+    `curl -L` and `wget` follow redirects to other servers.
+    """
     fails, follows = not line.old.startswith("curl http"), line.old.startswith(("curl -fL", "wget"))
     with ScriptedHTTP() as pages, ScriptedHTTP() as other:
         line = line.swap({"http://api:8080": pages.url})
@@ -144,7 +149,8 @@ def test_text(line: Line) -> None:
 
 @for_lines("mysqladmin")
 def test_mysqladmin(line: Line, mariadb: MariaDB) -> None:
-    """`mysqladmin ping` accepts a wrong password, and `curl` never accepts MySQL. The gate gets both right."""
+    """`mysqladmin ping` accepts a wrong password, and `curl` never accepts MySQL. The gate gets
+    both right."""
     expect(NEITHER, at(line, 1))
     line = at(line, mariadb.port)
     expect(BOTH, line)
@@ -183,7 +189,10 @@ def test_psql(line: Line, postgresql: PostgreSQL) -> None:
 
 @for_lines("redis-cli")
 def test_redis(line: Line) -> None:
-    """`redis-cli ping` needs a server that runs. Unlike the gate, it accepts a wrong or missing password."""
+    """`redis-cli ping` needs a server that runs.
+
+    Unlike the gate, it accepts a wrong or missing password.
+    """
     has_password, right = "-a" in line.old, Side({"DB_PASSWORD": "right"})
     with Redis() as server:
         line = at(line, server.port)
@@ -200,7 +209,8 @@ def test_redis(line: Line) -> None:
 
 @for_lines("test -e", "test -f", "test -d", "test -s", "test ! -f")
 def test_file(line: Line, folder: Path) -> None:
-    """`test` and the gate distinguish a missing path, a folder, an empty file and a file with content."""
+    """`test` and the gate distinguish a missing path, a folder, an empty file and a file with
+    content."""
     test = line.old.removeprefix("test ").partition(" /")[0]
     line = line.swap({"/shared": str(folder)})
     path = folder / "done"
@@ -271,7 +281,10 @@ def test_alembic(line: Line, folder: Path) -> None:
 
 @for_lines("airflow")
 def test_airflow(line: Line, folder: Path) -> None:
-    """Airflow's own check succeeds after the migrations. Without Airflow, a script takes its place."""
+    """Airflow's own check succeeds after the migrations.
+
+    Without Airflow, a script takes its place.
+    """
     airflow = provided("airflow")
     if airflow is None:
         script = folder / "airflow"

@@ -24,7 +24,6 @@ from tests.protocols.kube.documented import TRANSLATIONS
         ("until psql $DATABASE_URL; do :; done", "$(DATABASE_URL)"),
         ("curl -fkL https://api", "https://api#insecure#redirects=any"),
         ("redis-cli -a word ping", "redis://localhost#password-file=PATH"),
-        ("pg_isready -h db -d shop", "postgresql://db/shop"),
         ("mongosh --host db --quiet", "mongodb://db"),
         ("cqlsh db 9042", "cassandra://db:9042"),
         ("etcdctl --endpoints http://db:2379 endpoint health", "etcd://db:2379"),
@@ -39,6 +38,7 @@ def test_targets(command: str, targets: str) -> None:
 @pytest.mark.parametrize(
     ("command", "part"),
     [
+        ("pg_isready -h db -d shop", "the database"),
         ("curl -X PUT http://api", "the option -X"),
         ("curl --new-option value http://api", "the option --new-option"),
         ("curl http://api | grep ok", "the test of the output"),

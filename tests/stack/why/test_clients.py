@@ -1,4 +1,5 @@
-"""An application that fails to connect to a Service gets the same diagnosis as a wait for this Service."""
+"""An application that fails to connect to a Service gets the same diagnosis as a wait for this
+Service."""
 
 from __future__ import annotations
 
@@ -66,7 +67,8 @@ DEAF = "worker is not up: rabbitmq runs, but refuses connections to its port 567
 
 
 def with_ready_server(log: str, seconds: int = 900) -> Snapshot:
-    """Return a stack in which `worker` crashes, although the pod behind `mq` has been ready for so many seconds."""
+    """Return a stack in which `worker` crashes, although the pod behind `mq` has been ready for so
+    many seconds."""
     snapshot = crashing_with(log, "mq")
     pod = snapshot.one("Pod", "rabbitmq")
     condition(pod, "Ready").update(status="True", lastTransitionTime=ago(snapshot, seconds))
@@ -81,7 +83,8 @@ def with_ready_server(log: str, seconds: int = 900) -> Snapshot:
 @pytest.mark.parametrize("end", ["", "\nFATAL: startup failed"], ids=["", "and FATAL"])
 @pytest.mark.parametrize("client", REFUSALS)
 def test_refusals(client: str, end: str) -> None:
-    """Each client's message leads to a server that is down, to one that does not listen, and to a wrong targetPort."""
+    """Each client's message leads to a server that is down, to one that does not listen, and to a
+    wrong targetPort."""
     log = REFUSALS[client] + end
     assert "cannot be pulled" in first_line(crashing_with(log, "mq"), "worker")
     snapshot = with_ready_server(log)
@@ -164,7 +167,10 @@ def test_other_causes_after_an_unexplained_crash() -> None:
     ],
 )
 def test_a_404_with_a_failed_connection(log: str, answer: str) -> None:
-    """An application may serve its page only after it has connected. The answer shows the 404 in both cases."""
+    """An application may serve its page only after it has connected.
+
+    The answer shows the 404 in both cases.
+    """
     text = with_log(Snapshot.of("65"), "api", log).text("api")
     assert text.startswith(f"api is not up: {answer}.\n")
     assert "statuscode: 404" in text
@@ -181,7 +187,10 @@ def test_a_404_with_a_failed_connection(log: str, answer: str) -> None:
     ],
 )
 def test_any_failure_with_the_address_of_a_service_that_is_down(log: str) -> None:
-    """The wording does not matter if the Service is down. If it is ready, such a line shows no wait."""
+    """The wording does not matter if the Service is down.
+
+    If it is ready, such a line shows no wait.
+    """
     snapshot = crashing_with(log, "mq")
     assert "cannot be pulled" in first_line(snapshot, "worker")
     state = {"running": {"startedAt": ago(snapshot, 900)}}
@@ -239,7 +248,10 @@ def test_a_refusal_that_a_probe_contradicts(probe: Json, answer: str) -> None:
 
 @pytest.mark.parametrize(("delay", "kind"), [(6, "back-off"), (30, "port")])
 def test_a_refusal_just_after_the_server_became_ready(delay: int, kind: str) -> None:
-    """A node learns about a new endpoint late. Such a refusal proves nothing, however long the back-off lasts."""
+    """A node learns about a new endpoint late.
+
+    Such a refusal proves nothing, however long the back-off lasts.
+    """
     snapshot = with_ready_server(NC, 100 + delay)
     snapshot.one("Service", "mq")["metadata"]["creationTimestamp"] = ago(snapshot, 900)
     end = {"exitCode": 1, "startedAt": ago(snapshot, 100), "finishedAt": ago(snapshot, 100)}
@@ -289,7 +301,10 @@ def test_a_probe_just_after_the_server_became_ready(log: str, seconds: int, kind
 def test_a_loop_that_cannot_resolve_a_ready_service(
     policy: str, is_recent: bool, kind: str
 ) -> None:
-    """The answer quotes the failed lookup. It names the pod's DNS settings only if the lookup still fails."""
+    """The answer quotes the failed lookup.
+
+    It names the pod's DNS settings only if the lookup still fails.
+    """
     snapshot = waiting_for_api("api:80: unused")
     spec = snapshot.one("Pod", "web")["spec"]
     loop = "until wget -q http://api:80/; do echo waiting for api; sleep 4; done"
@@ -304,7 +319,8 @@ def test_a_loop_that_cannot_resolve_a_ready_service(
 
 
 def probing(output: str, *, kind: str = "readiness", age: int = 5, ready: int = 900) -> Snapshot:
-    """Return a stack in which a probe of `worker` needs `mq`, whose pod does not declare the targetPort."""
+    """Return a stack in which a probe of `worker` needs `mq`, whose pod does not declare the
+    targetPort."""
     snapshot = with_ready_server("listening", ready)
     service, pod = snapshot.one("Service", "mq"), snapshot.one("Pod", "worker")
     service["spec"]["ports"][0]["targetPort"] = 8000
@@ -363,7 +379,8 @@ def test_a_probe_that_a_wrong_target_port_refuses(client: str, kind: str) -> Non
     ],
 )
 def test_a_port_that_is_only_undeclared(output: str, age: int, ready: int) -> None:
-    """A container may listen on a port that it does not declare, so only a current refusal counts against it."""
+    """A container may listen on a port that it does not declare, so only a current refusal counts
+    against it."""
     snapshot = probing(output, age=age, ready=ready)
     assert [finding.cause.kind for finding in snapshot.answer("worker").findings] == ["probe"]
     assert first_line(snapshot, "service/mq") == "mq is up."
@@ -398,7 +415,8 @@ def test_a_full_disk(is_over: bool) -> None:
 def test_a_monitor_whose_login_fails(
     option: str, was_ready: bool, end: str, is_cause: bool
 ) -> None:
-    """The monitor's latest line about a dependency is the cause, if this dependency can fail its probe."""
+    """The monitor's latest line about a dependency is the cause, if this dependency can fail its
+    probe."""
     snapshot = waiting_for_api("api:80: unused")
     pod = snapshot.one("Pod", "web")
     pod["spec"]["initContainers"] = pod["status"]["initContainerStatuses"] = []
@@ -425,7 +443,10 @@ def test_a_monitor_whose_login_fails(
 
 
 def test_a_ready_workload_with_broken_neighbours() -> None:
-    """A ready workload may need a broken one, so a note names the causes. The verdict does not change."""
+    """A ready workload may need a broken one, so a note names the causes.
+
+    The verdict does not change.
+    """
     snapshot = Snapshot.of("48")
     assert snapshot.answer("orders").notes == ()
     snapshot.objects += [
@@ -439,7 +460,10 @@ def test_a_ready_workload_with_broken_neighbours() -> None:
 
 
 def monitoring(log: str, *args: str, listed: str = "") -> Snapshot:
-    """Return a stack in which `web` is a monitor that has been ready. It also gets variables from a Secret."""
+    """Return a stack in which `web` is a monitor that has been ready.
+
+    It also gets variables from a Secret.
+    """
     snapshot = waiting_for_api("api:80: unused")
     pod = snapshot.one("Pod", "web")
     pod["spec"]["initContainers"] = pod["status"]["initContainerStatuses"] = []
@@ -494,7 +518,8 @@ def test_a_monitor_whose_application_is_down(args: list[str]) -> None:
 
 
 def beside_a_monitor(line: str, *, ready: bool = True) -> Snapshot:
-    """Return a stack in which a monitor reports this line about `app`, a container without a probe in its pod."""
+    """Return a stack in which a monitor reports this line about `app`, a container without a probe
+    in its pod."""
     snapshot = monitoring(f"self: {line}", "http://127.0.0.1:8000/#name=self#on-lost=leave")
     pod = snapshot.one("Pod", "web")
     variables = [{"configMapRef": {"name": "settings"}}]
@@ -517,7 +542,8 @@ REFUSED_LOCALLY = "127.0.0.1:8000 refused the connection [refused]"
     ],
 )
 def test_a_monitor_whose_application_has_no_probe(line: str, reason: str) -> None:
-    """Such a container is ready and has no step of its own, so the monitor's line must lead to it."""
+    """Such a container is ready and has no step of its own, so the monitor's line must lead to
+    it."""
     snapshot = beside_a_monitor(line)
     assert first_line(snapshot, "web") == f"web is not up: {reason}."
     (finding,) = snapshot.answer("web").findings
@@ -540,7 +566,8 @@ def test_a_monitor_whose_application_is_starting() -> None:
 
 
 def quorum_loop() -> Snapshot:
-    """Return a stack in which the main container of zk-0 runs, and waits for a peer that does not exist."""
+    """Return a stack in which the main container of zk-0 runs, and waits for a peer that does not
+    exist."""
     snapshot = Snapshot.of("71")
     pod = snapshot.one("Pod", "zk-0")
     pod["spec"]["initContainers"] = pod["status"]["initContainerStatuses"] = []

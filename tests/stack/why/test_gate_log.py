@@ -35,7 +35,10 @@ def test_formats(tmp_path: Path, source: str) -> None:
 
 
 def test_the_documented_lines() -> None:
-    """The last word on a dependency counts. After a long time, only the reminders are left in the log's tail."""
+    """The last word on a dependency counts.
+
+    After a long time, only the reminders are left in the log's tail.
+    """
     page = (Path(__file__).parents[3] / "docs/output.md").read_text()
     lines = page.partition("## Plain lines\n\n```text\n")[2].partition("```")[0].splitlines()
     causes = {line.name: line.cause for line in gate_log.read("\n".join(lines))}

@@ -151,7 +151,10 @@ def test_no_line_takes_long(piece: str) -> None:
         ("starting\n\x1b[31mFATAL: no config\x1b[0m\nbye\n", ["FATAL: no config", "bye"]),
         ("error: no db\n" * 50, ["error: no db"]),
         (
-            "Traceback (most recent call last):\n  File \"app.py\", line 1\n    main()\nKeyError: 'URL'\n",
+            (
+                'Traceback (most recent call last):\n  File "app.py", line 1\n    main()\n'
+                "KeyError: 'URL'\n"
+            ),
             ["KeyError: 'URL'"],
         ),
         (
@@ -179,7 +182,10 @@ def test_last_words(log: str, words: list[str]) -> None:
 
 
 def test_an_old_error_of_a_loop_is_not_quoted() -> None:
-    """A loop prints its error in each round. If the error has changed, the first one would mislead."""
+    """A loop prints its error in each round.
+
+    If the error has changed, the first one would mislead.
+    """
     log = "nc: Connection refused\nwaiting for db\n" + "nc: timed out\nwaiting for db\n" * 20
     assert last_words(log) == ["nc: timed out", "waiting for db"]
 

@@ -1,4 +1,7 @@
-"""Situations that our cluster cannot show, or only for a moment. Each test changes a snapshot of a real one."""
+"""Situations that our cluster cannot show, or only for a moment.
+
+Each test changes a snapshot of a real one.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,8 @@ def condition(pod: Json, name: str) -> Json:
 
 
 def waiting_for_api(line: str) -> Snapshot:
-    """Return a stack in which the gate of `web` has written this line about `api`, whose pod has long been ready."""
+    """Return a stack in which the gate of `web` has written this line about `api`, whose pod has
+    long been ready."""
     snapshot = Snapshot.of("83")
     snapshot.now += 600
     # Unlike a TCP probe, this one does not show that the port is open.
@@ -88,7 +92,8 @@ def test_causes_that_only_the_gate_sees(line: str, answer: str) -> None:
 
 @pytest.mark.parametrize(("app", "blamed"), [("api", True), ("other", False)])
 def test_network_policy(app: str, blamed: bool) -> None:
-    """If a ready pod does not answer, `why` names the policies that apply to this pod, and no others."""
+    """If a ready pod does not answer, `why` names the policies that apply to this pod, and no
+    others."""
     snapshot = waiting_for_api("api:80: did not answer [connect-timeout]")
     spec = {"podSelector": {"matchLabels": {"app": app}}, "policyTypes": ["Ingress"]}
     metadata = {"name": "deny", "namespace": "shop"}
@@ -114,14 +119,18 @@ def test_a_service_for_its_own_node(cause: str, policy: str, node: str, blamed: 
 
 
 def test_a_dependency_that_has_just_become_ready() -> None:
-    """A gate needs a moment to notice that its dependency is ready. Its last line is not a cause then."""
+    """A gate needs a moment to notice that its dependency is ready.
+
+    Its last line is not a cause then.
+    """
     snapshot = waiting_for_api("api:80: refused the connection [refused]")
     condition(snapshot.one("Pod", "api"), "Ready")["lastTransitionTime"] = ago(snapshot, 2)
     assert first_line(snapshot, "web") == "Nothing is broken: api has just become ready."
 
 
 def test_a_lost_node() -> None:
-    """If a node stops reporting, its pods are not ready, although their containers still seem to be."""
+    """If a node stops reporting, its pods are not ready, although their containers still seem to
+    be."""
     snapshot = waiting_for_api("api:80: did not answer [connect-timeout]")
     pod = snapshot.one("Pod", "api")
     condition(pod, "Ready").update(status="False", lastTransitionTime=ago(snapshot, 60))
@@ -159,7 +168,10 @@ def test_a_claim_without_a_class() -> None:
 
 
 def test_a_volume_of_another_claim() -> None:
-    """A retained volume still refers to its deleted claim. Only the volume shows whether it is Released."""
+    """A retained volume still refers to its deleted claim.
+
+    Only the volume shows whether it is Released.
+    """
     snapshot = Snapshot.of("01")
     message = 'volume "disk-1" already bound to a different claim.'
     snapshot.one("Event", "data-mysql-0").update(reason="FailedBinding", message=message)
@@ -170,7 +182,10 @@ def test_a_volume_of_another_claim() -> None:
 
 @pytest.mark.parametrize(("runs", "is_up"), [(1, False), (60, True)])
 def test_between_two_crashes(runs: int, is_up: bool) -> None:
-    """Without a readiness probe, a pod is ready between two crashes. It is up only if it outlives its last run."""
+    """Without a readiness probe, a pod is ready between two crashes.
+
+    It is up only if it outlives its last run.
+    """
     snapshot = Snapshot.of("48")
     status = snapshot.one("Pod", "orders")["status"]["containerStatuses"][0]
     end = {"exitCode": 1, "startedAt": ago(snapshot, 100), "finishedAt": ago(snapshot, 98)}
@@ -213,7 +228,8 @@ def many(snapshot: Snapshot, name: str, count: int) -> None:
 
 @pytest.mark.parametrize(("stack", "name", "logs"), [("04", "web", 0), ("83", "web", 2)])
 def test_a_hundred_workloads(stack: str, name: str, logs: int) -> None:
-    """The number of requests does not grow with the number of gates that wait for the same thing."""
+    """The number of requests does not grow with the number of gates that wait for the same
+    thing."""
     snapshot = Snapshot.of(stack)
     many(snapshot, name, 98)
     text = snapshot.text()
@@ -240,7 +256,8 @@ def with_log(snapshot: Snapshot, start: str, log: str) -> Snapshot:
     ids=["cause", "nested", "name", "namespaces"],
 )
 def test_hostile_logs(log: str) -> None:
-    """A log can neither write the next step, nor show a secret, nor cause any number of requests."""
+    """A log can neither write the next step, nor show a secret, nor cause any number of
+    requests."""
     snapshot = with_log(Snapshot.of("41"), "cart", log)
     snapshot.one("Pod", "cart")["spec"]["initContainers"][0]["command"] = ["/setup"]
     assert "hunter2" not in snapshot.text("cart") + str(snapshot.document("cart"))
@@ -340,7 +357,10 @@ def test_a_rollout_that_is_stuck() -> None:
 
 
 def test_pods_of_an_operator() -> None:
-    """Without a known workload, pods share their cause by the name of their owner. One can ask about it."""
+    """Without a known workload, pods share their cause by the name of their owner.
+
+    One can ask about it.
+    """
     snapshot = Snapshot.of("09")
     snapshot.objects.remove(snapshot.one("Deployment", "search"))
     snapshot.one("Pod", "search")["metadata"]["ownerReferences"][0].update(
@@ -413,7 +433,10 @@ def kinds(snapshot: Snapshot, question: str) -> list[str]:
 
 @pytest.mark.parametrize(("has_claim", "kind"), [(True, "storage"), (False, "scheduling")])
 def test_an_old_pod_without_a_node(has_claim: bool, kind: str) -> None:
-    """A new template may also fix the volumes or the scheduling. But a partition keeps the old template."""
+    """A new template may also fix the volumes or the scheduling.
+
+    But a partition keeps the old template.
+    """
     snapshot = Snapshot.of("01")
     if not has_claim:
         snapshot.one("Pod", "mysql-0")["spec"]["volumes"] = []
@@ -474,7 +497,10 @@ UNRESOLVED = "the service api is ready, but web"
         (
             {"dnsPolicy": "None", "dnsConfig": {"nameservers": ["10.96.0.53"]}},
             "api:80: no [resolver-timeout]",
-            f"{UNRESOLVED} has dnsPolicy: None with the name server 10.96.0.53, and cannot resolve api",
+            (
+                f"{UNRESOLVED} has dnsPolicy: None with the name server 10.96.0.53, "
+                "and cannot resolve api"
+            ),
         ),
         ({"hostNetwork": True}, UNKNOWN, f"{UNRESOLVED} has hostNetwork without dnsPolicy"),
         ({"dnsConfig": {"searches": ["x"]}}, UNKNOWN, f"{UNRESOLVED} has its own dnsConfig"),
@@ -490,7 +516,8 @@ UNRESOLVED = "the service api is ready, but web"
     ],
 )
 def test_a_name_that_misses_its_service(spec: Json, line: str, answer: str) -> None:
-    """If the pod's own settings lead it elsewhere, `why` does not blame the Service or the network."""
+    """If the pod's own settings lead it elsewhere, `why` does not blame the Service or the
+    network."""
     address = Snapshot.of("83").one("Service", "api")["spec"]["clusterIP"]
     spec, line, answer = json.loads(json.dumps([spec, line, answer]).replace("ADDRESS", address))
     snapshot = waiting_for_api(line)
@@ -502,7 +529,10 @@ def test_a_name_that_misses_its_service(spec: Json, line: str, answer: str) -> N
 @pytest.mark.parametrize("own_port", [80, 81])
 @pytest.mark.parametrize("host", ["api", "web", "proxy"])
 def test_an_alias_for_localhost(host: str, own_port: int, has_log: bool) -> None:
-    """If an alias hides the Service of another workload, the alias is wrong. Otherwise the pod waits for itself."""
+    """If an alias hides the Service of another workload, the alias is wrong.
+
+    Otherwise the pod waits for itself.
+    """
     snapshot = waiting_for_api(f"{host}:80: 127.0.0.1:80 refused the connection [refused]")
     spec = snapshot.one("Pod", "web")["spec"]
     spec["hostAliases"] = [{"ip": "127.0.0.1", "hostnames": [host]}]
@@ -516,7 +546,10 @@ def test_an_alias_for_localhost(host: str, own_port: int, has_log: bool) -> None
 
 @pytest.mark.parametrize("refused", [True, False])
 def test_a_closed_port_may_open_soon(refused: bool) -> None:
-    """After a fix elsewhere, an application needs a moment to listen. Waiting does not fix a 404."""
+    """After a fix elsewhere, an application needs a moment to listen.
+
+    Waiting does not fix a 404.
+    """
     snapshot = Snapshot.of("65")
     for event in snapshot.objects:
         if refused and event.get("reason") == "Unhealthy":
@@ -567,7 +600,10 @@ def test_a_file_that_the_kernel_cannot_run(line: str, advice: str) -> None:
         ),
         (
             {"dnsPolicy": "None", "hostNetwork": True},
-            "set dnsPolicy: ClusterFirstWithHostNet, or check the nameservers and searches of dnsConfig",
+            (
+                "set dnsPolicy: ClusterFirstWithHostNet, or check the nameservers and searches of "
+                "dnsConfig"
+            ),
         ),
     ],
 )
@@ -670,7 +706,10 @@ def test_an_old_refusal() -> None:
     ],
 )
 def test_targets_that_the_gate_has_found_ready(more: list[str], answer: str) -> None:
-    """The log of a gate is newer than the status of its pod. A target that is ready there is not a cause."""
+    """The log of a gate is newer than the status of its pod.
+
+    A target that is ready there is not a cause.
+    """
     snapshot = with_log(waiting_for_api("api:80"), "web", "2026-12-25T03:00:00Z ready: api:80: yes")
     snapshot.one("Pod", "web")["spec"]["initContainers"][0]["args"] += more
     text = snapshot.text("web")
@@ -719,7 +758,8 @@ def test_a_pod_that_is_being_deleted(seconds: int, words: str) -> None:
 
 
 def gave_up(target: str, cause: str) -> Snapshot:
-    """Return a stack in which the gate of `shop` gave up on a target, long after `orders` became ready."""
+    """Return a stack in which the gate of `shop` gave up on a target, long after `orders` became
+    ready."""
     snapshot = Snapshot.of("40")
     snapshot.now += 600
     pod, job = snapshot.one("Pod", "shop"), Snapshot.of("12").one("Job", "migrate")
@@ -749,7 +789,10 @@ def gave_up(target: str, cause: str) -> Snapshot:
     ],
 )
 def test_objects_outrank_an_old_line(target: str, cause: str, kind: str) -> None:
-    """If an object is ready now, only the back-off remains. But objects cannot disprove every line."""
+    """If an object is ready now, only the back-off remains.
+
+    But objects cannot disprove every line.
+    """
     assert [finding.cause.kind for finding in gave_up(target, cause).answer("shop").findings] == [
         kind
     ]
@@ -772,7 +815,8 @@ def with_gate_line(stack: str, line: str) -> Snapshot:
     ("stack", "count"), [("12", 2), ("84", 1), ("67", 1)], ids=["failed", "running", "complete"]
 )
 def test_a_missing_permission_in_each_state_of_a_job(stack: str, count: int) -> None:
-    """A gate that may not read a Job would wait even if the Job were complete, so this is a cause of its own."""
+    """A gate that may not read a Job would wait even if the Job were complete, so this is a cause
+    of its own."""
     snapshot = with_gate_line(stack, "kube://job/migrate: 403 Forbidden [forbidden]")
     kinds = [finding.cause.kind for finding in snapshot.answer("shop").findings]
     assert (kinds.count("permission"), len(kinds)) == (1, count)
@@ -791,7 +835,10 @@ def test_a_gate_that_cannot_use_the_api_server(cause: str) -> None:
     [("local", 2), ("mesh", 2), ("refused", 1), ("auth-refused", 1), ("forbidden", 1)],
 )
 def test_an_obstacle_besides_a_broken_server(cause: str, count: int) -> None:
-    """A problem in the gate's pod is a second cause. The answer of a server that is not ready is not."""
+    """A problem in the gate's pod is a second cause.
+
+    The answer of a server that is not ready is not.
+    """
     snapshot = waiting_for_api(f"api:80: no [{cause}]")
     snapshot.objects.remove(snapshot.one("Pod", "api"))
     snapshot.one("Deployment", "api")["spec"]["replicas"] = 0
@@ -799,7 +846,8 @@ def test_an_obstacle_besides_a_broken_server(cause: str, count: int) -> None:
 
 
 def test_many_gates_do_not_displace_a_quote() -> None:
-    """If many gates wait for a slow workload, `why` reads the log of this workload, but none of theirs."""
+    """If many gates wait for a slow workload, `why` reads the log of this workload, but none of
+    theirs."""
     snapshot = Snapshot.of("84")
     snapshot.answer()
     needed = {request for request in snapshot.requests if re.match("logs (?!shop)", request)}
@@ -864,7 +912,10 @@ def test_a_rollout_that_has_fixed_a_crash(replicas: int, newest: str, verdict: s
     ],
 )
 def test_the_command_of_a_probe(words: list[str], shown: str) -> None:
-    """The output of a command rarely shows what it checks. So the answer quotes the command, without secrets."""
+    """The output of a command rarely shows what it checks.
+
+    So the answer quotes the command, without secrets.
+    """
     snapshot = Snapshot.of("65")
     snapshot.now += 600
     for pod in (resource for resource in snapshot.objects if resource["kind"] == "Pod"):
@@ -882,7 +933,8 @@ def test_a_mount_error_of_a_new_pod(age: int, verdict: str) -> None:
 
 
 def test_the_time_in_the_gate_does_not_count_as_stuck() -> None:
-    """After a long wait, the gate opens, and the kubelet needs a moment to start the application."""
+    """After a long wait, the gate opens, and the kubelet needs a moment to start the
+    application."""
     snapshot = Snapshot.of("83")
     snapshot.now += 3600
     (gate,) = snapshot.one("Pod", "web")["status"]["initContainerStatuses"]
@@ -915,7 +967,8 @@ def test_a_running_migration_explains_a_missing_table() -> None:
 
 
 def with_twin(stack: str, name: str) -> Snapshot:
-    """Return a stack in which the Deployment `twin` is a copy of another one, with its pods, events and logs."""
+    """Return a stack in which the Deployment `twin` is a copy of another one, with its pods, events
+    and logs."""
     snapshot = Snapshot.of(stack)
     for resource in list(snapshot.objects):
         if resource["kind"] != "Service" and resource["metadata"]["name"].startswith(name):
@@ -1017,7 +1070,8 @@ def test_a_wait_for_a_proxy_that_is_not_a_sidecar() -> None:
     ],
 )
 def test_a_loop_that_a_ready_pod_refuses(host: str, is_current: bool, answer: str) -> None:
-    """A refusal counts only if it comes from this Service, and is newer than the pod's readiness."""
+    """A refusal counts only if it comes from this Service, and is newer than the pod's
+    readiness."""
     snapshot = waiting_for_api("api:80")
     host = host.replace("ADDRESS", snapshot.one("Service", "api")["spec"]["clusterIP"])
     log = f"nc: can't connect to remote host ({host}): Connection refused\nwaiting for api\n"
@@ -1031,7 +1085,10 @@ def test_a_loop_that_a_ready_pod_refuses(host: str, is_current: bool, answer: st
 
 @pytest.mark.parametrize(("word", "is_host"), [("$API_HOST", True), ("apis", False)])
 def test_a_loop_that_prints_its_host(word: str, is_host: bool) -> None:
-    """`why` reads no ConfigMaps, but the log may show a variable's value. Other words are only prose."""
+    """`why` reads no ConfigMaps, but the log may show a variable's value.
+
+    Other words are only prose.
+    """
     script = f"until nc $API_HOST 80; do echo waiting for {word}; done"
     snapshot = with_loop(waiting_for_api("api:80"), "web", script, "waiting for apis\n")
     assert ("there is no service apis, but there is api" in snapshot.text("web")) == is_host
@@ -1045,7 +1102,8 @@ def test_a_loop_that_prints_its_host(word: str, is_host: bool) -> None:
     ],
 )
 def test_immutable_fields_of_a_statefulset(stack: str, advice: str) -> None:
-    """Kubernetes rejects an update of these fields, so the advice includes creating the object again."""
+    """Kubernetes rejects an update of these fields, so the advice includes creating the object
+    again."""
     snapshot = Snapshot.of(stack)
     snapshot.objects = [
         resource
@@ -1083,7 +1141,10 @@ def test_last_words_with_only_a_cluster_ip() -> None:
     """BusyBox's nc logs neither the name nor the port of the Service that refuses it."""
     snapshot = Snapshot.of("81")
     address = snapshot.one("Service", "rabbitmq")["spec"]["clusterIP"]
-    log = f"nc: can't connect to remote host ({address}): Connection refused\nfatal: could not start\n"
+    log = (
+        f"nc: can't connect to remote host ({address}): Connection refused\n"
+        "fatal: could not start\n"
+    )
     snapshot.logs = dict.fromkeys(snapshot.logs, log)
     text = snapshot.text("worker")
     assert text.startswith("worker is not up: the image registry.invalid/rabbitmq:4.0 cannot")
@@ -1102,7 +1163,10 @@ def test_last_words_with_only_a_cluster_ip() -> None:
     ],
 )
 def test_a_daemonset_that_fits_no_node(selector: Json, needs: str, command: str) -> None:
-    """Such a DaemonSet is a cause if the question names it. In a whole namespace, it may be unused."""
+    """Such a DaemonSet is a cause if the question names it.
+
+    In a whole namespace, it may be unused.
+    """
     snapshot = Snapshot.of("86")
     agent = snapshot.one("DaemonSet", "log-agent")
     agent["spec"]["template"]["spec"]["nodeSelector"] = selector
@@ -1138,7 +1202,8 @@ def test_a_wrong_answer_from_an_old_pod(updated: int, reason: str) -> None:
     ],
 )
 def test_a_loop_that_an_old_pod_answers(log: str, updated: int, is_followed: bool) -> None:
-    """An unfinished rollout also explains a loop with an HTTP client, unless its connection fails."""
+    """An unfinished rollout also explains a loop with an HTTP client, unless its connection
+    fails."""
     script = "until wget -q http://api:80/v2; do sleep 3; done"
     snapshot = with_loop(waiting_for_api("api:80"), "web", script, log)
     probe = {"exec": {"command": ["true"]}}
@@ -1204,7 +1269,8 @@ def test_anti_affinity() -> None:
     [(3, "api has only 1 replica, but web needs 3"), (1, "dns://api is not ready")],
 )
 def test_fewer_replicas_than_a_gate_needs(least: int, reason: str) -> None:
-    """If every pod is ready and addresses are still missing, the answer compares the replicas with `#min=`."""
+    """If every pod is ready and addresses are still missing, the answer compares the replicas with
+    `#min=`."""
     snapshot = waiting_for_api("dns://api: api has too few addresses [too-few]")
     snapshot.one("Pod", "web")["spec"]["initContainers"][0]["args"] = [f"dns://api#min={least}"]
     snapshot.one("Service", "api")["spec"]["clusterIP"] = "None"
@@ -1235,14 +1301,16 @@ def test_the_anti_affinity_of_old_pods() -> None:
         (
             "other",
             (
-                "where deployment/cart gets this name, probably in configmap/settings; "
-                "variables keep their old values until the pods restart: kubectl rollout restart deployment/cart"
+                "where deployment/cart gets this name, probably in configmap/settings; variables "
+                "keep their old values until the pods restart: kubectl rollout restart "
+                "deployment/cart"
             ),
         ),
     ],
 )
 def test_a_host_from_a_configmap(value: str, where: str) -> None:
-    """If the template does not contain a wrong host, the advice names the sources of its variables."""
+    """If the template does not contain a wrong host, the advice names the sources of its
+    variables."""
     snapshot = Snapshot.of("66")
     gate = snapshot.one("Deployment", "cart")["spec"]["template"]["spec"]["initContainers"][0]
     gate |= {"args": [value], "envFrom": [{"configMapRef": {"name": "settings"}}]}
@@ -1266,7 +1334,8 @@ def test_nothing_listens_on_a_named_port() -> None:
 
 
 def crashing_with(line: str, service: str = "rabbitmq") -> Snapshot:
-    """Return a stack in which `worker` crashes with this line, and a Service with this name is down."""
+    """Return a stack in which `worker` crashes with this line, and a Service with this name is
+    down."""
     snapshot = Snapshot.of("81")
     manifest = snapshot.one("Service", "rabbitmq")
     manifest["metadata"]["name"] = service
@@ -1415,7 +1484,8 @@ def test_a_refused_port_that_only_the_service_names(ports: list[dict[str, int]])
     ],
 )
 def test_a_question_about_a_ready_culprit(stack: str, question: str, reason: str) -> None:
-    """If the answer for a waiter blames a workload or its Service, the answer for this workload agrees."""
+    """If the answer for a waiter blames a workload or its Service, the answer for this workload
+    agrees."""
     snapshot = Snapshot.of(stack)
     name = question.rpartition("/")[2]
     answer = f"{name} is ready, but others cannot use it: {reason}"
@@ -1451,7 +1521,8 @@ def test_a_waiter_with_the_wrong_port() -> None:
 
 @pytest.mark.parametrize("limits", [{}, {"cpu": "1"}, {"memory": "256Mi"}])
 def test_a_request_above_a_default_limit(limits: Json) -> None:
-    """If the template does not have the limit that Kubernetes quotes, it comes from a limit range."""
+    """If the template does not have the limit that Kubernetes quotes, it comes from a limit
+    range."""
     snapshot = Snapshot.of("59")
     orders = snapshot.one("Deployment", "orders")
     resources = {"requests": {"memory": "384Mi"}, "limits": limits}
@@ -1600,7 +1671,10 @@ QUOTA = {"type": "ReplicaFailure", "status": "True", "message": "exceeded quota:
 
 @pytest.mark.parametrize("kind", ["rejected", "off", "starting"])
 def test_a_removed_wait_without_a_new_pod(kind: str) -> None:
-    """A cycle counts only as long as the template has the wait. After that, the rollout is the cause."""
+    """A cycle counts only as long as the template has the wait.
+
+    After that, the rollout is the cause.
+    """
     snapshot = Snapshot.of("33")
     payments = snapshot.one("Deployment", "payments")
     del payments["status"]["updatedReplicas"]
@@ -1637,7 +1711,10 @@ def test_an_old_pod_of_a_daemon_set() -> None:
 
 
 def test_the_errors_of_a_ready_server() -> None:
-    """The log often shows why a page is wrong. The answer quotes each error once, without secrets."""
+    """The log often shows why a page is wrong.
+
+    The answer quotes each error once, without secrets.
+    """
     snapshot = waiting_for_api(WRONG_PAGE)
     pod = snapshot.one("Pod", "api")
     error = "ERROR cannot connect to amqp://app:hunter2@mq:5672/"
@@ -1703,7 +1780,8 @@ def test_a_sidecar_keeps_a_job_open(seconds: int, kind: str) -> None:
     ],
 )
 def test_a_ready_server_rejects_the_gate(cause: str, meaning: str, advice: str) -> None:
-    """The answer leads to the server and its configuration, and the answer for the server agrees."""
+    """The answer leads to the server and its configuration, and the answer for the server
+    agrees."""
     snapshot = waiting_for_api(f"http://api:80/health: no [{cause}]")
     spec = snapshot.one("Pod", "api")["spec"]
     spec["volumes"] = [{"name": name, "configMap": {"name": name}} for name in ("rules", "unused")]
@@ -1735,7 +1813,10 @@ def test_a_server_that_passes_its_probe_only_on_loopback() -> None:
 
 
 def test_the_secrets_of_a_refused_login() -> None:
-    """The advice names the Secrets of both sides. Only a side with variables from them needs a restart."""
+    """The advice names the Secrets of both sides.
+
+    Only a side with variables from them needs a restart.
+    """
     snapshot = waiting_for_api("http://api:80/health: no [auth-refused]")
     gate = snapshot.one("Pod", "web")["spec"]["initContainers"][0]
     gate["env"] = [{"name": "PW", "valueFrom": {"secretKeyRef": {"name": "login", "key": "pw"}}}]
@@ -1745,7 +1826,8 @@ def test_the_secrets_of_a_refused_login() -> None:
     (found,) = snapshot.document("web")["causes"]
     assert found["advice"].endswith(
         "in deployment/web or secret/login with the settings in deployment/api or secret/users; "
-        "variables keep their old values until the pods restart: kubectl rollout restart deployment/web"
+        "variables keep their old values until the pods restart: kubectl rollout restart "
+        "deployment/web"
     )
 
 
@@ -1762,7 +1844,8 @@ def test_the_secrets_of_a_refused_login() -> None:
 )
 @pytest.mark.parametrize("cause", ["name-not-found", "resolver-timeout"])
 def test_a_name_that_may_be_meant_for_the_cluster(host: str, words: str, cause: str) -> None:
-    """If a name that does not resolve may mean a Service, `why` does not claim that it is outside the cluster."""
+    """If a name that does not resolve may mean a Service, `why` does not claim that it is outside
+    the cluster."""
     snapshot = waiting_for_api(f"{host}:80: no address [{cause}]")
     assert first_line(snapshot, "web").startswith(f"web is not up: {host}:80{words}")
     assert ("write api.shop.svc in" in snapshot.text("web")) == ("lacks" in words)

@@ -66,7 +66,10 @@ def test_the_whole_namespace(stack: Broken) -> None:
 
 @every_stack
 def test_without_logs(stack: Broken) -> None:
-    """With `--no-logs`, `why` requests no log. It finds the same objects, unless only a log shows them."""
+    """With `--no-logs`, `why` requests no log.
+
+    It finds the same objects, unless only a log shows them.
+    """
     snapshot = Snapshot.of(str(stack))
     blind = snapshot.answer(stack.question, logs=False)
     assert [request for request in snapshot.requests if request.startswith("logs")] == []

@@ -1,7 +1,8 @@
 """Find out who waits for whom, and which pods can never start.
 
-A pod goes through three stages: it has an address, its containers have started, and it is ready. A stage is reached
-when everything that it needs is reached. Stages that are never reached belong to a cycle, or need one.
+A pod goes through three stages: it has an address, its containers have started, and it is ready. A
+stage is reached when everything that it needs is reached. Stages that are never reached belong to a
+cycle, or need one.
 """
 
 from __future__ import annotations
@@ -31,7 +32,8 @@ from .orders import orders
 from .selectors import selected
 
 ADDRESS, STARTED, READY = "address", "started", "ready"
-# The conditions that only a ready pod has. It may have others, such as PodScheduled, while it still waits.
+# The conditions that only a ready pod has. It may have others, such as PodScheduled, while it still
+# waits.
 _READY = frozenset(("containersready", "containersready=true", "ready", "ready=true"))
 
 
@@ -53,8 +55,9 @@ def stages(workload: Workload, name: str) -> list[Stage]:
 class Need:
     """What a stage needs: at least `count` of its `parts`, which are stages or further needs.
 
-    `reason` is the wait of a container, or a sentence about an order that Kubernetes or Helm keeps. It is None for the
-    stages of the same pod. `remedy` is the way to change the order of Helm or Argo CD.
+    `reason` is the wait of a container, or a sentence about an order that Kubernetes or Helm keeps.
+    It is None for the stages of the same pod. `remedy` is the way to change the order of Helm or
+    Argo CD.
     """
 
     parts: Sequence[Need | Stage]
@@ -139,7 +142,10 @@ class Graph:
         return Need([self._of_node(member, wait, workload) for member in node.members], node.need)
 
     def _stages(self, target: Target, wait: ContainerWait, workload: Workload) -> list[Stage]:
-        """Return the stages of which a target needs one. The list is empty if the files do not show this."""
+        """Return the stages of which a target needs one.
+
+        The list is empty if the files do not show this.
+        """
         if target.scheme.name == "kube":
             if target.text("selector"):
                 return self._selected(target, workload)
@@ -148,7 +154,7 @@ class Graph:
                 return list(self._behind(found, "", is_name=False))
             if not isinstance(found, Workload):
                 return []
-            spec = Spec.from_target(target)
+            spec = Spec(target)
             if found.kind == "Pod" or found.name != spec.name:
                 return [Stage(found, READY, spec.name)] * (
                     _is_about_ready(spec) and spec.name in found.pods
@@ -164,19 +170,16 @@ class Graph:
     def _selected(self, target: Target, workload: Workload) -> list[Stage]:
         """Return the stages of which a target with a selector needs one, if this is certain.
 
-        The gate needs all selected objects that exist, but it may open before the others are created. So one object
-        can be enough, unless the gate's own workload is selected, which always exists.
+        The gate needs all selected objects that exist, but it may open before the others are
+        created. So one object can be enough, unless the gate's own workload is selected, which
+        always exists.
         """
-        spec = Spec.from_target(target)
+        spec = Spec(target)
         kind = built_in(spec.kind)
         if kind is None or spec.absent or spec.exists or not _is_about_ready(spec):
             return []
         # Objects outside the files, such as the pods of the last release, may be enough for `min`.
-        if (
-            (spec.min_ready and not spec.needs_all)
-            or target.text("kubeconfig")
-            or target.text("context")
-        ):
+        if (spec.least and not spec.every) or target.text("kubeconfig") or target.text("context"):
             return []
         namespace = spec.namespace or workload.namespace
         near = (
@@ -223,12 +226,16 @@ class Graph:
                     yield pod_stage
 
     def label(self, workload: Workload) -> str:
-        """Return the kind and the name of a workload, after its namespace if the stack has several."""
+        """Return the kind and the name of a workload, after its namespace if the stack has
+        several."""
         several = any(other.namespace != workload.namespace for other in self.waits)
         return f"{workload.namespace}/{workload}" if several else str(workload)
 
     def edges(self, workload: Workload) -> Iterator[tuple[str, list[str]]]:
-        """Yield each target that a workload waits for, and the objects or hosts behind it. `?` marks a guess."""
+        """Yield each target that a workload waits for, and the objects or hosts behind it.
+
+        `?` marks a guess.
+        """
         for wait in self.waits[workload]:
             for target in leaves(wait.node):
                 where = target.where() or str(target)
@@ -237,7 +244,8 @@ class Graph:
                 yield where + "?" * (not wait.is_sure), list(behind) or [where]
 
     def cycles(self) -> Iterator[list[tuple[Stage, Need]]]:
-        """Yield each cycle once, as stages with the need that keeps each of them from being reached."""
+        """Yield each cycle once, as stages with the need that keeps each of them from being
+        reached."""
         unmet = {
             stage: next(need for need in needs if not need.is_met(self._reached))
             for stage, needs in self._needs.items()
@@ -256,12 +264,14 @@ class Graph:
 
 
 def _is_about_ready(spec: Spec) -> bool:
-    """Return True unless a target is for a field, or for a condition that a waiting pod may have."""
+    """Return True unless a target is for a field, or for a condition that a waiting pod may
+    have."""
     return not spec.paths and _READY.issuperset(map(str.lower, spec.conditions))
 
 
 def _held_back(wait: ContainerWait, workload: Workload) -> str:
-    """Return the stage that a pod cannot reach during a wait, or "" if the wait holds nothing back."""
+    """Return the stage that a pod cannot reach during a wait, or "" if the wait holds nothing
+    back."""
     places = {
         text(container, "name"): (container, where) for container, where in containers(workload)
     }
@@ -279,8 +289,9 @@ def _held_back(wait: ContainerWait, workload: Workload) -> str:
 
 
 def name_of(target: Target, workload: Workload) -> tuple[str, str, str] | None:
-    """Return the kind, the namespace and the name in a `kube:` target, if its object must be more than just there."""
-    spec = Spec.from_target(target)
+    """Return the kind, the namespace and the name in a `kube:` target, if its object must be more
+    than just there."""
+    spec = Spec(target)
     kind = built_in(spec.kind)
     if kind is None or spec.absent or spec.exists or not spec.name:
         return None

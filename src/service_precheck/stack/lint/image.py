@@ -11,7 +11,8 @@ from service_precheck.stack.objects import Stack, Workload
 
 # Another name, or a tag such as `1.0-psql`, may belong to an image with more programs.
 _OWN_IMAGE = re.compile(r"(?:.*/)?service-precheck(?::(?:latest|v?\d[\d.]*))?(?:@.*)?")
-# The programs of the image, and the folders with its libraries or with files of the container runtime.
+# The programs of the image, and the folders with its libraries or with files of the container
+# runtime.
 _PRESENT = (
     *(f"/usr/bin/{name}" for name in ("precheck", "python3", "python3.11", "service-precheck")),
     *("/dev", "/lib", "/lib64", "/proc", "/usr/lib", "/usr/lib64"),
@@ -19,7 +20,8 @@ _PRESENT = (
 
 
 def lacks(program: str, container: Json, workload: Workload, stack: Stack) -> bool:
-    """Return True if a container has the gate's own image, and neither the image nor a volume can have a program."""
+    """Return True if a container has the gate's own image, and neither the image nor a volume can
+    have a program."""
     if not _OWN_IMAGE.fullmatch(text(container, "image")) or not program or "$(" in program:
         return False
     if "/" not in program and may_set("PATH", container, workload, stack):

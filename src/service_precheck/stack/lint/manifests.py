@@ -35,7 +35,8 @@ _Loader.add_constructor("tag:yaml.org,2002:timestamp", _Loader.construct_text)
 
 
 class Manifests:
-    """The objects in files, and the files that are templates, which nobody can read without Helm."""
+    """The objects in files, and the files that are templates, which nobody can read without
+    Helm."""
 
     def __init__(self, paths: list[str], namespace: str) -> None:
         """Read files and folders. `-` is standard input. Raises OperatorError."""

@@ -19,7 +19,10 @@ BEFORE, DURING, AFTER = range(3)
 
 @dataclass(frozen=True)
 class Order:
-    """A tool creates `then` only after `first` is ready. `why` describes this, and `remedy` how to change it."""
+    """A tool creates `then` only after `first` is ready.
+
+    `why` describes this, and `remedy` how to change it.
+    """
 
     first: Workload
     then: Workload
@@ -46,7 +49,10 @@ def _of_helm(workloads: list[Workload]) -> Iterator[Order]:
         if phase == DURING:
             # Without --wait-for-jobs, Helm does not wait for plain jobs.
             if later == AFTER and first.kind != "Job":
-                why = f"helm install --wait creates the post-install hook {then.name} only after {first.name} is ready"
+                why = (
+                    f"helm install --wait creates the post-install hook {then.name} only after "
+                    f"{first.name} is ready"
+                )
                 yield Order(first, then, why, _plain(then))
         elif first.kind not in ("Job", "Pod"):
             # Helm does not wait for other kinds of hooks.
@@ -55,7 +61,10 @@ def _of_helm(workloads: list[Workload]) -> Iterator[Order]:
             why = f"Helm creates the hook {then.name} only after the hook {first.name} has finished"
             yield Order(first, then, why, f"give {first.name} a higher {WEIGHT} than {then.name}")
         else:
-            why = f"Helm creates {then.name} only after the pre-install hook {first.name} has finished"
+            why = (
+                f"Helm creates {then.name} only after the pre-install hook {first.name} has "
+                "finished"
+            )
             yield Order(first, then, why, _plain(first))
 
 

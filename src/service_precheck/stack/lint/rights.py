@@ -14,7 +14,8 @@ from service_precheck.targets.target import Target
 
 
 def lacks_token(workload: Workload, container: str) -> bool:
-    """Return True if a pod turns its token off, and a container has no volume that could replace it."""
+    """Return True if a pod turns its token off, and a container has no volume that could replace
+    it."""
     containers = (*parts(workload.pod, "initContainers"), *parts(workload.pod, "containers"))
     return workload.pod.get("automountServiceAccountToken") is False and not any(
         text(candidate, "name") == container and parts(candidate, "volumeMounts")
@@ -25,8 +26,9 @@ def lacks_token(workload: Workload, container: str) -> bool:
 def missing_right(workload: Workload, target: Target, stack: Stack) -> Rule | None:
     """Return the permission that a target needs and that no role in the manifests grants, or None.
 
-    A role that is not in the manifests may grant everything. The plural of a custom kind is unknown, so its
-    permission has no `resource`, and a rule for any resource of its API group is enough.
+    A role that is not in the manifests may grant everything. The plural of a custom kind is
+    unknown, so its permission has no `resource`, and a rule for any resource of its API group is
+    enough.
     """
     spec = Spec.from_target(target)
     kind = built_in(spec.kind)
@@ -44,7 +46,8 @@ def missing_right(workload: Workload, target: Target, stack: Stack) -> Rule | No
 
 
 def _roles(workload: Workload, namespace: str, stack: Stack) -> Iterator[list[Json] | None]:
-    """Yield the rules of each role that applies to a workload's pods, or None for an unknown role."""
+    """Yield the rules of each role that applies to a workload's pods, or None for an unknown
+    role."""
     for binding in stack.objects:
         in_namespace = binding.kind == "RoleBinding" and binding.namespace == namespace
         if not in_namespace and binding.kind != "ClusterRoleBinding":

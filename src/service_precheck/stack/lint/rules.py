@@ -39,7 +39,8 @@ from .rights import lacks_token, missing_right
 ERROR, WARNING = "error", "warning"
 # This annotation lists the rules that do not apply to an object.
 IGNORE = "service-precheck/ignore"
-# The kinds that usually come with the manifests. Others, such as secrets and pods, are often created later.
+# The kinds that usually come with the manifests. Others, such as secrets and pods, are often
+# created later.
 _EXPECTED = ("daemonset", "deployment", "job", "service", "statefulset")
 _SHELLS = ("ash", "bash", "dash", "sh")
 
@@ -48,8 +49,8 @@ _SHELLS = ("ash", "bash", "dash", "sh")
 class Finding:
     """A mistake in a stack: what is wrong with an object, and what to write instead.
 
-    `rule` is the name of the rule, and `level` is ERROR or WARNING. `cause` is the same for findings that differ
-    only in the wait that they name.
+    `rule` is the name of the rule, and `level` is ERROR or WARNING. `cause` is the same for
+    findings that differ only in the wait that they name.
     """
 
     level: str
@@ -61,7 +62,8 @@ class Finding:
 
 
 def findings(graph: Graph) -> Iterator[Finding]:
-    """Yield all mistakes in a stack, each once, unless their object has an annotation that ignores them."""
+    """Yield all mistakes in a stack, each once, unless their object has an annotation that ignores
+    them."""
     seen = set()
     for finding in _all(graph):
         key = finding.level, finding.rule, finding.subject, finding.cause or finding.problem
@@ -72,7 +74,8 @@ def findings(graph: Graph) -> Iterator[Finding]:
 
 
 def skipped(graph: Graph) -> Iterator[tuple[str, str]]:
-    """Yield each host or object outside the files that a workload waits for, and its namespace or ""."""
+    """Yield each host or object outside the files that a workload waits for, and its namespace or
+    ""."""
     for workload, waits in graph.waits.items():
         for target in (leaf for wait in waits if wait.is_sure for leaf in targets_of(wait.node)):
             if target.scheme.name == "kube":
@@ -106,12 +109,18 @@ def _gates(workload: Workload, graph: Graph) -> Iterator[Finding]:
     for container, where in containers(workload):
         program = command(container)[0] if container.get("command") and command(container) else ""
         if has_gate_image(container) and program.rpartition("/")[2] in _SHELLS:
-            problem = f"the container {text_of(container, 'name')} runs {program}, but the gate's image has no shell"
+            problem = (
+                f"the container {text_of(container, 'name')} runs {program}, but the gate's image "
+                "has no shell"
+            )
             remedy = "remove command, and write the targets into args"
             yield Finding(ERROR, "shell", workload, problem, remedy)
         elif not is_gate(container) and lacks(program, container, workload, graph.stack):
             # The message omits the command, because a target may contain a password.
-            problem = f"the command of the container {text_of(container, 'name')} is not a program in the gate's image"
+            problem = (
+                f"the command of the container {text_of(container, 'name')} is not a program in "
+                "the gate's image"
+            )
             remedy = "remove command, and write the targets into args"
             yield Finding(ERROR, "program", workload, problem, remedy)
         if not is_gate(container):
@@ -138,8 +147,8 @@ def _gates(workload: Workload, graph: Graph) -> Iterator[Finding]:
             limit = limit or "#timeout="
         if where == INIT and limit:
             problem = (
-                f"the gate in an init container has {limit}. If it gives up, Kubernetes starts it again only "
-                "after longer and longer pauses"
+                f"the gate in an init container has {limit}. If it gives up, Kubernetes starts it "
+                "again only after longer and longer pauses"
             )
             remedy = f"remove {limit}, and limit the rollout with progressDeadlineSeconds"
             yield Finding(WARNING, "time-limit", workload, problem, remedy)
@@ -162,7 +171,10 @@ def _programs(found: Gate, container: Json, workload: Workload, stack: Stack) ->
         if lacks(program, container, workload, stack):
             # This may be a whole command in quotes, with a password in it.
             shown = program if re.fullmatch(r"[\w./-]+", program) else "a program"
-            problem = f"the container {text_of(container, 'name')} runs {shown}, which the gate's image does not have"
+            problem = (
+                f"the container {text_of(container, 'name')} runs {shown}, which the gate's image "
+                "does not have"
+            )
             remedy = "add the gate to your application's image, and use that image"
             yield Finding(ERROR, "program", workload, problem, remedy)
 
@@ -170,7 +182,8 @@ def _programs(found: Gate, container: Json, workload: Workload, stack: Stack) ->
 def _links(
     names: tuple[str, ...], container: Json, workload: Workload, stack: Stack
 ) -> Iterator[Finding]:
-    """Yield a warning for each Service that the manifests lack, although a gate uses its variables."""
+    """Yield a warning for each Service that the manifests lack, although a gate uses its
+    variables."""
     services = [name for namespace, name in stack.services if namespace == workload.namespace]
     used = {linked_service(name, container, workload, stack): name for name in reversed(names)}
     for service, name in used.items():
@@ -235,12 +248,18 @@ def _host(workload: Workload, target: Target, graph: Graph, *, is_gate: bool) ->
         yield Finding(ERROR, "pod", workload, problem, f"use {', '.join(pods[:5])}")
     elif place.pod and (owner := _governed_by_another(behind, place)):
         name = text_of(owner.manifest, "spec", "serviceName")
-        problem = f"it waits for {text}, but the pods of {owner} have their names under the Service {name}"
+        problem = (
+            f"it waits for {text}, but the pods of {owner} have their names under the Service "
+            f"{name}"
+        )
         yield Finding(ERROR, "pod", workload, problem, f"write {place.pod}.{name}")
     elif _needs_several_addresses(target) and (
         0 < (most := _most_pods(behind, stack)) < (least := target.number("min") or 1)
     ):
-        problem = f"it waits for {least} addresses of {text}, but {service} has only {most} pod{'s' * (most != 1)}"
+        problem = (
+            f"it waits for {least} addresses of {text}, but {service} has only {most} "
+            f"pod{'s' * (most != 1)}"
+        )
         yield Finding(
             WARNING, "addresses", workload, problem, f"write #min={most}, or add replicas"
         )
@@ -294,7 +313,8 @@ def _most_pods(workloads: list[Workload], stack: Stack) -> int:
 
 
 def _only_looks_up(workload: Workload, target: Target, place: Place, graph: Graph) -> bool:
-    """Return True if a target is a name, and no gate of the workload must connect to the same place."""
+    """Return True if a target is a name, and no gate of the workload must connect to the same
+    place."""
     return target.scheme.name == "dns" and not any(
         other.scheme.name != "dns"
         and (OPTIONAL.name, True) not in other.given
@@ -348,7 +368,8 @@ def _meant(
     ]
     if near := similar(place.service, (other.name for other in others if _accepts(other, port))):
         return near, True
-    # The namePrefix of kustomize changes the names of all objects, but not the hosts in their arguments.
+    # The namePrefix of kustomize changes the names of all objects, but not the hosts in their
+    # arguments.
     prefixes = {
         other.name: other.name.removesuffix(place.service)
         for other in others
@@ -400,7 +421,8 @@ def _off(other: Workload, workload: Workload, text: str) -> Finding:
 
 
 def _target_port(service: Service, target: Target, stack: Stack) -> Finding | None:
-    """Return the finding that a Service forwards a target's port to a name that no container has, or None."""
+    """Return the finding that a Service forwards a target's port to a name that no container has,
+    or None."""
     names = {
         text_of(port, "name")
         for other in stack.behind(service)
@@ -415,7 +437,10 @@ def _target_port(service: Service, target: Target, stack: Stack) -> Finding | No
             and name not in names
             and not service.is_headless
         ):
-            problem = f"its port {target.port} has the targetPort {name}, but no container has a port with this name"
+            problem = (
+                f"its port {target.port} has the targetPort {name}, but no container has a port "
+                "with this name"
+            )
             remedy = f"use {' or '.join([*sorted(names), 'the number of the port'])}"
             return Finding(ERROR, "port", service, problem, remedy)
     return None
@@ -423,7 +448,10 @@ def _target_port(service: Service, target: Target, stack: Stack) -> Finding | No
 
 def _selector(service: Service, workload: Workload, text: str, stack: Stack) -> Finding:
     """Return the finding that no pod is behind a Service."""
-    problem = f"its selector {as_selector(service.selector)} matches no pod, and {workload} waits for {text}"
+    problem = (
+        f"its selector {as_selector(service.selector)} matches no pod, and {workload} waits for "
+        f"{text}"
+    )
     near = meant_by(service, stack)
     if near is None:
         remedy = "correct the selector, unless its pods are already in the cluster"
@@ -437,7 +465,8 @@ def _selector(service: Service, workload: Workload, text: str, stack: Stack) -> 
 def _object(
     workload: Workload, target: Target, wait: ContainerWait, graph: Graph
 ) -> Iterator[Finding]:
-    """Yield what is wrong with the object of a `kube:` target, and with the permission to read it."""
+    """Yield what is wrong with the object of a `kube:` target, and with the permission to read
+    it."""
     if wait.is_gate and _includes_own_pod(target, workload):
         problem = f"it waits for {target}, but its own pod is one of these"
         yield Finding(ERROR, "target", workload, problem, "choose the other pods with #selector=")
@@ -478,7 +507,8 @@ def _object(
 
 
 def _includes_own_pod(target: Target, workload: Workload) -> bool:
-    """Return True if a `kube:` target is about all pods in the namespace of the gate, which rejects this."""
+    """Return True if a `kube:` target is about all pods in the namespace of the gate, which rejects
+    this."""
     spec = Spec(target)
     kind = built_in(spec.kind)
     if spec.name or spec.selector or target.text("kubeconfig") or target.text("context"):
@@ -519,7 +549,8 @@ def _reason(stage: Stage, reason: ContainerWait | str) -> str:
 
 
 def _for_peers(workload: Workload, graph: Graph) -> str:
-    """Return the changes that let the pods of a StatefulSet wait for each other, or "" if they do not try to."""
+    """Return the changes that let the pods of a StatefulSet wait for each other, or "" if they do
+    not try to."""
     name = text_of(workload.manifest, "spec", "serviceName")
     service = graph.stack.services.get((workload.namespace, name))
     if service is None or not service.is_headless or len(workload.pods) < 2:

@@ -12,10 +12,11 @@ _EQUALS = re.compile(r" *([\w./-]+) *==? *([\w.-]*) *")
 
 
 def selected(kind: str, selector: str, workloads: Iterable[Workload]) -> list[Workload]:
-    """Return the workloads that are, or that create, objects of a kind with the labels of a selector.
+    """Return the workloads that are, or that create, objects of a kind with the labels of a
+    selector.
 
-    The list is empty unless the selector has the form `app=db,tier=main`. Others, such as `app!=db`, easily match
-    objects outside the files.
+    The list is empty unless the selector has the form `app=db,tier=main`. Others, such as
+    `app!=db`, easily match objects outside the files.
     """
     found = [_EQUALS.fullmatch(requirement) for requirement in selector.split(",")]
     return [
@@ -29,7 +30,8 @@ def selected(kind: str, selector: str, workloads: Iterable[Workload]) -> list[Wo
 
 
 def _labels(kind: str, workload: Workload) -> Json:
-    """Return the labels of a workload's objects of one kind, or no labels if it has no such objects."""
+    """Return the labels of a workload's objects of one kind, or no labels if it has no such
+    objects."""
     if kind == "pod":
         # Kubernetes gives the pods of a job these labels.
         added = ("job-name", "batch.kubernetes.io/job-name") if workload.kind == "Job" else ()

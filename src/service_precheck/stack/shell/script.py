@@ -217,6 +217,7 @@ class _Walk:
     def _visit(self, node: Node, context: Context) -> str:
         """Follow any node."""
         self._spend(1)
+        context = context.doubted(node.has_error and node.type != "program")
         self._contexts.append(context)
         output = UNKNOWN
         match node.type:
@@ -252,7 +253,7 @@ class _Walk:
                 with self._subshell():
                     output = self._block(node.children, context)
             case _:
-                output = self._block(node.children, context.doubted(node.is_error))
+                output = self._block(node.children, context)
         self._contexts.pop()
         return output
 

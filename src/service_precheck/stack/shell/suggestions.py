@@ -134,17 +134,27 @@ class _Advice:
                 target = _kube_target(resource, wait.arguments) + ("#exists" if only_reads else "")
             case Address() as address:
                 target = self._server_target(address, wait)
-        if len(self.targets) >= MAX_TARGETS or not _is_valid(target):
+        options = list(self._options(wait.arguments, is_inspected=is_inspected))
+        target = self._with_options(target, options) if len(self.targets) < MAX_TARGETS else ""
+        if not target:
             self.left_out.append("a wait")
             return
-        for option in self._options(wait.arguments, is_inspected=is_inspected):
+        self.left_out += wait.arguments.left_out
+        target = _VARIABLE.sub(r"$(\1)", target)
+        self.targets.append(f"not({target})" if wait.is_inverted else target)
+
+    def _with_options(self, target: str, options: list[str]) -> str:
+        """Return a target with the options that the gate accepts, or "" if it is invalid."""
+        if _is_valid(complete := target + "".join(options)):
+            return complete
+        if not _is_valid(target):
+            return ""
+        for option in options:
             if _is_valid(target + option):
                 target += option
             else:
                 self.left_out.append(option.partition("=")[0])
-        self.left_out += wait.arguments.left_out
-        target = _VARIABLE.sub(r"$(\1)", target)
-        self.targets.append(f"not({target})" if wait.is_inverted else target)
+        return target
 
     def _server_target(self, address: Address, wait: Wait) -> str:
         if address.is_shortened:
@@ -154,6 +164,11 @@ class _Advice:
             path = f"/{database}"
         elif "=" in database:
             self.left_out.append("the other settings of the connection")
+        has_user = any(option.startswith("#user=") for option, _ in wait.arguments.options)
+        if path and not has_user and wait.scheme.startswith(("mongodb", "mysql", "postgres")):
+            # Only a login can check a database.
+            self.left_out.append("the database")
+            path = ""
         server = f"{address.host}:{address.port}" if address.port else address.host
         if not address.scheme and re.fullmatch(r"\$\{\w*(URL|URI|DSN)\}", server):
             return server + path

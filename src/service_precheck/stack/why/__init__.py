@@ -1,6 +1,7 @@
 """Find out why the workloads in a cluster are not up.
 
-The search starts at a workload, and follows each wait to the next workload, until it finds something to fix.
+The search starts at a workload, and follows each wait to the next workload, until it finds
+something to fix.
 
 | module | what it knows |
 |---|---|

@@ -1,4 +1,7 @@
-"""The result of a search: causes, and the steps that lead to them. All output formats show these objects."""
+"""The result of a search: causes, and the steps that lead to them.
+
+All output formats show these objects.
+"""
 
 from __future__ import annotations
 
@@ -11,27 +14,45 @@ from service_precheck.stack.objects import Object, Workload
 UP, STARTING, BROKEN = "up", "starting", "broken"
 # The kinds of causes, and what they mean. The documentation shows this table.
 KINDS = {
-    "missing": "An object does not exist, such as a Secret, a key in it, a claim, a Service, an ingress class or a Job",
+    "missing": (
+        "An object does not exist, such as a Secret, a key in it, a claim, a Service, "
+        "an ingress class or a Job"
+    ),
     "storage": "A claim is not bound, or a volume cannot be mounted",
     "scheduling": "No node fits the pod",
     "rejected": "Kubernetes refuses to create the pod, for example because of a quota",
     "image": "The image cannot be pulled",
-    "container": "The kubelet cannot create the container, its command or hook cannot run, or an init container seems to be a server",
+    "container": (
+        "The kubelet cannot create the container, its command or hook cannot run, "
+        "or an init container seems to be a server"
+    ),
     "crash": "The container keeps exiting, or has run out of memory",
     "probe": "A readiness, liveness or startup probe fails",
-    "outdated": "A StatefulSet or DaemonSet has a new template or serviceName, but does not replace a pod that is broken or gives the wrong answer",
+    "outdated": (
+        "A StatefulSet or DaemonSet has a new template or serviceName, but does not replace a pod "
+        "that is broken or gives the wrong answer"
+    ),
     "node": "The node is lost, or the pod is stuck in Terminating",
-    "job": "A Job or one of its attempts has failed, or it keeps running after one of its containers has finished",
+    "job": (
+        "A Job or one of its attempts has failed, or it keeps running after one of its containers "
+        "has finished"
+    ),
     "off": "The workload is scaled to zero, suspended or paused",
     "selector": "A selector matches no pod",
     "port": "The Service does not have the port, or nothing listens behind it",
-    "lookup": "The pod does not resolve the name of a Service to its address, for example because of hostAliases",
+    "lookup": (
+        "The pod does not resolve the name of a Service to its address, for example because of "
+        "hostAliases"
+    ),
     "policy": "A network policy or the Service's internalTrafficPolicy is probably in the way",
     "permission": "The gate may not read the object that it waits for",
     "target": "The gate rejects its arguments",
     "cycle": "Workloads wait for each other, or one waits for itself",
     "back-off": "The dependency is ready now, but the kubelet has not restarted the container yet",
-    "dependency": "The pods are ready, but the gate or the monitor cannot use them, for example because a login fails; or an operator's object is not ready",
+    "dependency": (
+        "The pods are ready, but the gate or the monitor cannot use them, for example because a "
+        "login fails; or an operator's object is not ready"
+    ),
     "outside": "The host is outside the cluster, or in a namespace that you may not read",
     "unknown": "A pod is stuck, and neither its log nor the cluster shows why",
     STARTING: "Nothing is broken, it only takes time",
@@ -40,7 +61,8 @@ KINDS = {
 
 @dataclass(frozen=True)
 class Subject:
-    """Something that is not up: a workload, or one pod of a StatefulSet, even if that pod does not exist yet."""
+    """Something that is not up: a workload, or one pod of a StatefulSet, even if that pod does not
+    exist yet."""
 
     workload: Workload
     pod: str = ""
@@ -66,9 +88,11 @@ class Diagnosis:
     kind: one of KINDS.
     sentence: what is wrong. It follows "shop is not up:".
     objects: the objects to create or to correct.
-    command: the next step: a command that only reads. A command that changes something belongs in the advice.
+    command: the next step: a command that only reads. A command that changes something belongs in
+        the advice.
     advice: the words after this command.
-    evidence: what shows that two workloads fail for the same thing, although their sentences name each of them.
+    evidence: what shows that two workloads fail for the same thing, although their sentences name
+        each of them.
     quotes: the log or the status of an object that has no step of its own, without secrets.
     """
 
@@ -87,7 +111,8 @@ class Step:
 
     text: what the subject does, such as "has waited 2 min for db:5432".
     quotes: the words of Kubernetes or of a log, without secrets.
-    choice: the same text in all steps of a subject of which one is enough, as in `any(a, b)`. Otherwise "".
+    choice: the same text in all steps of a subject of which one is enough, as in `any(a, b)`.
+        Otherwise "".
     target: the host or object that the subject waits for, or "".
     caption: the words that introduce the quotes, such as "its last words", or "".
     """
@@ -112,7 +137,10 @@ class Step:
 
 @dataclass(frozen=True)
 class Finding:
-    """A cause, and all steps that lead to it. A step comes before the steps of the subject that it leads to."""
+    """A cause, and all steps that lead to it.
+
+    A step comes before the steps of the subject that it leads to.
+    """
 
     cause: Diagnosis
     steps: tuple[Step, ...]
@@ -129,7 +157,8 @@ class Answer:
 
     name: the name in the question, or "" for a whole namespace.
     workloads: the workloads that the question is about.
-    down: those of them that are not up. If there are findings all the same, others cannot use the workloads.
+    down: those of them that are not up. If there are findings all the same, others cannot use the
+        workloads.
     ready_pods: how many pods of each of these are ready all the same, for example during a rollout.
     findings: the causes, the one with the most workloads first.
     notes: sentences about what the search could not see, and about other causes that may matter.
@@ -159,7 +188,8 @@ def named(kind: str, namespace: str, name: str) -> Object:
 
 
 def immutable(resource: object, what: str = "it") -> str:
-    """Return the name of an object in advice about a field that Kubernetes does not let anybody update."""
+    """Return the name of an object in advice about a field that Kubernetes does not let anybody
+    update."""
     return f"{resource} (create {what} again)"
 
 

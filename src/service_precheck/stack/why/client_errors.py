@@ -1,7 +1,8 @@
 """Explain a wait for which the objects of the cluster show no reason.
 
-The gate's log shows what only a client can see, such as a refused login. Other programs report no cause, so only
-suspicions remain for them: a port that no container has, or a host outside the cluster.
+The gate's log shows what only a client can see, such as a refused login. Other programs report no
+cause, so only suspicions remain for them: a port that no container has, or a host outside the
+cluster.
 """
 
 from __future__ import annotations
@@ -30,7 +31,8 @@ from .pending_pods import missing
 from .pods import Container, Pod, reachable_since, time_of
 from .quotes import errors_in, fails_to_connect, last_words
 
-# What the gate's causes mean in a sentence about a target. For all others, the target "is not ready".
+# What the gate's causes mean in a sentence about a target. For all others, the target "is not
+# ready".
 _MEANINGS: dict[str, str] = {
     "": "does not seem to be ready",
     Cause.NAME_NOT_FOUND: "does not resolve",
@@ -99,7 +101,10 @@ def is_on_gates_side(target: Target, cause: str) -> bool:
 
 
 class ClientErrors:
-    """Explains the waits of one container. `cause` is always the gate's cause, or "" for another program."""
+    """Explains the waits of one container.
+
+    `cause` is always the gate's cause, or "" for another program.
+    """
 
     def __init__(self, cluster: Cluster, container: Container) -> None:
         self._cluster = cluster
@@ -117,7 +122,8 @@ class ClientErrors:
         if not target.host or target.host in LOCAL:
             return self.reported(target.name, cause) if cause else None
         namespace, alias = self._waiter.namespace, self._container.pod.aliases.get(target.host, "")
-        # An alias may be the address of a Service. Then it is only another way to reach this Service.
+        # An alias may be the address of a Service. Then it is only another way to reach this
+        # Service.
         aliased = cluster.place(alias, namespace) if alias else None
         place = aliased or cluster.place(target.host, namespace)
         service = cluster.service(place)
@@ -153,7 +159,10 @@ class ClientErrors:
         return self.reported(target.name, cause) if cause else None
 
     def _disagreement(self, target: Target, cause: str, server: Container) -> Diagnosis:
-        """Return the cause that the gate cannot use a ready server. The mistake may be on either side."""
+        """Return the cause that the gate cannot use a ready server.
+
+        The mistake may be on either side.
+        """
         cluster, owner = self._cluster, self._cluster.subject(server.pod).workload
         is_login = cause in (Cause.AUTH_REFUSED, Cause.AUTH_REQUIRED)
         kinds = ("configMap", "secret") if is_login else ("configMap",)
@@ -178,7 +187,8 @@ class ClientErrors:
         )
 
     def reported(self, name: str, cause: str, server: Container | None = None) -> Diagnosis:
-        """Return a cause that only repeats the gate's. `server` is the container that reports the problem, if any."""
+        """Return a cause that only repeats the gate's. `server` is the container that reports the
+        problem, if any."""
         meaning = _MEANINGS.get(cause, "is not ready")
         sentence = f"{name} {meaning}"
         if cause == Cause.MISSING_OBJECT and not name.startswith(("http", "file")):
@@ -206,19 +216,26 @@ class ClientErrors:
         if cause != Cause.REFUSED:
             return self.reported(target.name, cause, server)
         cluster, owner = self._cluster, self._waiter
-        sentence = f"{cluster.called(owner)} runs, but refuses connections to its port {target.port} at {target.host}"
+        sentence = (
+            f"{cluster.called(owner)} runs, but refuses connections to its port {target.port} at "
+            f"{target.host}"
+        )
         places = listed([owner, *_settings(server, ("configMap",))], "or")
         advice = f"check the port and the address that it listens on, in {places}; {ASK_AGAIN}"
         return Diagnosis("port", sentence, (owner,), _logs(cluster, server), advice)
 
     def _missed(self, service: Service, found: Difference, *, is_ready: bool) -> Diagnosis:
-        """Return the cause that the name of a Service does not lead the container to this Service."""
+        """Return the cause that the name of a Service does not lead the container to this
+        Service."""
         cluster, waiter = self._cluster, self._waiter
         # The address of the Service matters only in comparison with another one.
         is_compared = found.has_address and not service.is_headless
         where = f" at {text(service.manifest, 'spec', 'clusterIP')}" if is_compared else ""
         state = f"{'is ready' if is_ready else 'exists'}{where}"
-        sentence = f"the service {cluster.called(service)} {state}, but {cluster.called(waiter)} {found.how}"
+        sentence = (
+            f"the service {cluster.called(service)} {state}, but {cluster.called(waiter)} "
+            f"{found.how}"
+        )
         command = cluster.command(waiter.namespace, f"get {waiter} -o yaml")
         return Diagnosis("lookup", sentence, (waiter,), command, f"then {found.remedy} in {waiter}")
 
@@ -243,7 +260,8 @@ class ClientErrors:
         server, port = cluster.subject(pod), services.target_port(service, target.port)
         if isinstance(port, int) and pod.ports() and port not in pod.ports():
             return services.wrong_port(cluster, service, target.port, self._waiter)
-        # The kubelet's probe outweighs a client's refusal, which may be old or may come from the network.
+        # The kubelet's probe outweighs a client's refusal, which may be old or may come from the
+        # network.
         deaf = [pod for pod in pods if not pod.passes_probe_on(port)]
         if not cause and not self._container.is_gate and self._logs_refusal(target, service, pods):
             cause = Cause.REFUSED
@@ -265,15 +283,20 @@ class ClientErrors:
         return self._unfinished_rollout(service) or not_listening(cluster, deaf[0], port, service)
 
     def _contradicted(self, target: Target, service: Service) -> Diagnosis:
-        """Return the cause that the container reports a refusal on a port that the kubelet reaches."""
+        """Return the cause that the container reports a refusal on a port that the kubelet
+        reaches."""
         cluster, waiter = self._cluster, self._waiter
-        sentence = f"{target.where()} passes its readiness probe, but {cluster.called(waiter)} has not reached it"
+        sentence = (
+            f"{target.where()} passes its readiness probe, but {cluster.called(waiter)} has not "
+            "reached it"
+        )
         command = cluster.command(service.namespace, f"describe service {service.name}")
         advice = f"{ASK_AGAIN}; otherwise check the network policies and kube-proxy"
         return Diagnosis("unknown", sentence, (waiter,), command, advice)
 
     def _few_replicas(self, target: Target, service: Service) -> Diagnosis | None:
-        """Return the cause if a `dns:` target needs more addresses than its workload has replicas."""
+        """Return the cause if a `dns:` target needs more addresses than its workload has
+        replicas."""
         cluster, waiter, behind = self._cluster, self._waiter, self._cluster.behind(service)
         if target.scheme.name != "dns" or not service.is_headless or len(behind) != 1:
             return None
@@ -289,7 +312,8 @@ class ClientErrors:
         return Diagnosis("missing", sentence, (server,), command, advice)
 
     def _unfinished_rollout(self, service: Service) -> Subject | None:
-        """Return a subject behind a Service whose rollout has not replaced its old pods, or None."""
+        """Return a subject behind a Service whose rollout has not replaced its old pods, or
+        None."""
         for backend in self._cluster.behind(service):
             status = part(backend.manifest, "status")
             has_old_pods = number(status, "updatedReplicas") < number(status, "replicas")
@@ -298,7 +322,8 @@ class ClientErrors:
         return None
 
     def _logs_refusal(self, target: Target, service: Service, pods: list[Pod]) -> bool:
-        """Return True if a loop's log shows that a target has refused it although these pods were ready."""
+        """Return True if a loop's log shows that a target has refused it although these pods were
+        ready."""
         cluster, container = self._cluster, self._container
         hosts = {target.host, text(service.manifest, "spec", "clusterIP")}
         hosts |= {text(pod.manifest, "status", "podIP") for pod in pods}
@@ -320,7 +345,8 @@ class ClientErrors:
         return shows_it(log(container)) and shows_it(log(container, since=since))
 
     def _only_local(self, service: Service) -> Subject | Diagnosis | None:
-        """Return what is in the way if a Service leads only to pods on the client's node, and none is ready there."""
+        """Return what is in the way if a Service leads only to pods on the client's node, and none
+        is ready there."""
         cluster, node = self._cluster, text(self._container.pod.pod, "nodeName")
         if (
             service.is_headless
@@ -331,7 +357,10 @@ class ClientErrors:
         if local:
             is_served = service.publishes_early or any(pod.ready_since for pod in local)
             return None if is_served else cluster.subject(local[0])
-        sentence = f"the service {cluster.called(service)} has internalTrafficPolicy: Local, but no pod on the client's node"
+        sentence = (
+            f"the service {cluster.called(service)} has internalTrafficPolicy: Local, "
+            "but no pod on the client's node"
+        )
         command = cluster.command(service.namespace, "get pods -o wide")
         advice = f"then run one of its pods on {node}, or remove internalTrafficPolicy"
         return Diagnosis("policy", sentence, (service,), command, advice)
@@ -363,8 +392,14 @@ class ClientErrors:
             what = f"another name for {other}" if other else "a service without a selector"
             command = cluster.command(service.namespace, f"describe service {service.name}")
             if cause in ("", *NO_NAME) and is_address(other.removesuffix(".")):
-                sentence = f"the externalName of the service {cluster.called(service)} must be a DNS name, but is the IP address {other}"
-                advice = "then write a DNS name, or use a Service without a selector and put the address in an EndpointSlice"
+                sentence = (
+                    f"the externalName of the service {cluster.called(service)} must be a DNS "
+                    f"name, but is the IP address {other}"
+                )
+                advice = (
+                    "then write a DNS name, or use a Service without a selector and put the "
+                    "address in an EndpointSlice"
+                )
                 return Diagnosis("lookup", sentence, (service,), command, advice)
             return Diagnosis("outside", f"{name}, {what}, {meaning}", (service,), command)
         if place and not cluster.requests.can_read(place.namespace):
@@ -388,7 +423,10 @@ class ClientErrors:
         return Diagnosis("outside", f"{name}, outside {where}, {meaning}", (self._waiter,), command)
 
     def _meant(self, host: str) -> Diagnosis | None:
-        """Return what is wrong if a host without a place is meant to be in the cluster. It may still be outside."""
+        """Return what is wrong if a host without a place is meant to be in the cluster.
+
+        It may still be outside.
+        """
         cluster, waiter = self._cluster, self._waiter
         if (short := lacking_svc(host)) and (place := cluster.place(short, waiter.namespace)):
             command = cluster.command(place.namespace, "get services")
@@ -408,7 +446,8 @@ class ClientErrors:
         return Diagnosis("outside", "the cluster's DNS server does not work", (), command)
 
     def _policy(self, name: str, server: Pod | None = None) -> Diagnosis | None:
-        """Return the cause that network policies apply to a connection that gets no answer, or None."""
+        """Return the cause that network policies apply to a connection that gets no answer, or
+        None."""
         cluster = self._cluster
         ends = {"Egress": self._container.pod, "Ingress": server}
         policies = [
@@ -435,7 +474,10 @@ class ClientErrors:
             sentence = f"no role lets the service account {pod.account} read {name}"
             role = f"kubectl {rbac_command(pod, target, cluster.stack)}"
             command = cluster.command(namespace, "get rolebindings -o wide")
-            advice = f"correct a binding that names the wrong account, or else apply the output of {role} ({ASK_AGAIN})"
+            advice = (
+                "correct a binding that names the wrong account, or else apply the output of "
+                f"{role} ({ASK_AGAIN})"
+            )
             return Diagnosis("permission", sentence, (self._waiter,), command, advice)
         if cause in _OF_OBJECTS and kube_targets.has_recovered(
             cluster, spec, self._waiter, self._last_attempt()
@@ -511,10 +553,16 @@ def _settings(container: Container, kinds: tuple[str, ...]) -> list[str]:
 
 
 def _how_to_fetch(cluster: Cluster, pod: Pod, port: int | str) -> str:
-    """Return advice on how to read a pod's whole HTTP response. The gate logs only the part that it checks."""
+    """Return advice on how to read a pod's whole HTTP response.
+
+    The gate logs only the part that it checks.
+    """
     port = next((port_number for port_number, name in pod.ports().items() if name == port), port)
     forward = cluster.command(pod.namespace, f"port-forward {pod.name} 8080:{port}")
-    return f"the full response may show what fails: run {forward} and request the same path at localhost:8080"
+    return (
+        f"the full response may show what fails: run {forward} and request the same path at "
+        "localhost:8080"
+    )
 
 
 def _logs(cluster: Cluster, container: Container) -> str:

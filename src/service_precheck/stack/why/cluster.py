@@ -98,7 +98,8 @@ class Cluster:
         return result
 
     def place(self, host: str, namespace: str) -> Place | None:
-        """Return the Service or pod that a host name or an address means in a namespace, or None."""
+        """Return the Service or pod that a host name or an address means in a namespace, or
+        None."""
         if is_address(host):
             return self._addresses.get(host)
         if place := place_of(host, namespace, self.stack):
@@ -159,12 +160,14 @@ class Cluster:
         return [workload] if isinstance(workload, Pod) else self._pods.get(workload, [])
 
     def current_pods(self, workload: Workload) -> list[Pod]:
-        """Return the active pods of a workload, without the old ones of a Deployment that has enough ready new ones."""
+        """Return the active pods of a workload, without the old ones of a Deployment that has
+        enough ready new ones."""
         active = [pod for pod in self.pods_of(workload) if pod.is_active]
         if workload.kind != "Deployment" or not active:
             return active
         new = [pod for pod in active if pod.revision == active[0].revision]
-        # The youngest pod may only replace an old one. The condition names the newest ReplicaSet, if any.
+        # The youngest pod may only replace an old one. The condition names the newest ReplicaSet,
+        # if any.
         progress = text(workload.condition("Progressing"), "message")
         is_newest = '"' not in progress or f'"{controller_of(new[0].manifest)[1]}"' in progress
         is_enough = sum(pod.is_ready(self.now) for pod in new) >= workload.replicas
@@ -194,7 +197,8 @@ class Cluster:
         return [Subject(workload, name) for name in names or [""]]
 
     def is_up(self, workload: Workload, asked: str = "") -> bool:
-        """Return True if a workload is rolled out and does not crash, or if it has ended with success.
+        """Return True if a workload is rolled out and does not crash, or if it has ended with
+        success.
 
         A DaemonSet that fits no node may be unused. So it is up, unless `asked` is its name.
         """
@@ -218,7 +222,8 @@ class Cluster:
         return sorted(own, key=lambda event: -event.time)
 
     def completed(self, namespace: str, job: str) -> float:
-        """Return the time at which a job with this name last succeeded, or 0. Its events outlive it."""
+        """Return the time at which a job with this name last succeeded, or 0. Its events outlive
+        it."""
         manifests = self.requests.get("events", namespace, "--field-selector=reason=Completed")
         about = ((resource, part(resource, "involvedObject")) for resource in manifests)
         own = (event for event, to in about if (to.get("kind"), to.get("name")) == ("Job", job))
@@ -234,7 +239,9 @@ class Cluster:
         return resource.name if is_near else f"{resource.name} in namespace {resource.namespace}"
 
     def command(self, namespace: str, words: str) -> str:
-        """Return a kubectl command for the user. It reaches the same cluster and namespace as the search.
+        """Return a kubectl command for the user.
+
+        It reaches the same cluster and namespace as the search.
 
         The `words` must be safe in a shell, as the names of objects are.
         """

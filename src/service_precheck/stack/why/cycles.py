@@ -65,7 +65,8 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
         sentence = f"{listed(names)} wait for each other{' in a cycle' * (len(names) > 2)}"
         return Diagnosis("cycle", sentence, workloads, command, "then remove one of these waits")
     peers = f"the pods of {names[0]} wait for each other"
-    # A pod can have a name before it is ready, but it cannot have an open port before it has started.
+    # A pod can have a name before it is ready, but it cannot have an open port before it has
+    # started.
     only_names = not any(":" in step.target or "/" in step.target for step in steps)
     services = (
         service

@@ -1,6 +1,7 @@
 """Follow the targets of one container to whatever is in their way.
 
-The objects of the cluster come first, because they lead to the next workload. The gate's log explains the rest.
+The objects of the cluster come first, because they lead to the next workload. The gate's log
+explains the rest.
 """
 
 from __future__ import annotations
@@ -43,7 +44,9 @@ def _quotes(found: Subject | Diagnosis) -> tuple[str, ...]:
 
 @dataclass(frozen=True)
 class Lead:
-    """Something in the way of a target. `group` is the kind of the target's group if it needs only some members.
+    """Something in the way of a target.
+
+    `group` is the kind of the target's group if it needs only some members.
 
     `cause` is the gate's cause, if the lead comes from its log. See `Step` for the other fields.
     """
@@ -57,7 +60,10 @@ class Lead:
 
 
 class Dependencies:
-    """Follows the targets of one container. `lines` contains what its gate has reported, if it has one."""
+    """Follows the targets of one container.
+
+    `lines` contains what its gate has reported, if it has one.
+    """
 
     def __init__(self, cluster: Cluster, container: Container, lines: Sequence[Line] = ()) -> None:
         self._cluster = cluster
@@ -67,7 +73,10 @@ class Dependencies:
         self._client_errors = ClientErrors(cluster, container)
 
     def follow(self, node: Node, line: Line | None = None) -> list[Lead]:
-        """Return what is in the way of a target or a group. `line` is the gate's latest line about it, if known."""
+        """Return what is in the way of a target or a group.
+
+        `line` is the gate's latest line about it, if known.
+        """
         line = line or self._line_about(node.name)
         if node.option("optional") or (line and not line.cause):
             return []
@@ -120,11 +129,13 @@ class Dependencies:
         return self._lead(name, self._client_errors.reported(name, line.cause), line)
 
     def suspected(self, target: Target) -> list[Lead]:
-        """Return the likely reason why a program that reports no cause waits for a target without blockers."""
+        """Return the likely reason why a program that reports no cause waits for a target without
+        blockers."""
         cluster = self._cluster
         place = cluster.place(target.host, self._waiter.namespace) if target.port else None
         service = cluster.service(place)
-        # Such a Service also leads to pods that are not ready. Peers may use each other before they are ready.
+        # Such a Service also leads to pods that are not ready. Peers may use each other before they
+        # are ready.
         if (
             place
             and service
@@ -138,7 +149,8 @@ class Dependencies:
         return [Lead(described(target), found)] if found else []
 
     def failed(self, target: Target, cause: str) -> list[Lead]:
-        """Return why an application's connection to a target without blockers has failed, if the cluster shows it."""
+        """Return why an application's connection to a target without blockers has failed, if the
+        cluster shows it."""
         found = self._client_errors.explain(target, cause)
         # The other causes only repeat the log, and would hide that the application fails.
         if found is None or (isinstance(found, Diagnosis) and found.kind not in _DIAGNOSES):
@@ -204,14 +216,16 @@ class Dependencies:
         if host in LOCAL:
             hidden = cluster.service(cluster.place(name, pod.namespace)) if name != host else None
             if hidden and (hidden.is_external or not hidden.selects(pod)):
-                # The wait is for another workload, so the alias is the mistake. `ClientErrors` reports it.
+                # The wait is for another workload, so the alias is the mistake. `ClientErrors`
+                # reports it.
                 return []
             if late := late_listener(pod, self._container.name, port):
                 waiter, (problem, remedy) = self._waiter, late
                 command = cluster.command(pod.namespace, f"get {waiter} -o yaml")
                 sentence = f"in {cluster.called(waiter)}, {problem}"
                 return [Diagnosis("cycle", sentence, (waiter,), command, f"then {remedy}")]
-            # The main containers start only after the init containers. So only a sidecar or the node can listen.
+            # The main containers start only after the init containers. So only a sidecar or the
+            # node can listen.
             can_listen = pod.pod.get("hostNetwork") or any(
                 container.is_init and not container.must_end for container in pod.containers
             )

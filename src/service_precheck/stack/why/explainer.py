@@ -14,7 +14,10 @@ ASK_AGAIN = "if you have just fixed something, ask again"
 
 
 class Explainer:
-    """The base of the classes that explain one pod. Their methods return the last step on the way to a cause."""
+    """The base of the classes that explain one pod.
+
+    Their methods return the last step on the way to a cause.
+    """
 
     def __init__(self, cluster: Cluster, pod: Pod) -> None:
         self._cluster = cluster

@@ -1,4 +1,5 @@
-"""Read which dependencies block a gate: from its plain lines, its JSON events or its termination log.
+"""Read which dependencies block a gate: from its plain lines, its JSON events or its termination
+log.
 
 docs/output.md describes these formats.
 """
@@ -19,7 +20,8 @@ _OF_MONITOR = re.compile(rf"{_TIME}(up|doubtful|down|unknown): (.+)")
 _REMINDER = re.compile(rf"{_TIME}still waiting after [^:]+: (.+?)(; and \d+ more)?$")
 _CAUSE = re.compile(rf" \[({'|'.join(Cause)})\]$")
 _GAVE_UP = re.compile(rf"{_TIME}  +(.+)")
-# A name ends before a colon and a space. If the gate's sentence starts with the name, only the space follows.
+# A name ends before a colon and a space. If the gate's sentence starts with the name, only the
+# space follows.
 _NAME = re.compile(r"[a-z]+\(.*?\)(?=: )|[\w -]{1,40}(?=: )|\S+?(?=:? )")
 
 
@@ -37,12 +39,16 @@ class Line:
 
 
 def read(log: str) -> list[Line]:
-    """Return the latest line about each dependency. For the log of another program, the list is empty."""
+    """Return the latest line about each dependency.
+
+    For the log of another program, the list is empty.
+    """
     return list({line.name: line for row in log.splitlines() for line in _lines(row)}.values())
 
 
 def read_monitor(log: str) -> list[Line]:
-    """Return the latest line about each dependency that is down, from the log of `precheck monitor`."""
+    """Return the latest line about each dependency that is down, from the log of
+    `precheck monitor`."""
     latest = {}
     for change in filter(None, map(_OF_MONITOR.match, log.splitlines())):
         cause = _CAUSE.search(change[2]) if change[1] == "down" else None
@@ -52,7 +58,8 @@ def read_monitor(log: str) -> list[Line]:
 
 
 def read_termination_log(log: str) -> list[Line]:
-    """Return the lines of a gate's termination log, which have no time and no word before the name."""
+    """Return the lines of a gate's termination log, which have no time and no word before the
+    name."""
     return [line for row in log.splitlines() for line in _blocking(row.strip())]
 
 
@@ -75,7 +82,10 @@ def _lines(row: str) -> Iterator[Line]:
 
 
 def _blocking(words: str) -> Iterator[Line]:
-    """Yield the line for a dependency that is not ready. Without a cause, the gate knows nothing about it yet."""
+    """Yield the line for a dependency that is not ready.
+
+    Without a cause, the gate knows nothing about it yet.
+    """
     if cause := _CAUSE.search(words):
         yield _line(words, cause[1])
 

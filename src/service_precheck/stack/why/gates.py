@@ -1,7 +1,7 @@
 """Find out what a gate waits for.
 
-The pod's spec shows most targets, and costs no request. The gate's log also shows those that come from a Secret or a
-file, and it is the only source for causes such as a refused login.
+The pod's spec shows most targets, and costs no request. The gate's log also shows those that come
+from a Secret or a file, and it is the only source for causes such as a refused login.
 """
 
 from __future__ import annotations
@@ -30,7 +30,10 @@ from .started_pods import StartedPod
 
 
 def waiting(cluster: Cluster, container: Container) -> list[Step]:
-    """Return why a running gate has not opened. The list is empty if it has, and now runs its command."""
+    """Return why a running gate has not opened.
+
+    The list is empty if it has, and now runs its command.
+    """
     dependencies, nodes = Dependencies(cluster, container), nodes_of(cluster, container)
     leads = dependencies.follow_all(nodes)
     targets = [target for node in nodes for target in leaves(node)]
@@ -41,13 +44,15 @@ def waiting(cluster: Cluster, container: Container) -> list[Step]:
         and _shows_all(container)
         and explained == set(map(described, targets))
     ):
-        # Each target leads to another workload. The log can add only an obstacle on the gate's side.
+        # Each target leads to another workload. The log can add only an obstacle on the gate's
+        # side.
         log = cluster.requests.log(container, spare="obstacles")
     else:
         spare = "targets" if leads and container.must_end else ""
         log = cluster.requests.log(container, spare=spare, like=_likeness(container))
     if lines := gate_log.read(log):
-        # A dependency that was ready may be down again. The gate notices this only when it is about to open.
+        # A dependency that was ready may be down again. The gate notices this only when it is about
+        # to open.
         leads = follow(cluster, container, nodes, lines) or (leads if container.must_end else [])
     elif not leads and container.must_end:
         leads = [lead for target in targets for lead in dependencies.suspected(target)]
@@ -65,7 +70,10 @@ def waiting(cluster: Cluster, container: Container) -> list[Step]:
 
 
 def ended(cluster: Cluster, container: Container) -> list[Step]:
-    """Return why a gate has given up. The list is empty if something else has ended the container."""
+    """Return why a gate has given up.
+
+    The list is empty if something else has ended the container.
+    """
     started_pod = StartedPod(cluster, container.pod)
     # The kubelet keeps the gate's termination log in the pod's status.
     log = text(container.end, "message") or cluster.requests.log(container)
@@ -96,7 +104,8 @@ def nodes_of(cluster: Cluster, container: Container) -> Sequence[Node]:
 
 
 def nodes_for(cluster: Cluster, container: Container, arguments: list[str]) -> Sequence[Node]:
-    """Return the targets and groups whose addresses these arguments and the container's variables show."""
+    """Return the targets and groups whose addresses these arguments and the container's variables
+    show."""
     return _addressed(read_arguments(arguments, container.spec, container.pod, cluster.stack))
 
 
@@ -117,7 +126,8 @@ def follow(
         if line.cause and not any(map(line.is_about, members)):
             leads += dependencies.follow(node, line) if node else [dependencies.reported(line)]
     if any(isinstance(lead.to, Subject) and lead.to.workload.kind == "Job" for lead in leads):
-        # A job that has not finished, such as a migration, explains why a table or a database is missing.
+        # A job that has not finished, such as a migration, explains why a table or a database is
+        # missing.
         return [lead for lead in leads if not _lacks_data(lead)]
     return leads
 
@@ -129,7 +139,8 @@ def _lacks_data(lead: Lead) -> bool:
 
 
 def _shows_all(container: Container) -> bool:
-    """Return True if the spec of a gate shows all its targets, because none can come from a Secret or a file."""
+    """Return True if the spec of a gate shows all its targets, because none can come from a Secret
+    or a file."""
     return not re.search(r"--from|envFrom|KeyRef|PRECHECK_FROM|\$\(", json.dumps(container.spec))
 
 
@@ -137,7 +148,8 @@ def _likeness(container: Container) -> str:
     """Return a text that is the same for gates that have the same targets and permissions."""
     pod = container.pod
     facts = pod.namespace, pod.pod.get("serviceAccountName"), pod.pod.get("volumes"), container.spec
-    # The volume with the token has another name in each pod. Only init containers are certain to be still waiting.
+    # The volume with the token has another name in each pod. Only init containers are certain to be
+    # still waiting.
     return re.sub(r"kube-api-access-\w+", "", json.dumps(facts)) if container.must_end else ""
 
 

@@ -21,7 +21,9 @@ _WORKLOADS = ("daemonset", "deployment", "job", "pod", "statefulset")
 def blockers(
     cluster: Cluster, spec: Spec, waiter: Workload, *, waits: bool
 ) -> list[Subject | Diagnosis]:
-    """Return what is in the way of a target. `waits` is True if the gate has reported that it is not ready.
+    """Return what is in the way of a target.
+
+    `waits` is True if the gate has reported that it is not ready.
 
     For built-in kinds that the search does not read, the list is empty. The log explains these.
     """
@@ -52,7 +54,8 @@ def blockers(
 
 
 def has_recovered(cluster: Cluster, spec: Spec, waiter: Workload, last_attempt: float) -> bool:
-    """Return True if the objects of a target without blockers show that the gate's line about them is out of date."""
+    """Return True if the objects of a target without blockers show that the gate's line about them
+    is out of date."""
     namespace = spec.namespace or waiter.namespace
     if _is_custom(spec):
         return operators.has_enough(spec, operators.target_verdicts(cluster, spec, namespace))
@@ -67,7 +70,8 @@ def has_recovered(cluster: Cluster, spec: Spec, waiter: Workload, last_attempt: 
     elif rule == RULES:
         count = sum(judge(kind, resource.manifest).ready for resource in objects)
     else:
-        # Only the gate compares fields. But its line cannot be about an object that is younger than the line.
+        # Only the gate compares fields. But its line cannot be about an object that is younger than
+        # the line.
         times = [
             time_of(resource.manifest, "metadata", "creationTimestamp") for resource in objects
         ]
@@ -81,7 +85,8 @@ def _is_custom(spec: Spec) -> bool:
 
 
 def _visible_kind(cluster: Cluster, spec: Spec, namespace: str) -> Kind | None:
-    """Return the kind of a target, or None if the search does not see the objects that the target needs."""
+    """Return the kind of a target, or None if the search does not see the objects that the target
+    needs."""
     kind = built_in(spec.kind)
     if kind is None or kind.name not in (*_WORKLOADS, "service", "persistentvolumeclaim"):
         return None

@@ -11,7 +11,8 @@ from functools import cached_property
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.kubernetes.objects import Json, parts
 
-# A login may need a browser, so requests for objects get a long time. A node that is down never returns a log.
+# A login may need a browser, so requests for objects get a long time. A node that is down never
+# returns a log.
 TIMEOUT_SECONDS = {"get": 60, "logs": 5}
 # With fewer garbage collections, kubectl needs a quarter less time for a large namespace.
 _ENVIRONMENT = {"GOGC": "400"}

@@ -20,7 +20,9 @@ NO_NAME = (Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES, Cause.AMBIGUOUS_NAME, Cause
 
 
 class Difference(NamedTuple):
-    """How a pod's lookup misses a Service, and the change that removes it. The pod is the subject of `how`.
+    """How a pod's lookup misses a Service, and the change that removes it.
+
+    The pod is the subject of `how`.
 
     `has_address` is True if the lookup returns another address, and False if it fails.
     """

@@ -16,7 +16,8 @@ MAX_NAMES = 4
 
 
 def merged(cluster: Cluster, known: dict[Subject, list[Step]]) -> dict[Subject, list[Step]]:
-    """Return the steps, so that those with the same sentence or the same evidence lead to the same cause."""
+    """Return the steps, so that those with the same sentence or the same evidence lead to the same
+    cause."""
     keys: dict[Diagnosis, object] = {}
     groups: dict[object, dict[Step, Diagnosis]] = {}
     for step in (step for own in known.values() for step in own):
@@ -42,7 +43,10 @@ def _key(step: Step, cause: Diagnosis) -> object:
 
 
 def _shared(cluster: Cluster, group: dict[Step, Diagnosis]) -> Diagnosis:
-    """Return one cause for a group of steps. Its objects and its advice include all that must be corrected."""
+    """Return one cause for a group of steps.
+
+    Its objects and its advice include all that must be corrected.
+    """
     steps = sorted(group, key=lambda step: step.subject.name)
     first = group[steps[0]]
     sentence = first.sentence

@@ -1,4 +1,7 @@
-"""Find out which dependencies keep `precheck monitor` from passing its probe. Its log names their causes."""
+"""Find out which dependencies keep `precheck monitor` from passing its probe.
+
+Its log names their causes.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,10 @@ from .started_pods import StartedPod
 
 
 def not_ready(cluster: Cluster, container: Container, log: str) -> list[Step]:
-    """Return what is in the way of a monitor's dependencies. For another program, the list is empty."""
+    """Return what is in the way of a monitor's dependencies.
+
+    For another program, the list is empty.
+    """
     words = command(container.spec)
     is_monitor = [word.rpartition("/")[2] for word in words[:2]] == ["precheck", "monitor"]
     if not is_monitor or text(container.spec, "readinessProbe", "httpGet", "path") != "/readyz":
@@ -31,8 +37,9 @@ def not_ready(cluster: Cluster, container: Container, log: str) -> list[Step]:
     nodes = gates.nodes_for(cluster, container, _target_arguments(words[2:]))
     down = {line: _source(line, nodes) for line in gate_log.read_monitor(log)}
     if _was_ready(container):
-        # Now only a target with `#on-lost=leave` can fail the probe. The log does not show this option, so the
-        # targets from Secrets and files count only if no other target explains the failure.
+        # Now only a target with `#on-lost=leave` can fail the probe. The log does not show this
+        # option, so the targets from Secrets and files count only if no other target explains the
+        # failure.
         leaving = {
             line: node
             for line, node in down.items()
@@ -76,7 +83,8 @@ def _application(cluster: Cluster, monitor: Container, line: Line, node: Node | 
 
 
 def _target_arguments(arguments: list[str]) -> list[str]:
-    """Return the arguments of a monitor that give it targets: the targets themselves, and `--from`."""
+    """Return the arguments of a monitor that give it targets: the targets themselves, and
+    `--from`."""
     words, kept = iter(arguments), []
     for word in words:
         if not word.startswith("--") or word.partition("=")[0] == "--from":
@@ -88,7 +96,8 @@ def _target_arguments(arguments: list[str]) -> list[str]:
 
 
 def _source(line: Line, nodes: Sequence[Node]) -> Node | None:
-    """Return the target or group in the spec that a line is about, or None if only the log shows it."""
+    """Return the target or group in the spec that a line is about, or None if only the log shows
+    it."""
     about = [node for node in nodes if line.is_about(node.name)]
     return max(about, key=lambda node: len(node.name), default=None)
 
@@ -100,7 +109,8 @@ def _is_local(line: Line, node: Node | None) -> bool:
 
 
 def _was_ready(container: Container) -> bool:
-    """Return True if the pod, which is not ready now, has been ready since the container started."""
+    """Return True if the pod, which is not ready now, has been ready since the container
+    started."""
     return any(
         text(condition, "type") == "Ready"
         and time_of(condition, "lastTransitionTime") > container.running_since

@@ -1,6 +1,8 @@
-"""Find out why a pod's containers cannot start, from the messages of the API server, the scheduler and the kubelet.
+"""Find out why a pod's containers cannot start, from the messages of the API server, the scheduler
+and the kubelet.
 
-These messages name missing Secrets, storage classes and so on. So nobody needs the permission to read such objects.
+These messages name missing Secrets, storage classes and so on. So nobody needs the permission to
+read such objects.
 """
 
 from __future__ import annotations
@@ -62,7 +64,10 @@ def _missing_in(cluster: Cluster, message: str, user: Workload) -> Diagnosis | N
 
 
 def rejected(cluster: Cluster, subject: Subject, message: str, time: float) -> Step:
-    """Return the step for a workload whose pods the API server refuses. `time` is that of the last report."""
+    """Return the step for a workload whose pods the API server refuses.
+
+    `time` is that of the last report.
+    """
     workload = subject.workload
     # Leave out the name of the pod that does not exist.
     message = message.rpartition("is forbidden: ")[2]
@@ -92,7 +97,10 @@ def rejected(cluster: Cluster, subject: Subject, message: str, time: float) -> S
         advice = f"then change the limit range, or the resources of {workload}"
         cause = Diagnosis("rejected", sentence, (workload,), command, advice)
     elif resource := _defaulted_limit(workload, message):
-        sentence = f"{cluster.called(workload)} requests more {resource} than the default limit of a limit range"
+        sentence = (
+            f"{cluster.called(workload)} requests more {resource} than the default limit of a "
+            "limit range"
+        )
         command = cluster.command(workload.namespace, "describe limitrange")
         advice = f"then raise the default, or set the {resource} limit in {workload}"
         cause = Diagnosis("rejected", sentence, (workload,), command, advice)
@@ -101,7 +109,8 @@ def rejected(cluster: Cluster, subject: Subject, message: str, time: float) -> S
     advice = f"then correct the template in {workload}"
     cause = cause or Diagnosis("rejected", sentence, (workload,), command, advice)
     if workload.kind != "Job":
-        # The pauses between attempts grow to 16 min, and the old refusal stays until the next attempt.
+        # The pauses between attempts grow to 16 min, and the old refusal stays until the next
+        # attempt.
         restart = cluster.command(workload.namespace, f"rollout restart {workload}")
         cause = replace(cause, advice=f"{cause.advice}; after a fix, {restart} retries at once")
     age = f" (last reported {cluster.since(time)} ago)" if time else ""
@@ -109,7 +118,8 @@ def rejected(cluster: Cluster, subject: Subject, message: str, time: float) -> S
 
 
 def _defaulted_limit(workload: Workload, message: str) -> str:
-    """Return the resource whose request exceeds a limit that the workload's template does not set, or ""."""
+    """Return the resource whose request exceeds a limit that the workload's template does not set,
+    or ""."""
     for field, index, resource in _ABOVE_LIMIT.findall(message):
         for container in parts(workload.pod, field)[int(index) :][:1]:
             if resource not in part(container, "resources", "limits"):
@@ -120,7 +130,9 @@ def _defaulted_limit(workload: Workload, message: str) -> str:
 def unlabelled(
     cluster: Cluster, workload: Workload, name: str, labels: str, *, taints: bool
 ) -> Diagnosis:
-    """Return the cause that no node fits a workload with a node selector. `name` is its name in the sentence.
+    """Return the cause that no node fits a workload with a node selector.
+
+    `name` is its name in the sentence.
 
     `taints` is True if a taint may keep the workload off a node that has these labels.
     """
@@ -138,7 +150,10 @@ def unlabelled(
 def unbound(
     cluster: Cluster, claim: Object, user: Workload
 ) -> tuple[Diagnosis, tuple[str, ...]] | None:
-    """Return why a claim is not bound, and the words of Kubernetes. Return None if it is, or waits for its pod."""
+    """Return why a claim is not bound, and the words of Kubernetes.
+
+    Return None if it is, or waits for its pod.
+    """
     if text(claim.manifest, "status", "phase") == "Bound":
         return None
     events = cluster.events(claim, "involvedObject.kind=PersistentVolumeClaim")
@@ -220,7 +235,8 @@ class PendingPod(Explainer):
 
     def _no_node(self, message: str) -> Diagnosis:
         spec = self._pod.pod
-        # The scheduler lists the reasons of all nodes. A shortage is the cause on those that passed its other checks.
+        # The scheduler lists the reasons of all nodes. A shortage is the cause on those that passed
+        # its other checks.
         if "Insufficient " in message or "Too many pods" in message:
             return self._shortage(message)
         labels = as_selector(part(spec, "nodeSelector"))
@@ -240,8 +256,14 @@ class PendingPod(Explainer):
                 advice += " and delete its old pods"
             return self._cause("scheduling", sentence, advice, command)
         if "existing pods anti-affinity" in message and (old := self._old_with_anti_affinity()):
-            sentence = f"the old pods of {self._name} still require anti-affinity, which keeps the new one out"
-            advice = f"then raise maxUnavailable in {self._workload}, so that the rollout can remove them"
+            sentence = (
+                f"the old pods of {self._name} still require anti-affinity, which keeps the new "
+                "one out"
+            )
+            advice = (
+                f"then raise maxUnavailable in {self._workload}, so that the rollout can remove "
+                "them"
+            )
             if self._workload.kind == "StatefulSet":
                 advice = (
                     f"then delete {listed(old)}, because the rollout waits for {self._pod.name}"
@@ -269,17 +291,22 @@ class PendingPod(Explainer):
         return self._cause("scheduling", sentence, advice, evidence=(message, *amounts))
 
     def _unlabelled(self, labels: str, message: str) -> Diagnosis:
-        # The scheduler checks cordons and taints before labels, so such a node may have the right labels.
+        # The scheduler checks cordons and taints before labels, so such a node may have the right
+        # labels.
         if "were unschedulable" not in message:
             taints = "taint" in message
             return unlabelled(self._cluster, self._workload, self._name, labels, taints=taints)
         sentence = f"no node fits {self._name}, which needs {labels}, and a node is cordoned"
         command = self._cluster.command("", f"get nodes -l {for_shell(labels)}")
-        advice = f"then uncordon a listed node, or correct nodeSelector in {self._workload} if none is listed"
+        advice = (
+            f"then uncordon a listed node, or correct nodeSelector in {self._workload} if none is "
+            "listed"
+        )
         return self._cause("scheduling", sentence, advice, command)
 
     def _old_with_anti_affinity(self) -> list[str]:
-        """Return the names of the workload's pods that require an anti-affinity although its template does not."""
+        """Return the names of the workload's pods that require an anti-affinity although its
+        template does not."""
         rule = "affinity", "podAntiAffinity", "requiredDuringSchedulingIgnoredDuringExecution"
         if parts(self._workload.pod, *rule):
             return []
@@ -311,7 +338,10 @@ class PendingPod(Explainer):
             message = self._event("Failed", start=f'Failed to pull image "{image}"') or message
             advice = f"then correct the image or imagePullSecrets in {self._workload}"
             if "dial tcp" in message:
-                advice = f"then check the node's access to the registry, or correct the image in {self._workload}"
+                advice = (
+                    "then check the node's access to the registry, or correct the image in "
+                    f"{self._workload}"
+                )
             cause = self._cause("image", f"the image {image} cannot be pulled", advice)
             # Each layer of the container runtime repeats the image before it adds its own words.
             return self._step(words, cause, message.rpartition('": ')[2])
@@ -354,13 +384,15 @@ class PendingPod(Explainer):
         return [self._step(f"has been {doing} for {age}", cause)]
 
     def _volumes(self) -> list[Step]:
-        """Return a step for each object that a volume lacks, or one for another problem with a volume."""
+        """Return a step for each object that a volume lacks, or one for another problem with a
+        volume."""
         events = [
             event for event in self._cluster.events(self._pod) if event.reason in _VOLUME_REASONS
         ]
         events = [event for event in events if not _PASSING.search(event.message)]
         steps: dict[Diagnosis, Step] = {}
-        # The kubelet tries each volume every two minutes. An older warning is about a problem that is gone.
+        # The kubelet tries each volume every two minutes. An older warning is about a problem that
+        # is gone.
         for event in (event for event in events if event.time > events[0].time - 150):
             if cause := _missing_in(self._cluster, event.message, self._workload):
                 steps.setdefault(cause, self._step("cannot start", cause, event.message))

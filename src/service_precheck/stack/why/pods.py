@@ -1,4 +1,7 @@
-"""The states of pods and their containers, and events. Times are in seconds since 1970, and 0 if they are unknown."""
+"""The states of pods and their containers, and events.
+
+Times are in seconds since 1970, and 0 if they are unknown.
+"""
 
 from __future__ import annotations
 
@@ -60,7 +63,10 @@ def should_be_up(workload: Workload) -> bool:
 
 @dataclass(frozen=True)
 class Event:
-    """An event. `container` is the name of the container that it is about, or "". `time` is its last repetition."""
+    """An event.
+
+    `container` is the name of the container that it is about, or "". `time` is its last repetition.
+    """
 
     reason: str
     message: str
@@ -158,7 +164,10 @@ class Pod(Workload):
         return self.is_active and bool(self.ready_since) and not crashes
 
     def passes_probe_on(self, port: int | str) -> bool:
-        """Return True if the kubelet reaches this port at the pod's address. `port` is a number or a name."""
+        """Return True if the kubelet reaches this port at the pod's address.
+
+        `port` is a number or a name.
+        """
         numbers = {name: port_number for port_number, name in self.ports().items() if name}
         actions = (
             part(container.spec, "readinessProbe", kind)
@@ -177,7 +186,8 @@ class Pod(Workload):
         )
 
     def server(self, port: int | str) -> Container:
-        """Return the container that declares this port, or else the one that kubectl would choose."""
+        """Return the container that declares this port, or else the one that kubectl would
+        choose."""
         for container in self.containers:
             ports = parts(container.spec, "ports")
             if any(
@@ -191,7 +201,8 @@ class Pod(Workload):
         return next((container for container in self.main if container.name == name), self.main[0])
 
     def ports(self) -> dict[int, str]:
-        """Return the ports that the containers declare or that their readiness probes use, and their names."""
+        """Return the ports that the containers declare or that their readiness probes use, and
+        their names."""
         found: dict[int, str] = {}
         for container in self.containers:
             found |= {
@@ -300,7 +311,8 @@ class Container:
         return number(self.status, "restartCount")
 
     def is_crashing(self, now: float) -> bool:
-        """Return True if the container has ended although it should not, and has not recovered since."""
+        """Return True if the container has ended although it should not, and has not recovered
+        since."""
         if not self.end:
             return False
         may_end = self.must_end or (

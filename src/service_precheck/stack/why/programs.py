@@ -1,6 +1,8 @@
-"""Find out what other programs than the gate wait for: wait loops, probes, and applications that fail.
+"""Find out what other programs than the gate wait for: wait loops, probes, and applications that
+fail.
 
-The pod's spec shows the hosts in commands and variables. The log shows the hosts that a program complains about.
+The pod's spec shows the hosts in commands and variables. The log shows the hosts that a program
+complains about.
 """
 
 from __future__ import annotations
@@ -31,15 +33,18 @@ from .started_pods import StartedPod
 _LABEL = r"[a-z0-9][a-z0-9-]{0,62}"
 # A name or an address in a log, and its port.
 _WORD = re.compile(rf"(?<![\w.-])({_LABEL}(?:\.{_LABEL})*)(?![\w-])\.?(?::(\d{{2,5}})\b)?")
-# Other ways to write the port after a host: `"db" (10.0.0.1), port 80`, `host='db', port=80`, `('db', 80)`.
+# Other ways to write the port after a host: `"db" (10.0.0.1), port 80`, `host='db', port=80`,
+# `('db', 80)`.
 _PORT = re.compile(r"""(?:["']?(?: \([\d.]+\))?,? port[ =]|', )(?=\d{2,5}\b)""")
-# The parts of a line that do not name a host, even if a Service has such a name. The groups may name one.
+# The parts of a line that do not name a host, even if a Service has such a name. The groups may
+# name one.
 _NO_HOST = re.compile(
     # A URL, a login and a path. Java writes an address after a slash.
     r"""(?:jdbc:)?\b[\w+]+://(?:\S*@)?([^\s/?"']*)[^\s,"']*|[^\s"'=(]+@|(?<![a-z])/(?!\d+\.)[^\s,"']*"""
     r"""|\b(?:(user) ["']?|(?:user|username|dbname|database)=["']?)[\w-]+(?![\w-]|[.:]\w)"""
     r"|\b[\w-]+\.(?:cc?|cpp|cs|go|java|js|php|py|rb|rs|ts):\d+"
-    r"|\b(?:(?:remote|such|unknown|to|resolve|translate) host|to (?:the )?server|dial tcp)(?![\w-]|[.:]\w)"
+    r"|\b(?:(?:remote|such|unknown|to|resolve|translate) host|to (?:the )?server|dial "
+    r"tcp)(?![\w-]|[.:]\w)"
 )
 _URL_HOST = re.compile(r"://(?:\S*@)?([\w.-]*\w)")
 # The end of a host, as opposed to that of a scheme, a user, or the first group of an IPv6 address.
@@ -58,7 +63,10 @@ _NO_COMMAND = re.compile(r"sh: .*: (?:command )?not found$|: (?:invalid|unrecogn
 
 
 def waiting(cluster: Cluster, container: Container) -> list[Step]:
-    """Return why a gate, an init container or a loop still waits. The list is empty if it does not seem to."""
+    """Return why a gate, an init container or a loop still waits.
+
+    The list is empty if it does not seem to.
+    """
     if container.is_gate:
         return gates.waiting(cluster, container)
     if (found := in_command(cluster, container)) or not (
@@ -94,7 +102,8 @@ def waiting(cluster: Cluster, container: Container) -> list[Step]:
 
 
 def _is_unresolved(cluster: Cluster, container: Container, target: Target) -> bool:
-    """Return True if a loop's last failure is the lookup of a target, although the target's pods were ready."""
+    """Return True if a loop's last failure is the lookup of a target, although the target's pods
+    were ready."""
 
     def shows_it(log: str) -> bool:
         last = next((line for line in complaints(log) if failure(line, log)), "")
@@ -108,13 +117,15 @@ def _is_unresolved(cluster: Cluster, container: Container, target: Target) -> bo
 
 
 def in_command(cluster: Cluster, container: Container) -> list[Step]:
-    """Return what is in the way of the hosts and objects that a container's command and variables name."""
+    """Return what is in the way of the hosts and objects that a container's command and variables
+    name."""
     dependencies = Dependencies(cluster, container)
     leads = dependencies.follow_all(_targets(cluster, container))
     waits = (wait for wait in cluster.waits(container) if wait.where not in (PROBE, STARTUP))
     if not leads or container.is_looping or any(wait.is_sure for wait in waits):
         return dependencies.steps(leads)
-    # The container only names these hosts. If its log shows that it is busy with other things, it does not wait.
+    # The container only names these hosts. If its log shows that it is busy with other things, it
+    # does not wait.
     log = cluster.requests.log(container)
     if log.strip() and not complaints(log):
         return []
@@ -122,7 +133,8 @@ def in_command(cluster: Cluster, container: Container) -> list[Step]:
 
 
 def in_probe(cluster: Cluster, container: Container) -> list[Step]:
-    """Return what is in the way of the hosts that a container's startup probe or readiness probe needs."""
+    """Return what is in the way of the hosts that a container's startup probe or readiness probe
+    needs."""
     probe = PROBE if container.status.get("started") else STARTUP
     dependencies = Dependencies(cluster, container)
     leads = dependencies.follow_all(
@@ -132,7 +144,8 @@ def in_probe(cluster: Cluster, container: Container) -> list[Step]:
 
 
 def in_probe_output(cluster: Cluster, container: Container) -> list[Step]:
-    """Return why a running container's probe reports a failed connection to a ready Service, if the cluster shows it.
+    """Return why a running container's probe reports a failed connection to a ready Service, if the
+    cluster shows it.
 
     The spec alone proves nothing, because a container may listen on ports that it does not declare.
     """
@@ -166,7 +179,10 @@ def in_probe_output(cluster: Cluster, container: Container) -> list[Step]:
 
 
 def in_log(cluster: Cluster, container: Container, log: str, state: str = "") -> list[Step]:
-    """Return what is in the way of the Services that a log complains about. `state` describes the container."""
+    """Return what is in the way of the Services that a log complains about.
+
+    `state` describes the container.
+    """
     dependencies = Dependencies(cluster, container)
     leads = []
     for target, line in _complaints(cluster, container, log):
@@ -183,7 +199,8 @@ def in_log(cluster: Cluster, container: Container, log: str, state: str = "") ->
 
 
 def _is_current(cluster: Cluster, container: Container, target: Target) -> bool:
-    """Return True unless a container has complained about a target only before its pods were ready."""
+    """Return True unless a container has complained about a target only before its pods were
+    ready."""
     since = reachable_since(_ready_pods(cluster, container, target))
     has_ended = container.is_crashing(cluster.now)
     if since < (time_of(container.end, "startedAt") if has_ended else container.running_since):
@@ -204,7 +221,8 @@ def _ready_pods(cluster: Cluster, container: Container, target: Target) -> list[
 
 
 def recovered(cluster: Cluster, container: Container, log: str) -> str:
-    """Return a host from the log of a crash that has become ready, or reachable, only since this crash, or ""."""
+    """Return a host from the log of a crash that has become ready, or reachable, only since this
+    crash, or ""."""
     for target, line in _complaints(cluster, container, log):
         pods = _ready_pods(cluster, container, target)
         ready = min((pod.ready_since for pod in pods), default=0)
@@ -215,7 +233,8 @@ def recovered(cluster: Cluster, container: Container, log: str) -> str:
 
 
 def just_ready(cluster: Cluster, container: Container, log: str) -> list[Step]:
-    """Return a step if a host from a container's probe or log is so new that the probe may not have passed yet."""
+    """Return a step if a host from a container's probe or log is so new that the probe may not have
+    passed yet."""
     is_started = container.status.get("started")
     spec = part(container.spec, "readinessProbe" if is_started else "startupProbe")
     period = number(spec, "periodSeconds", default=10) + number(spec, "timeoutSeconds", default=1)
@@ -237,7 +256,8 @@ def just_ready(cluster: Cluster, container: Container, log: str) -> list[Step]:
 
 
 def _targets(cluster: Cluster, container: Container) -> list[Target]:
-    """Return what a command probably waits for, including hosts in other namespaces and outside the cluster."""
+    """Return what a command probably waits for, including hosts in other namespaces and outside the
+    cluster."""
     waits = (wait for wait in cluster.waits(container) if wait.where not in (PROBE, STARTUP))
     targets = [target for wait in waits for target in leaves(wait.node)]
     if not container.is_looping:
@@ -254,7 +274,8 @@ def _targets(cluster: Cluster, container: Container) -> list[Target]:
 
 
 def _complaints(cluster: Cluster, container: Container, log: str) -> Iterator[tuple[Target, str]]:
-    """Yield each Service of another workload and each awaited peer that a log complains about, with the last line."""
+    """Yield each Service of another workload and each awaited peer that a log complains about, with
+    the last line."""
     pod, seen = container.pod, set()
     prints_host = _PRINTS_HOST.search(" ".join(command(container.spec)))
     clear = complaints(log)

@@ -32,7 +32,8 @@ _SETBACK = re.compile(
     r"|\b(?:retry|attempt|back-?off|timeout)(?![\w=:\"'-])",
     re.IGNORECASE,
 )
-# How a connection has failed, under the names of the gate's causes. MySQL's clients print only the error's number.
+# How a connection has failed, under the names of the gate's causes. MySQL's clients print only the
+# error's number.
 _FAILURES = {
     cause: re.compile(pattern, re.IGNORECASE)
     for cause, pattern in {
@@ -64,7 +65,10 @@ _MILD = re.compile(r"\b(?:warn(?:ing)?|info|debug|waiting)\b", re.IGNORECASE)
 
 
 def last_words(log: str) -> list[str]:
-    """Return at most three lines from the end of a log: its last errors, and its last line. They are not masked."""
+    """Return at most three lines from the end of a log: its last errors, and its last line.
+
+    They are not masked.
+    """
     lines = _messages(_last_rounds(log))
     errors = [
         line for line in lines if _ERROR.search(line) or _NO_WAY.search(line[:MAX_LINE_LENGTH])
@@ -79,30 +83,41 @@ def errors_in(lines: Iterable[str]) -> list[str]:
 
 
 def _last_rounds(log: str) -> str:
-    """Return the last rounds of a log that repeats its last line, as loops do. Earlier errors may be over."""
+    """Return the last rounds of a log that repeats its last line, as loops do.
+
+    Earlier errors may be over.
+    """
     lines = log.rstrip().splitlines()
     repeats = [at for at, line in enumerate(lines) if line == lines[-1]]
     return "\n".join(lines[repeats[-10] :]) if len(repeats) >= 10 else log
 
 
 def complaints(log: str) -> list[str]:
-    """Return the lines from the end of a log about failed connections, the last one first. They are not masked."""
+    """Return the lines from the end of a log about failed connections, the last one first.
+
+    They are not masked.
+    """
     return _still_open(log, _COMPLAINT)
 
 
 def setbacks(log: str) -> list[str]:
-    """Return the lines from the end of a log about any failure or retry, the last one first. They are not masked."""
+    """Return the lines from the end of a log about any failure or retry, the last one first.
+
+    They are not masked.
+    """
     return _still_open(log, _SETBACK)
 
 
 def _still_open(log: str, wanted: re.Pattern[str]) -> list[str]:
-    """Return the `wanted` lines from the end of a log, except those that the program has got past."""
+    """Return the `wanted` lines from the end of a log, except those that the program has got
+    past."""
     found, has_other_error = [], False
     for line in reversed(_messages(log)):
         start = line[:MAX_LINE_LENGTH]
         if _UNRELATED.search(start) and not _COMPLAINT.search(start):
             break
-        # Other errors usually follow from a failed connection. But a program goes on after a mere warning.
+        # Other errors usually follow from a failed connection. But a program goes on after a mere
+        # warning.
         is_over = has_other_error and _MILD.search(start) and not _SEVERE.search(start)
         is_wanted = wanted.search(start)
         if is_wanted and not is_over and not _GOES_ON.search(start):
@@ -113,7 +128,8 @@ def _still_open(log: str, wanted: re.Pattern[str]) -> list[str]:
 
 
 def failure(line: str, log: str) -> str:
-    """Return the gate's cause for a complaint in a log, or "" if it does not show that a connection has failed."""
+    """Return the gate's cause for a complaint in a log, or "" if it does not show that a connection
+    has failed."""
     # Java and .NET print the reason in the next line.
     reason = re.match(r"\s*(?:--->|Caused by:).*", log.rpartition(line)[2][:MAX_LINE_LENGTH])
     words = f"{line[:MAX_LINE_LENGTH]} {reason[0] if reason else ''}"

@@ -1,8 +1,8 @@
 """What kubectl has returned so far, and what to request next.
 
-The search never waits for kubectl. If it needs something that nobody has requested yet, it gets an empty result, and
-this module notes the request. `fetch` then makes all these requests at once, and the search starts again. So a search
-needs only a few rounds, however many workloads there are.
+The search never waits for kubectl. If it needs something that nobody has requested yet, it gets an
+empty result, and this module notes the request. `fetch` then makes all these requests at once, and
+the search starts again. So a search needs only a few rounds, however many workloads there are.
 
 Nothing requests Secrets or ConfigMaps. The built-in role `view` allows all other requests, except
 those for ingress classes and for some custom kinds.
@@ -23,11 +23,12 @@ from service_precheck.kubernetes.objects import Json, text
 from .kubectl import Kubectl, Reply
 from .pods import Container
 
-# kubectl spends most of its time on printing objects, and half of that on pods. So two of them share the work.
+# kubectl spends most of its time on printing objects, and half of that on pods. So two of them
+# share the work.
 KINDS = ("pods", "deployments,statefulsets,daemonsets,jobs,services,persistentvolumeclaims")
 AT_ONCE = 8
-# Each log costs a run of kubectl. The search reads logs that it can do without only if at most this many have
-# the same purpose.
+# Each log costs a run of kubectl. The search reads logs that it can do without only if at most this
+# many have the same purpose.
 SPARE_LOGS = 8
 # A log can name any number of namespaces.
 MAX_NAMESPACES = 20
@@ -38,7 +39,10 @@ Request = tuple[str, ...]
 
 
 class Requests:
-    """The replies of kubectl. `home` is the namespace of the question, or "" if it is empty and has no name."""
+    """The replies of kubectl.
+
+    `home` is the namespace of the question, or "" if it is empty and has no name.
+    """
 
     def __init__(self, kubectl: Kubectl, namespace: str, *, logs: bool) -> None:
         """Read a namespace, by default that of kubectl's context. Raises OperatorError."""

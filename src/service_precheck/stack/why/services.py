@@ -29,7 +29,10 @@ NAME, ANY_PORT = 0, -1
 def blockers(
     cluster: Cluster, place: Place, port: int, waiter: Workload
 ) -> list[Subject | Diagnosis]:
-    """Return what keeps a Service, or one pod of it, from being used. Removing one of these is enough."""
+    """Return what keeps a Service, or one pod of it, from being used.
+
+    Removing one of these is enough.
+    """
     service = cluster.service(place)
     if service is None:
         return [no_service(cluster, place, waiter)]
@@ -55,7 +58,8 @@ def blockers(
 
 
 def _is_published(pod: Pod, port: int) -> bool:
-    """Return True if a pod that is not ready is good enough for a Service that publishes such pods."""
+    """Return True if a pod that is not ready is good enough for a Service that publishes such
+    pods."""
     if port == NAME:
         return bool(text(pod.manifest, "status", "podIP"))
     return port != ANY_PORT and any(container.running_since for container in pod.main)
@@ -72,7 +76,10 @@ def target_port(service: Service, port: int) -> int | str:
 def no_object(
     cluster: Cluster, kind: str, namespace: str, name: str, waiter: Workload
 ) -> Diagnosis:
-    """Return the cause that a Service, a workload or a claim does not exist. `kind` is in lower case."""
+    """Return the cause that a Service, a workload or a claim does not exist.
+
+    `kind` is in lower case.
+    """
     sentence = f"there is no {kind} {cluster.called(named(kind, namespace, name))}"
     advice = f"then create it, or correct the wait {_source(cluster, waiter, name)}"
     if near := similar_names(cluster, kind, namespace, name):
@@ -81,7 +88,10 @@ def no_object(
     elif kind == "job" and (time := cluster.completed(namespace, name)):
         job = cluster.called(named(kind, namespace, name))
         sentence = f"the job {job} succeeded {cluster.since(time)} ago, but no longer exists"
-        advice = f"then remove the wait in {waiter}, or run the job again without ttlSecondsAfterFinished"
+        advice = (
+            f"then remove the wait in {waiter}, or run the job again without "
+            "ttlSecondsAfterFinished"
+        )
     elif kind == "job":
         advice = "then create it; if it has run already, remove its ttlSecondsAfterFinished"
     return Diagnosis(
@@ -136,7 +146,8 @@ def no_service(cluster: Cluster, place: Place, waiter: Workload) -> Diagnosis:
 
 
 def _source(cluster: Cluster, waiter: Workload, name: str) -> str:
-    """Return where to correct a name, such as "in deployment/shop". It may come from a ConfigMap or a Secret."""
+    """Return where to correct a name, such as "in deployment/shop". It may come from a ConfigMap or
+    a Secret."""
     specs = [waiter_spec for waiter_spec, _ in containers(waiter)]
     words = [word for spec in specs for word in command_of(spec)]
     words += [text(variable, "value") for spec in specs for variable in parts(spec, "env")]
@@ -148,7 +159,10 @@ def _source(cluster: Cluster, waiter: Workload, name: str) -> str:
 
 
 def variable_sources(specs: list[Json], kinds: tuple[str, ...]) -> list[str]:
-    """Return the objects that containers get variables from. `kinds` contains "configMap", "secret" or both."""
+    """Return the objects that containers get variables from.
+
+    `kinds` contains "configMap", "secret" or both.
+    """
     references = [source for spec in specs for source in parts(spec, "envFrom")]
     references += [part(variable, "valueFrom") for spec in specs for variable in parts(spec, "env")]
     sources = (
@@ -164,7 +178,8 @@ def variable_sources(specs: list[Json], kinds: tuple[str, ...]) -> list[str]:
 
 
 def restart_advice(cluster: Cluster, users: list[Workload]) -> str:
-    """Return the end of advice to change a ConfigMap or a Secret that `users` get variables from, or ""."""
+    """Return the end of advice to change a ConfigMap or a Secret that `users` get variables from,
+    or ""."""
     ways = [
         cluster.command(user.namespace, f"rollout restart {user}")
         if user.kind in ("DaemonSet", "Deployment", "StatefulSet")
@@ -263,17 +278,22 @@ def _wrong_pod(cluster: Cluster, service: Service, pod: str, waiter: Workload) -
 
 
 def _old_subdomain(cluster: Cluster, service: Service, name: str) -> Diagnosis | None:
-    """Return the cause if a pod has outlived a StatefulSet with another serviceName, as with `--cascade=orphan`."""
+    """Return the cause if a pod has outlived a StatefulSet with another serviceName, as with
+    `--cascade=orphan`."""
     for pod in cluster.selected(service, name):
         if (old := text(pod.pod, "subdomain")) != service.name:
             has = f"the subdomain {old}" if old else "no subdomain"
-            sentence = f"{cluster.called(pod)} still has {has}, although its serviceName is now {service.name}"
+            sentence = (
+                f"{cluster.called(pod)} still has {has}, although its serviceName is now "
+                f"{service.name}"
+            )
             return outdated(cluster, pod, sentence, "name")
     return None
 
 
 def kept_old(cluster: Cluster, pods: list[Pod]) -> Diagnosis | None:
-    """Return the cause if a StatefulSet's update strategy keeps all of these pods on an old template."""
+    """Return the cause if a StatefulSet's update strategy keeps all of these pods on an old
+    template."""
     owner = cluster.subject(pods[0]).workload
     newest = text(owner.manifest, "status", "updateRevision")
     strategy = part(owner.manifest, "spec", "updateStrategy")

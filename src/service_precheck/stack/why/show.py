@@ -1,4 +1,7 @@
-"""Show an answer as text, as JSON or as a Mermaid diagram. All text from the cluster is escaped here."""
+"""Show an answer as text, as JSON or as a Mermaid diagram.
+
+All text from the cluster is escaped here.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Find out what is wrong with a pod whose containers have started, from its status, its events and its logs."""
+"""Find out what is wrong with a pod whose containers have started, from its status, its events and
+its logs."""
 
 from __future__ import annotations
 
@@ -20,19 +21,22 @@ WITHOUT_WORDS = ("OOMKilled", "StartError", "ContainerCannotRun")
 _WRONG_PROBE = re.compile(r"statuscode: 4|executable file not found|: not found")
 # "The database is ready" is not enough, because a migration may log it before it starts.
 _SERVES = re.compile(
-    r"(?i)\b(?:listening|listens|serving \w+) (?:on|at)\b|\bready (?:for|to \w+) (?:\w+ )?(?:connections|requests)"
+    r"(?i)\b(?:listening|listens|serving \w+) (?:on|at)\b|\bready (?:for|to \w+) (?:\w+ "
+    r")?(?:connections|requests)"
     r"|\b(?:proxy|agent|sidecar) is ready\W*$"
 )
 _REFUSED_PORT = re.compile(r":(\d{1,5}): connect: connection refused")
 _SIGNALS = {137: "SIGKILL", 139: "SIGSEGV", 143: "SIGTERM"}
-# The runtime logs `exec PATH: ERROR` if it has found the command's file, but the kernel cannot run it.
+# The runtime logs `exec PATH: ERROR` if it has found the command's file, but the kernel cannot run
+# it.
 _EXEC_ERRORS = {
     "no such file or directory": (
         "the file exists, but its #! interpreter or its loader does not; "
         "check a script for CRLF line endings, and a binary for a C library that the image lacks"
     ),
     "exec format error": (
-        "check that the image is built for the node's architecture, and that a script starts with #!"
+        "check that the image is built for the node's architecture, and that a script starts with "
+        "#!"
     ),
 }
 
@@ -55,9 +59,15 @@ class StartedPod(Explainer):
             sentence = f"{self._name} runs out of memory{limit and f' at its limit of {limit}'}"
             advice = f"then raise the memory {'limit' if limit else 'request'} in {self._workload}"
             if (new := self._template_limit(container)) not in ("", limit):
-                advice = f"{self._workload} sets a limit of {new}, which this pod does not have; {ASK_AGAIN}"
+                advice = (
+                    f"{self._workload} sets a limit of {new}, which this pod does not have; "
+                    f"{ASK_AGAIN}"
+                )
             elif not new and self._has_default_limit(container):
-                advice = f"the limit is the default of a LimitRange; set a higher one in {self._workload}"
+                advice = (
+                    "the limit is the default of a LimitRange; set a higher one in "
+                    f"{self._workload}"
+                )
             quotes = container.quoted(last_words(self.last_log(container))[-1:])
             words = f"was OOMKilled{which}"
             return self._step(
@@ -86,7 +96,10 @@ class StartedPod(Explainer):
                     f"the {probe} probe of {self._name} fails, so the kubelet keeps killing it"
                 )
                 allowed = duration(_allowed(container, probe))
-                advice = f"if it needs more than {allowed} to start, set a startup probe with more time in {self._workload}"
+                advice = (
+                    f"if it needs more than {allowed} to start, set a startup probe with more time "
+                    f"in {self._workload}"
+                )
                 if mismatch := self._wrong_probe_port(message):
                     sentence += f" ({mismatch})"
                     advice = f"then correct the port of the {probe} probe in {self._workload}"
@@ -105,7 +118,8 @@ class StartedPod(Explainer):
         elif text(self._pod.pod, "restartPolicy") == "Never":
             sentence = f"{self._name} has failed with exit status {how}"
         words = f"exited with {how}{which}"
-        # Different programs, and programs that report no error, may end with the same words by chance.
+        # Different programs, and programs that report no error, may end with the same words by
+        # chance.
         errors = errors_in(quotes)
         evidence = (self._pod.namespace, image, how, *errors) if errors else ()
         advice = (
@@ -145,7 +159,8 @@ class StartedPod(Explainer):
         ]
 
     def _service_link(self, container: Container, quotes: tuple[str, ...]) -> str:
-        """Return advice if a container's last words contain the value of a Service's variable `NAME_PORT`, or ""."""
+        """Return advice if a container's last words contain the value of a Service's variable
+        `NAME_PORT`, or ""."""
         found = re.search(r"tcp://([\d.]+):\d", " ".join(quotes))
         place = self._cluster.place(found[1], self._pod.namespace) if found else None
         has_links = self._pod.pod.get("enableServiceLinks") is not False
@@ -155,8 +170,8 @@ class StartedPod(Explainer):
         if any(text(variable, "name") == name for variable in parts(container.spec, "env")):
             return ""
         return (
-            f"Kubernetes sets {name} to this tcp:// address; "
-            f"if the application expects a number, set enableServiceLinks: false in {self._workload}"
+            f"Kubernetes sets {name} to this tcp:// address; if the application expects a number, "
+            f"set enableServiceLinks: false in {self._workload}"
         )
 
     def _read_only(self, container: Container, quotes: tuple[str, ...]) -> str:
@@ -171,10 +186,17 @@ class StartedPod(Explainer):
 
     def back_off(self, container: Container, dependency: str, advice: str) -> Step:
         """Explain that a container has given up on a dependency that is ready now."""
-        sentence = f"{self._name} gave up before {dependency} was ready, and is now in the kubelet's back-off"
+        sentence = (
+            f"{self._name} gave up before {dependency} was ready, and is now in the kubelet's "
+            "back-off"
+        )
         ago = self._cluster.since(time_of(container.end, "finishedAt"))
-        words = f"gave up {ago} ago{self._which(container)}; the kubelet waits up to 5 min before it tries again"
-        # Deleting a pod is harmless only if it has done no work yet, and something replaces it for free.
+        words = (
+            f"gave up {ago} ago{self._which(container)}; the kubelet waits up to 5 min before it "
+            "tries again"
+        )
+        # Deleting a pod is harmless only if it has done no work yet, and something replaces it for
+        # free.
         is_replaced = self._workload.kind not in ("Job", "Pod")
         delete = self._cluster.command(self._pod.namespace, f"delete pod {self._pod.name}")
         command = self._cluster.command(self._pod.namespace, f"get pod --watch {self._pod.name}")
@@ -187,21 +209,25 @@ class StartedPod(Explainer):
         return self._step(words, self._cause("back-off", sentence, advice, command))
 
     def restarted(self, container: Container, dependency: str) -> Step:
-        """Explain that a container runs again after it has given up on a dependency that is ready now."""
+        """Explain that a container runs again after it has given up on a dependency that is ready
+        now."""
         sentence = f"{self._name} has started again, and {dependency} is ready now"
         cause = self._cause(STARTING, sentence, command=self._logs(container, "--follow"))
         runs = self._cluster.since(container.running_since)
         return self._step(f"has run for {runs}{self._which(container)}", cause)
 
     def _probe_failure(self, container: Container, probe: str) -> str:
-        """Return the last message about a `readiness`, `liveness` or `startup` probe that failed, or ""."""
+        """Return the last message about a `readiness`, `liveness` or `startup` probe that failed,
+        or ""."""
         message = self._event("Unhealthy", start=f"{probe.title()} probe", container=container.name)
-        # The message contains the output of the probe's command, or the reason why the command cannot run.
+        # The message contains the output of the probe's command, or the reason why the command
+        # cannot run.
         message = re.sub(r"rpc error: .*process: ", "", message[:2000])
         return " ".join(container.quoted(message.splitlines()[:3])).removesuffix(":")
 
     def wrong_probe(self, container: Container) -> str:
-        """Return the readiness probe's message if it asks for a page or a command that does not exist, or ""."""
+        """Return the readiness probe's message if it asks for a page or a command that does not
+        exist, or ""."""
         message = self._probe_failure(container, "readiness")
         return message if _WRONG_PROBE.search(message) else ""
 
@@ -241,7 +267,10 @@ class StartedPod(Explainer):
                 f"{self._name} runs, but its {probe} probe finds nothing on port {refused[1]}"
             )
         # The application, something that it needs, or the probe itself may be at fault.
-        advice = f"look for the reason there; if the application works, check the probe in {self._workload}"
+        advice = (
+            "look for the reason there; if the application works, "
+            f"check the probe in {self._workload}"
+        )
         if refused:
             # The application may be in a pause between two attempts to reach a dependency.
             advice += f"; {ASK_AGAIN}"
@@ -257,7 +286,8 @@ class StartedPod(Explainer):
         return self._step(words, cause, message, _probe_command(container, probe), *quotes)
 
     def busy(self, container: Container) -> Step:
-        """Explain that an init container or a job is still at work, or that it will probably never end."""
+        """Explain that an init container or a job is still at work, or that it will probably never
+        end."""
         quotes = container.quoted(
             last_words(self._cluster.requests.log(container, spare="quotes"))[-1:]
         )
@@ -284,7 +314,8 @@ class StartedPod(Explainer):
         return self._step(words, cause, *quotes, caption="its log ends with")
 
     def _server(self, container: Container, quotes: tuple[str, ...]) -> Diagnosis | None:
-        """Return the cause if an init container has a port of its own, or its last line is that of a server."""
+        """Return the cause if an init container has a port of its own, or its last line is that of
+        a server."""
         # A migration may have a copy of the application's ports, but a sidecar cannot share them.
         taken = {
             declared.get("containerPort")
@@ -294,20 +325,24 @@ class StartedPod(Explainer):
         ports = {declared.get("containerPort") for declared in parts(container.spec, "ports")}
         if ports <= taken and not any(map(_SERVES.search, quotes)):
             return None
-        sentence = f"the init container {container.name} of {self._name} seems to be a server, so it may never end"
+        sentence = (
+            f"the init container {container.name} of {self._name} seems to be a server, "
+            "so it may never end"
+        )
         advice = f"if it is a sidecar, give it restartPolicy: Always in {self._workload}"
         return self._cause("container", sentence, advice, self._logs(container))
 
     def _kept_open(self, last: Container) -> Diagnosis | None:
-        """Return the cause if other containers of a job still run long after `last` has finished."""
+        """Return the cause if other containers of a job still run long after `last` has
+        finished."""
         running = [container for container in self._pod.main if container.running_since]
         end = time_of(last.end, "finishedAt")
         if not running or self._cluster.now - end < STUCK:
             return None
         names = listed(container.name for container in running)
         sentence = (
-            f"the container {last.name} of the job {self._name} exited with 0, "
-            f"but {names} still {'runs' if len(running) == 1 else 'run'} {self._cluster.since(end)} later"
+            f"the container {last.name} of the job {self._name} exited with 0, but {names} still "
+            f"{'runs' if len(running) == 1 else 'run'} {self._cluster.since(end)} later"
         )
         advice = (
             f"a job ends only when all its containers do; if {running[0].name} is a sidecar, "
@@ -327,7 +362,10 @@ class StartedPod(Explainer):
         ]
         hosts = listed(target.where() for target in targets)
         if hosts:
-            sentence = f"{hosts} {'seems' if len(targets) == 1 else 'seem'} ready, but {self._name} keeps waiting"
+            sentence = (
+                f"{hosts} {'seems' if len(targets) == 1 else 'seem'} ready, but {self._name} keeps "
+                "waiting"
+            )
         if self._cluster.now - container.running_since < 10:
             kind, sentence = STARTING, f"{self._starter} is starting"
         words = f"has waited {self._cluster.since(container.running_since)}{self._which(container)}"
@@ -336,7 +374,8 @@ class StartedPod(Explainer):
         return self._step(words, cause, *quotes, caption="its log ends with")
 
     def opened(self, container: Container) -> Step:
-        """Explain that a gate has found everything ready, although its container still seems to run."""
+        """Explain that a gate has found everything ready, although its container still seems to
+        run."""
         command = self._cluster.command(self._pod.namespace, "get pods --watch")
         cause = self._cause(STARTING, f"the gate of {self._name} is opening", command=command)
         return self._step(f"has found its dependencies ready{self._which(container)}", cause)
@@ -403,7 +442,8 @@ class StartedPod(Explainer):
 
 
 def _exec_error(log: str) -> str:
-    """Return advice if a log contains only the runtime's message that the command cannot run, or ""."""
+    """Return advice if a log contains only the runtime's message that the command cannot run, or
+    ""."""
     found = re.fullmatch(r"exec \S+: (.+)", log.strip())
     return _EXEC_ERRORS.get(found[1], "") if found else ""
 

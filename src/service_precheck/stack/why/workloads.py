@@ -1,4 +1,7 @@
-"""Find out what keeps one workload from being up. A pod's containers are examined in the order of their start."""
+"""Find out what keeps one workload from being up.
+
+A pod's containers are examined in the order of their start.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +28,10 @@ MAX_PODS = 3
 
 
 def steps(cluster: Cluster, subject: Subject) -> list[Step]:
-    """Return the first steps from a subject that is not up towards its causes. There is at least one."""
+    """Return the first steps from a subject that is not up towards its causes.
+
+    There is at least one.
+    """
     workload = subject.workload
     if workload.is_off:
         return [_off(cluster, subject, workload.is_off)]
@@ -68,7 +74,10 @@ def _state(pod: Pod) -> tuple[object, ...]:
 
 
 def _if_outdated(cluster: Cluster, subject: Subject, pod: Pod, found: list[Step]) -> list[Step]:
-    """Return the steps of a broken pod. If it has an old template, lead them to the reason why it still exists."""
+    """Return the steps of a broken pod.
+
+    If it has an old template, lead them to the reason why it still exists.
+    """
     workload = subject.workload
     if not _is_left_over(cluster, subject, pod):
         return found
@@ -113,7 +122,8 @@ def _is_left_over(cluster: Cluster, subject: Subject, pod: Pod) -> bool:
         # During a surge, the status counts only the older pod on each node.
         all_old = len(set(revisions)) == 1 and not number(status, "updatedNumberScheduled")
         return all_old or (is_older and _updates_on_delete(workload))
-    # The youngest pod may only replace an old one. The condition names the newest ReplicaSet, if any.
+    # The youngest pod may only replace an old one. The condition names the newest ReplicaSet, if
+    # any.
     if f'"{controller_of(pod.manifest)[1]}"' in text(workload.condition("Progressing"), "message"):
         is_older = False
     is_held = workload.condition("ReplicaFailure") or part(workload.manifest, "spec").get("paused")
@@ -180,7 +190,8 @@ def _failed_job(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[Ste
         for step in found
         if not isinstance(step.to, Diagnosis) or step.to.kind not in ("back-off", "crash")
     ]:
-        # Something else has made the job fail. If it has given up, somebody must also create it again.
+        # Something else has made the job fail. If it has given up, somebody must also create it
+        # again.
         return [*others, failed] if end else others
     return [replace(StartedPod(cluster, crashed.pod).crash(crashed), to=cause)]
 
@@ -210,7 +221,10 @@ def _failed_attempt(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list
 
 
 def _ready_too_early(cluster: Cluster, pod: Pod) -> list[Step]:
-    """Return why a pod refuses connections although it is ready. Its command may still be waiting."""
+    """Return why a pod refuses connections although it is ready.
+
+    Its command may still be waiting.
+    """
     found = [step for container in pod.main for step in programs.waiting(cluster, container)]
     return found or [Step(cluster.subject(pod), "is ready", not_listening(cluster, pod))]
 
@@ -312,7 +326,10 @@ def _container(cluster: Cluster, container: Container) -> list[Step]:
 
 
 def _crash(cluster: Cluster, container: Container) -> list[Step]:
-    """Return why a container has ended. If its last words complain about a Service, the search goes on there."""
+    """Return why a container has ended.
+
+    If its last words complain about a Service, the search goes on there.
+    """
     started_pod = StartedPod(cluster, container.pod)
     if text(container.end, "reason") in WITHOUT_WORDS:
         return [started_pod.crash(container)]
