@@ -188,7 +188,7 @@ def test_variables(container: Json, targets: str) -> None:
         ('[ -n "$P" ] || P=81;', "db"),
         ("read -r name P < /port;", "db"),
         ("unset P;", "db"),
-        ("for P in $PORTS; do", "db"),
+        ("for P in $PORTS; do :; done;", "db"),
         ('H="${H}-rw";', "db-rw:80"),
         ('H="$H"-rw;', "db-rw:80"),
         # These keep the values.

@@ -19,44 +19,63 @@ from tests.stack.why.test_situations import (
 TRACEBACK = 'Traceback (most recent call last):\n  File "/app/main.py", line 9\n    connect()\n'
 NC = "nc: can't connect to remote host (ADDRESS): Connection refused\n"
 REFUSALS = {
-    "psycopg2": f'{TRACEBACK}psycopg2.OperationalError: connection to server at "mq" (ADDRESS), port 5672 failed: '
+    "psycopg2": f'{TRACEBACK}psycopg2.OperationalError: connection to server at "mq" '
+    f"(ADDRESS), port 5672 failed: "
     "Connection refused\n\tIs the server running on that host and accepting TCP/IP connections?\n\n"
     "(Background on this error at: https://sqlalche.me/e/20/e3q8)",
-    "old libpq": 'psql: could not connect to server: Connection refused\n\tIs the server running on host "mq" '
+    "old libpq": "psql: could not connect to server: Connection refused\n\tIs the server "
+    'running on host "mq" '
     "(ADDRESS) and accepting\n\tTCP/IP connections on port 5672?",
-    "JDBC": "org.postgresql.util.PSQLException: Connection to mq:5672 refused. Check that the hostname and port are "
-    "correct.\n\tat org.postgresql.Driver.connect(Driver.java:297)\nCaused by: java.net.ConnectException: "
+    "JDBC": "org.postgresql.util.PSQLException: Connection to mq:5672 refused. Check that "
+    "the hostname and port are "
+    "correct.\n\tat org.postgresql.Driver.connect(Driver.java:297)\nCaused by: "
+    "java.net.ConnectException: "
     "Connection refused\n\t... 12 more\nERROR o.s.boot.SpringApplication: Application run failed",
-    "Go": "panic: dial tcp ADDRESS:5672: connect: connection refused\n\ngoroutine 1 [running]:\nmain.main()\n"
+    "Go": "panic: dial tcp ADDRESS:5672: connect: connection refused\n\ngoroutine 1 "
+    "[running]:\nmain.main()\n"
     "\t/app/main.go:9 +0x1d\nexit status 2",
-    "Node": "Error: connect ECONNREFUSED ADDRESS:5672\n    at TCPConnectWrap.afterConnect (node:net:1555:16) {\n"
-    "  errno: -111,\n  code: 'ECONNREFUSED'\n}\n\nNode.js v20.11.0\nnpm error Lifecycle script failed",
-    "pika": "ERROR:pika.adapters.utils.connection_workflow:TCP Connection attempt failed: ConnectionRefusedError(111, "
-    f"'Connection refused'); dest=(2, 1, 6, '', ('ADDRESS', 5672))\n{TRACEBACK}pika.exceptions.AMQPConnectionError",
-    "redis-py": "ConnectionRefusedError: [Errno 111] Connection refused\n\nDuring handling of the above exception, "
-    f"another exception occurred:\n\n{TRACEBACK}redis.exceptions.ConnectionError: Error 111 connecting to mq:5672. "
+    "Node": "Error: connect ECONNREFUSED ADDRESS:5672\n    at TCPConnectWrap.afterConnect "
+    "(node:net:1555:16) {\n"
+    "  errno: -111,\n  code: 'ECONNREFUSED'\n}\n\nNode.js v20.11.0\nnpm error Lifecycle "
+    "script failed",
+    "pika": "ERROR:pika.adapters.utils.connection_workflow:TCP Connection attempt failed: "
+    "ConnectionRefusedError(111, "
+    f"'Connection refused'); dest=(2, 1, 6, '', ('ADDRESS', "
+    f"5672))\n{TRACEBACK}pika.exceptions.AMQPConnectionError",
+    "redis-py": "ConnectionRefusedError: [Errno 111] Connection refused\n\nDuring handling "
+    "of the above exception, "
+    f"another exception occurred:\n\n{TRACEBACK}redis.exceptions.ConnectionError: Error 111 "
+    f"connecting to mq:5672. "
     "Connection refused.",
-    "requests": f"{TRACEBACK}requests.exceptions.ConnectionError: HTTPConnectionPool(host='mq', port=5672): Max "
-    "retries exceeded with url: / (Caused by NewConnectionError('<urllib3.connection.HTTPConnection object at "
+    "requests": f"{TRACEBACK}requests.exceptions.ConnectionError: "
+    f"HTTPConnectionPool(host='mq', port=5672): Max "
+    "retries exceeded with url: / (Caused by "
+    "NewConnectionError('<urllib3.connection.HTTPConnection object at "
     "0x7f>: Failed to establish a new connection: [Errno 111] Connection refused'))",
     "curl": "curl: (7) Failed to connect to mq port 5672 after 2 ms: Couldn't connect to server",
-    "wget": "Resolving mq (mq)... ADDRESS\nConnecting to mq (mq)|ADDRESS|:5672... failed: Connection refused.",
+    "wget": "Resolving mq (mq)... ADDRESS\nConnecting to mq (mq)|ADDRESS|:5672... failed: "
+    "Connection refused.",
     "nc": "nc: connect to mq (ADDRESS) port 5672 (tcp) failed: Connection refused",
     "BusyBox": NC,
     "BusyBox and pika": f"{NC}pika.exceptions.AMQPConnectionError",
     "BusyBox and Dalli": f"{NC}W, Dalli::RingError: No server available",
     "MySQL": "ERROR 2003 (HY000): Can't connect to MySQL server on 'mq:5672' (111)",
     "MariaDB": "ERROR 2002 (HY000): Can't connect to server on 'mq' (115)",
-    "Npgsql": "Unhandled exception. Npgsql.NpgsqlException (0x80004005): Failed to connect to ADDRESS:5672\n"
-    " ---> System.Net.Sockets.SocketException (111): Connection refused\n   at Npgsql.Connector.Connect()",
-    ".NET": "Unhandled exception. System.Net.Http.HttpRequestException: Connection refused (mq:5672)\n"
+    "Npgsql": "Unhandled exception. Npgsql.NpgsqlException (0x80004005): Failed to connect "
+    "to ADDRESS:5672\n"
+    " ---> System.Net.Sockets.SocketException (111): Connection refused\n   at "
+    "Npgsql.Connector.Connect()",
+    ".NET": "Unhandled exception. System.Net.Http.HttpRequestException: Connection refused "
+    "(mq:5672)\n"
     "   --- End of inner exception stack trace ---",
-    "Ruby": "/usr/lib/ruby/net/http.rb:1603:in `initialize': Failed to open TCP connection to mq:5672 (Connection "
+    "Ruby": "/usr/lib/ruby/net/http.rb:1603:in `initialize': Failed to open TCP connection "
+    "to mq:5672 (Connection "
     'refused - connect(2) for "mq" port 5672) (Errno::ECONNREFUSED)\n\tfrom app.rb:3:in `<main>\'',
 }
 TIMEOUTS = {
     "Go": 'panic: load signing key: Get "http://mq:5672/v1/kv/jwt": context deadline exceeded',
-    "Java": "javax.naming.CommunicationException: mq:5672 [Root exception is java.net.SocketTimeoutException: "
+    "Java": "javax.naming.CommunicationException: mq:5672 [Root exception is "
+    "java.net.SocketTimeoutException: "
     "connect timed out]",
     "Node": "Error: connect ETIMEDOUT ADDRESS:5672",
     "libpq": 'connection to server at "mq" (ADDRESS), port 5672 failed: timeout expired',

@@ -154,7 +154,7 @@ class Graph:
                 return list(self._behind(found, "", is_name=False))
             if not isinstance(found, Workload):
                 return []
-            spec = Spec(target)
+            spec = Spec.from_target(target)
             if found.kind == "Pod" or found.name != spec.name:
                 return [Stage(found, READY, spec.name)] * (
                     _is_about_ready(spec) and spec.name in found.pods
@@ -174,12 +174,16 @@ class Graph:
         created. So one object can be enough, unless the gate's own workload is selected, which
         always exists.
         """
-        spec = Spec(target)
+        spec = Spec.from_target(target)
         kind = built_in(spec.kind)
         if kind is None or spec.absent or spec.exists or not _is_about_ready(spec):
             return []
         # Objects outside the files, such as the pods of the last release, may be enough for `min`.
-        if (spec.least and not spec.every) or target.text("kubeconfig") or target.text("context"):
+        if (
+            (spec.min_ready and not spec.needs_all)
+            or target.text("kubeconfig")
+            or target.text("context")
+        ):
             return []
         namespace = spec.namespace or workload.namespace
         near = (
@@ -291,7 +295,7 @@ def _held_back(wait: ContainerWait, workload: Workload) -> str:
 def name_of(target: Target, workload: Workload) -> tuple[str, str, str] | None:
     """Return the kind, the namespace and the name in a `kube:` target, if its object must be more
     than just there."""
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     kind = built_in(spec.kind)
     if kind is None or spec.absent or spec.exists or not spec.name:
         return None

@@ -79,7 +79,7 @@ def skipped(graph: Graph) -> Iterator[tuple[str, str]]:
     for workload, waits in graph.waits.items():
         for target in (leaf for wait in waits if wait.is_sure for leaf in targets_of(wait.node)):
             if target.scheme.name == "kube":
-                namespace = Spec(target).namespace or workload.namespace
+                namespace = Spec.from_target(target).namespace or workload.namespace
             elif target.host and target.host not in LOCAL:
                 host = lacking_svc(target.host) or target.host
                 place = place_of(host, workload.namespace, graph.stack)
@@ -134,7 +134,7 @@ def _gates(workload: Workload, graph: Graph) -> Iterator[Finding]:
             "NODE_NAME", container, workload, graph.stack
         ):
             for target in (leaf for node in found.targets for leaf in leaves(node)):
-                if target.scheme.name == "kube" and Spec(target).same_node:
+                if target.scheme.name == "kube" and Spec.from_target(target).same_node:
                     problem = (
                         f"it waits for {target}, but the environment variable NODE_NAME is not set"
                     )
@@ -509,7 +509,7 @@ def _object(
 def _includes_own_pod(target: Target, workload: Workload) -> bool:
     """Return True if a `kube:` target is about all pods in the namespace of the gate, which rejects
     this."""
-    spec = Spec(target)
+    spec = Spec.from_target(target)
     kind = built_in(spec.kind)
     if spec.name or spec.selector or target.text("kubeconfig") or target.text("context"):
         return False

@@ -13,7 +13,7 @@ from posixpath import basename
 
 from service_precheck.core.errors import Mistake, OperatorError, suggestion
 from service_precheck.kubernetes.kinds import built_in
-from service_precheck.protocols.kube.mistakes import full_kind
+from service_precheck.protocols.kube.paths import full_kind
 from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.target import quoted
 
@@ -87,6 +87,8 @@ def _command_line(arguments: Sequence[str]) -> list[str]:
         return ["sh", "-c", "\n".join(words) if " " in words[0] else " ".join(words)]
     if words[0] in _ALSO_HOSTS and not any(re.match(r"-\w|--host", word) for word in words):
         return []
+    if words[0] in ("tcp", "http"):
+        return ["wait4x", *words]
     if words[0] in ("-wait", "-timeout"):
         return ["dockerize", *words]
     return ["sh", *words] if words[0] == "-c" else words

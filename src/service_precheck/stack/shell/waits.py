@@ -169,11 +169,11 @@ def waits_of(command: Command) -> list[Wait]:
     has_proxy = tool.scheme == "http" and _PROXY_VARIABLES & set(map(str.lower, command.variables))
     is_direct = not has_proxy and Role.DETOUR not in arguments
     is_certain = context.is_certain and is_direct and not context.is_background
-    verb = arguments.values[Role.OBJECT][:1]
-    if verb == ["get"] and not context.is_retried:
+    action = arguments.values[Role.OBJECT][:1]
+    if action == ["get"] and not context.is_retried:
         is_certain = False
     is_inverted ^= Role.INVERTS in arguments
-    retries = tool.retries or verb in (["wait"], ["rollout"])
+    retries = tool.retries or action in (["wait"], ["rollout"])
     subjects = _resources(arguments) if tool.scheme == "kube" else _addresses(arguments, command)
     return [
         Wait(subject, is_certain, is_inverted, context.is_retried or retries, arguments)

@@ -16,7 +16,7 @@ something to fix.
 | `routes` | why traffic cannot pass a Service or an Ingress |
 | `operators` | whether an operator's object is ready, and which workloads it owns |
 | `client_errors` | what is in the way if the objects show nothing |
-| `pending_pods` | why a pod's containers cannot start, in the words of the scheduler and the kubelet |
+| `pending_pods` | why a pod's containers cannot start, from the messages of Kubernetes |
 | `started_pods` | why containers that have started crash, or are not ready |
 | `explainer` | the words that `pending_pods` and `started_pods` share |
 | `cluster` | how the objects of the cluster belong together |

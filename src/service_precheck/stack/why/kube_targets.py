@@ -5,7 +5,7 @@ from __future__ import annotations
 from service_precheck.kubernetes.kinds import Kind, built_in
 from service_precheck.kubernetes.objects import text
 from service_precheck.kubernetes.rules import judge
-from service_precheck.protocols.kube.options import ENDPOINTS, RULES, Spec
+from service_precheck.protocols.kube.options import Criterion, Spec
 from service_precheck.stack.names import Place
 from service_precheck.stack.objects import Object, Workload
 
@@ -33,7 +33,7 @@ def blockers(
     if not (kind := _visible_kind(cluster, spec, namespace)):
         return []
     rule = spec.judged_by(kind)
-    if rule == ENDPOINTS:
+    if rule == Criterion.ENDPOINTS:
         place = Place(spec.name, namespace)
         found = services.blockers(cluster, place, services.ANY_PORT, waiter)
         service = cluster.service(place)
@@ -42,7 +42,7 @@ def blockers(
     objects = _objects(cluster, spec, kind, namespace)
     if spec.name and not objects:
         return [services.no_object(cluster, kind.name, namespace, spec.name, waiter)]
-    if (rule != RULES or spec.least or spec.same_node) and not waits:
+    if (rule != Criterion.RULES or spec.min_ready or spec.same_node) and not waits:
         return []
     found = []
     for resource in objects:
@@ -62,12 +62,12 @@ def has_recovered(cluster: Cluster, spec: Spec, waiter: Workload, last_attempt: 
     if spec.same_node or not (kind := _visible_kind(cluster, spec, namespace)):
         return False
     rule, objects = spec.judged_by(kind), _objects(cluster, spec, kind, namespace)
-    if rule == ENDPOINTS:
+    if rule == Criterion.ENDPOINTS:
         service = cluster.service(Place(spec.name, namespace))
         count = (
             sum(pod.is_ready(cluster.now) for pod in cluster.selected(service)) if service else 0
         )
-    elif rule == RULES:
+    elif rule == Criterion.RULES:
         count = sum(judge(kind, resource.manifest).ready for resource in objects)
     else:
         # Only the gate compares fields. But its line cannot be about an object that is younger than
@@ -76,7 +76,7 @@ def has_recovered(cluster: Cluster, spec: Spec, waiter: Workload, last_attempt: 
             time_of(resource.manifest, "metadata", "creationTimestamp") for resource in objects
         ]
         count = len(times) if min(times, default=0) > last_attempt else 0
-    return count >= (spec.least or 1)
+    return count >= (spec.min_ready or 1)
 
 
 def _is_custom(spec: Spec) -> bool:

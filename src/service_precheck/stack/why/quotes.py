@@ -11,19 +11,25 @@ from service_precheck.kubernetes.masking import LABEL, MAX_LINE_LENGTH
 _COLOUR = re.compile(r"\x1b\[[\d;]*[mK]")
 # A line of a stack trace.
 _FRAME = re.compile(
-    r"\s(?!\s*(?:\w*Error|ERROR|FATAL)\b:? )|at \S+\(|goroutine \d|Traceback|[\w./*()-]+\(.*\)$|created by "
+    r"\s(?!\s*(?:\w*Error|ERROR|FATAL)\b:? )|at \S+\(|goroutine \d|Traceback"
+    r"|[\w./*()-]+\(.*\)$|created by "
 )
 _ERROR = re.compile(
-    r"error|fatal|panic|exception|fail|cannot|can't|could not|unable|denied|refused|invalid|no such|not found"
+    r"error|fatal|panic|exception|fail|cannot|can't|could not|unable|denied|refused|invalid"
+    r"|no such|not found"
     r"|not permitted|timed out",
     re.IGNORECASE,
 )
 # A connection has failed, or the program waits for one.
 _COMPLAINT = re.compile(
-    r"refused|unreachable|unavailable|timed out|i/o timeout|no such host|unknown.{0,15}host|bad address|\bENOTFOUND"
-    r"|NXDOMAIN|no route|no response|waiting|not (?:yet )?(?:ready|reachable|up)\b|connect(?:ion)?(?: to \S+)? (?:error|fail)"
-    r"|(?:can't|cannot|could not|couldn't|unable to|failed to|error) (?:connect|reach|resolve|dial|translate|find)"
-    r"|ETIMEDOUT|E(?:HOST|NET)UNREACH|deadline exceeded|timeout expired|connect(?:ion)? ?timeout(?![\w=:])",
+    r"refused|unreachable|unavailable|timed out|i/o timeout|no such host|unknown.{0,15}host"
+    r"|bad address|\bENOTFOUND"
+    r"|NXDOMAIN|no route|no response|waiting|not (?:yet )?(?:ready|reachable|up)\b"
+    r"|connect(?:ion)?(?: to \S+)? (?:error|fail)"
+    r"|(?:can't|cannot|could not|couldn't|unable to|failed to|error) (?:connect|reach"
+    r"|resolve|dial|translate|find)"
+    r"|ETIMEDOUT|E(?:HOST|NET)UNREACH|deadline exceeded|timeout expired"
+    r"|connect(?:ion)? ?timeout(?![\w=:])",
     re.IGNORECASE,
 )
 # Something has failed, or the program tries again. A setting such as `timeout=5s` does not count.
@@ -37,22 +43,28 @@ _SETBACK = re.compile(
 _FAILURES = {
     cause: re.compile(pattern, re.IGNORECASE)
     for cause, pattern in {
-        Cause.REFUSED: r"conn(?:ection)? ?refused|\d refused|' \(11[15]\)|curl: \(7\)(?!.*(?:route|unreach))",
-        Cause.CONNECT_TIMEOUT: r"(?<!read )timed ?out|i/o timeout|deadline exceeded|timeout expired|' \(110\)"
+        Cause.REFUSED: r"conn(?:ection)? ?refused|\d refused|' \(11[15]\)"
+        r"|curl: \(7\)(?!.*(?:route|unreach))",
+        Cause.CONNECT_TIMEOUT: r"(?<!read )timed ?out|i/o timeout|deadline exceeded"
+        r"|timeout expired|' \(110\)"
         r"|connect(?:ion)? ?timeout(?![\w=:])",
         Cause.UNREACHABLE: r"no route|unreach",
-        Cause.NAME_NOT_FOUND: r"no such host|unknown.{0,15}host|bad address|\bENOTFOUND|not (?:resolve|translate) host",
+        Cause.NAME_NOT_FOUND: r"no such host|unknown.{0,15}host|bad address|\bENOTFOUND"
+        r"|not (?:resolve|translate) host",
     }.items()
 }
 # These failures to connect contain none of the usual words for an error.
 _NO_WAY = re.compile(
-    rf"{_FAILURES['name-not-found'].pattern}|no route to host|is unreachable", re.IGNORECASE
+    rf"{_FAILURES[Cause.NAME_NOT_FOUND].pattern}|no route to host|is unreachable", re.IGNORECASE
 )
 # After one of these, an earlier failure to connect is not the program's problem.
 _UNRELATED = re.compile(
-    r"syntax ?error|no such file|(?:file|module|class) ?not ?found|ENOENT|cannot find module|out ?of ?memory"
-    r"|\b(?:import|key|memory|name|value)error|(?:invalid|unknown|missing) (?:config|field|option|setting|argument)"
-    r"|(?:permission|access) denied|authentication failed|unauthorized|does not exist|already in use"
+    r"syntax ?error|no such file|(?:file|module|class) ?not ?found|ENOENT"
+    r"|cannot find module|out ?of ?memory"
+    r"|\b(?:import|key|memory|name|value)error|(?:invalid|unknown|missing) (?:config|field"
+    r"|option|setting|argument)"
+    r"|(?:permission|access) denied|authentication failed|unauthorized|does not exist"
+    r"|already in use"
     r"|(?<!not )\bconnected to|connection established",
     re.IGNORECASE,
 )
