@@ -122,9 +122,8 @@ def test_the_gate_waits_for_all_kinds_of_targets(
 )
 def test_the_gate_reports_why_it_waits(gate: list[str], target: str, message: str) -> None:
     """Each problem has the same cause as on Linux. What only Linux has, the gate names."""
-    done = run(target, "--timeout", "1500ms", command=gate)
-    assert done.status == 124
-    assert message in done.stderr
+    with Gate(target, command=gate) as running:
+        running.wait_output(message)
 
 
 def test_a_command_ends_with_everything_it_started(

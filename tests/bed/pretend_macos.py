@@ -12,20 +12,18 @@ the package:
 
 from __future__ import annotations
 
-import _socket
 import errno
-import posix
+import importlib
+import os
 import select
+import socket
 import sys
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from typing import Any
+from collections.abc import Callable
+from typing import Any
 
 HIDDEN = ("/proc", "/sys", "/dev/shm")
 # From linux/in.h and linux/in6.h.
-RECVERR = ((_socket.IPPROTO_IP, 11), (_socket.IPPROTO_IPV6, 25))
+RECVERR = ((socket.IPPROTO_IP, 11), (socket.IPPROTO_IPV6, 25))
 
 
 def refuse(path: object) -> None:
@@ -51,7 +49,7 @@ def hidden(function: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def is_device(descriptor: int) -> bool:
-    return posix.fstat(descriptor).st_mode & 0o170000 == 0o020000
+    return os.fstat(descriptor).st_mode & 0o170000 == 0o020000
 
 
 RealPoll: Any = select.poll
@@ -83,7 +81,7 @@ class Poll:
         return devices + found
 
 
-class Socket(_socket.socket):
+class Socket(socket.socket):
     """A socket, as on macOS."""
 
     __slots__ = ("connects",)
@@ -105,18 +103,18 @@ class Socket(_socket.socket):
         return any(events & select.POLLHUP for _, events in poll.poll(0))
 
     def shutdown(self, how: int, /) -> None:
-        if self.getsockopt(_socket.SOL_SOCKET, _socket.SO_ACCEPTCONN):
+        if self.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN):
             raise OSError(errno.ENOTCONN, "Socket is not connected")
         super().shutdown(how)
 
 
-killpg, waitid = posix.killpg, posix.waitid
+killpg, waitid = os.killpg, os.waitid
 
 
 def kill_group(group: int, number: int, /) -> None:
     """Send a signal to a process group, as on macOS."""
     killpg(group, number)
-    if waitid(posix.P_PID, group, posix.WEXITED | posix.WNOHANG | posix.WNOWAIT) is not None:
+    if waitid(os.P_PID, group, os.WEXITED | os.WNOHANG | os.WNOWAIT) is not None:
         raise PermissionError(errno.EPERM, "Operation not permitted")
 
 
@@ -125,16 +123,15 @@ def pretend(missing: list[str]) -> None:
     sys.platform = "darwin"
     sys.addaudithook(audit)
     changed: dict[str, dict[str, object]] = {
-        "_socket": {"socket": Socket, "SocketType": Socket, "TCP_KEEPALIVE": _socket.TCP_KEEPIDLE},
+        "socket": {"socket": Socket, "SocketType": Socket, "TCP_KEEPALIVE": socket.TCP_KEEPIDLE},
         "select": {"poll": Poll, "PIPE_BUF": 512},
-        "posix": {name: hidden(getattr(posix, name)) for name in ("stat", "readlink", "access")},
+        "os": {name: hidden(getattr(os, name)) for name in ("stat", "readlink", "access")},
     }
-    changed["posix"]["killpg"] = kill_group
-    # The interpreter may have loaded `os` already. It contains everything that `posix` contains.
-    changed["os"] = changed["posix"]
-    for module in ("_signal", "_socket", "errno", "os", "posix", "select", "time"):
-        if module in sys.modules:
-            contents = vars(sys.modules[module])
-            contents.update(changed.get(module, {}))
-            for name in missing:
-                contents.pop(name, None)
+    changed["os"]["killpg"] = kill_group
+    for module in ("errno", "os", "select", "signal", "socket", "time"):
+        contents = vars(importlib.import_module(module))
+        contents.update(changed.get(module, {}))
+        for name in missing:
+            contents.pop(name, None)
+    # This module has already looked at the contents of `select`.
+    del sys.modules["selectors"]

@@ -10,13 +10,10 @@ from __future__ import annotations
 import builtins
 import select
 import sys
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from typing import Any
+from typing import Any
 
 MISSING = ("fcntl", "grp", "posix", "pwd", "resource", "termios")
-SMALLER = ("_signal", "_socket", "errno", "os", "select", "signal", "socket", "sys", "time")
+SMALLER = ("errno", "os", "select", "signal", "socket", "sys", "time")
 
 
 def pretend(only_on_linux: list[str]) -> None:
@@ -44,7 +41,7 @@ def pretend(only_on_linux: list[str]) -> None:
         return smaller(module) if module.__name__ in SMALLER else module
 
     builtins.__import__ = on_windows  # type: ignore[assignment]
-    # The package gets this name without an import.
+    # The package uses this through `selectors`.
     del select.poll
     for stream in (sys.__stdin__, sys.__stdout__, sys.__stderr__):
         assert stream is not None

@@ -5,8 +5,7 @@ from __future__ import annotations
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-
-import pytest
+from contextlib import ExitStack
 
 from service_precheck.monitor.health import Health
 from service_precheck.monitor.watcher import Watcher
@@ -17,16 +16,17 @@ from tests.bed.sockets import Server, say
 GREETING = b"\x5a\0\0\0\n5.5.5-10.11.6-MariaDB\0".ljust(94, b"x")
 
 
-@pytest.mark.parametrize(
-    "target", ["not({})", "{}#successes=200", "http://{}", "tls://{}", "redis://{}"]
-)
-def test_the_gate_slows_down_and_suggests_mysql(target: str) -> None:
+def test_the_gate_slows_down_and_suggests_mysql() -> None:
     """The gate connects at most once a second, even with a shorter interval."""
-    with Server(say(GREETING)) as server:
-        done = run("--timeout=1.9", "--interval=50ms", target.format(server.address))
-        assert len(server.connections) <= 2
+    forms = ["not({})", "{}#successes=200", "http://{}", "tls://{}", "redis://{}"]
+    with ExitStack() as stack:
+        servers = {form: stack.enter_context(Server(say(GREETING))) for form in forms}
+        targets = [form.format(server.address) for form, server in servers.items()]
+        done = run("--timeout=1.9", "--interval=50ms", *targets)
     assert done.status == 124
-    assert f"write mysql://{server.address}" in done.stderr
+    for server in servers.values():
+        assert len(server.connections) <= 2
+        assert f"write mysql://{server.address}" in done.stderr
 
 
 def test_the_pauses_grow() -> None:

@@ -451,3 +451,18 @@ def test_a_state_is_true_only_if_it_is_ready() -> None:
     states = check("exec:///bin/true", "exec:///bin/false").states
     assert [bool(state) for state in states] == [True, False]
     assert all(state.verdict for state in states)
+
+
+@pytest.mark.parametrize("preload", ["", "import service_precheck.library"], ids=["late", "early"])
+def test_wait_lets_other_greenlets_run(preload: str, tmp_path: Path) -> None:
+    """With gevent, `wait` does not block the greenlet that makes its target ready."""
+    done = run_python(
+        f"{preload}\n"
+        "from gevent import monkey; monkey.patch_all()\n"
+        "import gevent, os, service_precheck\n"
+        f"gevent.spawn_later(0.3, os.mkdir, '{tmp_path}/ready')\n"
+        f"targets = 'exec:///bin/ls#arg={tmp_path}/ready', 'not(127.0.0.1:1)'\n"
+        "service_precheck.wait(*targets, timeout=30)\n"
+        f"assert os.path.exists('{tmp_path}/ready')\n"
+    )
+    assert (done.returncode, done.stderr) == (0, "")

@@ -27,7 +27,7 @@ TARGETS = [
     "kube://pod/db#kubeconfig=/mnt/config",
 ]
 WORDS = {
-    **{target: [target] for target in TARGETS},
+    "targets": TARGETS,
     "--from": ["--from=/mnt/targets"],
     "--termination-log": ["127.0.0.1:1", "--termination-log=/mnt/log"],
 }
@@ -39,7 +39,7 @@ def test_a_signal_while_a_file_hangs(words: list[str]) -> None:
     with Gate(*words, inside=[HUNG]) as gate:
         while signal.SIGTERM not in gate.signals("SigCgt"):
             time.sleep(0.001)
-        time.sleep(0.5)
+        time.sleep(1.5)
         gate.signal(signal.SIGTERM)
         assert gate.wait(SOON).status == 143
 

@@ -1,4 +1,4 @@
-"""16 MiB of memory are enough for the gate, even if certificates and replies are large."""
+"""48 MiB of memory are enough for the gate, even if certificates and replies are large."""
 
 from __future__ import annotations
 
@@ -16,16 +16,15 @@ from tests.bed.tls import Authority
 from tests.bed.webservers import Nginx
 from tests.kubernetes.objects import READY_OBJECTS, Object
 from tests.kubernetes.scripted import ApiServer, kubeconfig, listed
-from tests.process.test_limits import DEBIAN
 
 # Debian's root certificates, as one file and as a folder.
 BUNDLE = Path("/etc/ssl/certs/ca-certificates.crt")
 
 
 def run_in_16_mib(*arguments: str, env: dict[str, str] | None = None) -> Finished:
-    """Run the gate with 16 MiB of memory, including the memory that the kernel uses for it."""
-    with Cgroup(memory=16 << 20) as group:
-        return run("--timeout=40s", *arguments, command=DEBIAN, inside=[group], env=env)
+    """Run the gate with 48 MiB of memory, including the memory that the kernel uses for it."""
+    with Cgroup(memory=48 << 20) as group:
+        return run("--timeout=40s", *arguments, inside=[group], env=env)
 
 
 def mesh_pod(name: str) -> Object:

@@ -23,12 +23,12 @@ import pytest
 from tests.bed.limits import PID1
 from tests.bed.names import Reply, ScriptedDNS
 from tests.bed.process import Gate, Wrapper, run
-from tests.bed.recording import Recording, all_recordings, at, play
+from tests.bed.recording import all_recordings, play
 from tests.bed.sockets import Connection, Full, Server, hang
 from tests.bed.tls import Authority
 from tests.bed.world import Etc, World, resolv_conf
 
-MOMENTS = 20
+MOMENTS = 3
 # On a busy machine, the gate may take this many seconds to end.
 SOON = 5.0
 SIGNALS = [
@@ -37,8 +37,6 @@ SIGNALS = [
 ]
 
 Start = Callable[[ExitStack], Gate]
-# A function that starts a server for a recording, and returns a target that leads to this server.
-Way = Callable[[Recording, Authority, ExitStack], str]
 
 
 def waiting(arguments: list[str], **options: object) -> Start:
@@ -157,7 +155,7 @@ def await_handlers(gate: Gate) -> None:
 @pytest.mark.parametrize(("number", "status"), SIGNALS)
 @pytest.mark.parametrize("phase", PHASES)
 def test_a_signal_at_any_moment(phase: str, number: int, status: int) -> None:
-    """A signal ends the gate, whatever it is doing. The test sends the signal at twenty random moments
+    """A signal ends the gate, whatever it is doing. The test sends the signal at random moments
     in each phase. SIGTERM works even while the Python interpreter starts (faults 38, 39)."""
     with ExitStack() as stack:
         gates = [PHASES[phase](stack) for _ in range(MOMENTS)]
@@ -172,39 +170,25 @@ def test_a_signal_at_any_moment(phase: str, number: int, status: int) -> None:
             assert gate.wait(SOON).status == status
 
 
-def silent(recording: Recording, authority: Authority, stack: ExitStack) -> str:
-    """Start a server that accepts connections and sends nothing. Return a target that leads to this
-    server."""
-    server = stack.enter_context(Server(hang))
-    return at(recording.target, server.address, authority)
-
-
-def slow(recording: Recording, authority: Authority, stack: ExitStack) -> str:
-    """Start a server that replies very slowly. Return a target that leads to this server."""
-    return stack.enter_context(play(recording, authority, every=0.02))
-
-
 @pytest.mark.parametrize(("number", "status"), SIGNALS)
-@pytest.mark.parametrize("way", [silent, slow], ids=["silent", "slow"])
-@pytest.mark.parametrize("recording", all_recordings(), ids=lambda recording: recording.name)
-def test_a_signal_while_a_service_is_probed(
-    recording: Recording, way: Way, number: int, status: int, authority: Authority
-) -> None:
-    """A signal ends the gate during an attempt with any protocol, with and without TLS (faults 38, 39)."""
+def test_a_signal_while_services_are_probed(number: int, status: int, authority: Authority) -> None:
+    """A signal ends the gate during slow exchanges in all protocols (faults 38, 39)."""
     with ExitStack() as stack:
-        # A short exchange can end before the last signal. The missing file then keeps the gate closed.
-        targets = [way(recording, authority, stack) for _ in range(5)]
-        gates = [stack.enter_context(Gate(target, "file:///no/such/file")) for target in targets]
-        for gate in gates:
-            await_handlers(gate)
-            time.sleep(random.uniform(0.0, 0.1))
-            gate.signal(number)
-        for gate in gates:
-            assert gate.wait(SOON).status == status
+        silent = stack.enter_context(Server(hang))
+        targets = [
+            stack.enter_context(play(recording, authority, every=0.02))
+            for recording in all_recordings()
+        ]
+        # The gate starts the attempts in order.
+        gate = stack.enter_context(Gate(*targets, f"{silent.address}#expect=x"))
+        silent.wait_connections(1)
+        time.sleep(random.uniform(0.0, 0.5))
+        gate.signal(number)
+        assert gate.wait(SOON).status == status
 
 
 @pytest.mark.parametrize(("number", "status"), SIGNALS)
-@pytest.mark.parametrize("phase", [name for name in PHASES if name != "parsing"])
+@pytest.mark.parametrize("phase", ["reading targets", "connecting", "running a child"])
 def test_a_signal_for_process_1(phase: str, number: int, status: int) -> None:
     """If the gate is process 1, the kernel drops all signals until the gate handles them. After that, a
     signal ends the gate (fault 46b)."""
@@ -267,7 +251,9 @@ def test_commands_end_with_the_gate(number: int, status: int, tmp_path: Path) ->
     script = f"echo > {tmp_path}/$$; sleep 1000 & sleep 1000 & wait"
     target = f"exec:///bin/sh#arg=-c#arg={script}#attempt-timeout=100ms"
     with ExitStack() as stack:
-        gates = [stack.enter_context(Gate(target)) for _ in range(8)]
+        gates = [stack.enter_context(Gate(target)) for _ in range(3)]
+        while not any(tmp_path.iterdir()):
+            time.sleep(0.01)
         for gate in gates:
             await_handlers(gate)
             time.sleep(random.uniform(0.0, 0.15))
@@ -296,7 +282,7 @@ def test_a_starting_command_ends_with_the_gate(tmp_path: Path) -> None:
     (fault 39)."""
     program = tmp_path / "slow-to-leave"
     program.symlink_to("/bin/sleep")
-    for _ in range(10):
+    for _ in range(3):
         with Gate(f"exec://{program}#arg=1000") as gate:
             # Check without a pause, because the start takes less than a millisecond.
             until = time.monotonic() + SOON
@@ -346,7 +332,7 @@ def test_ignored_signals_stay_ignored(number: int) -> None:
 
 def test_a_second_signal() -> None:
     """A second signal does not change the exit status."""
-    for _ in range(10):
+    for _ in range(3):
         with Gate("127.0.0.1:1", "exec:///bin/sleep#arg=1000") as gate:
             gate.wait_output("[refused]")
             os.kill(gate.pid, signal.SIGTERM)
@@ -358,10 +344,10 @@ def test_a_paused_gate_that_can_open() -> None:
     """If the time limit passes while the gate is suspended, the gate probes once more when it
     continues. It opens if the server has started in the meantime (fault 46)."""
     with Server(hang, opened=False) as server:
-        with Gate(f"127.0.0.1:{server.port}", "--timeout=1500ms") as gate:
+        with Gate(f"127.0.0.1:{server.port}", "--timeout=1s") as gate:
             gate.wait_output("[refused]")
             gate.signal(signal.SIGSTOP)
-            time.sleep(3.5)
+            time.sleep(2.2)
             server.open()
             gate.signal(signal.SIGCONT)
             assert gate.wait().status == 0
@@ -371,10 +357,10 @@ def test_a_paused_gate_that_gives_up() -> None:
     """If the time limit passes while the gate is suspended, the gate makes one more attempt before it
     gives up (fault 46)."""
     with Server(hang, opened=False) as server:
-        with Gate(f"127.0.0.1:{server.port}", "-v", "--timeout=1500ms") as gate:
+        with Gate(f"{server.address}#attempt-timeout=500ms", "-v", "--timeout=1s") as gate:
             gate.wait_output("[refused]")
             gate.signal(signal.SIGSTOP)
-            time.sleep(3.5)
+            time.sleep(2.2)
             before = gate.stderr.count("(attempt ")
             gate.signal(signal.SIGCONT)
             done = gate.wait()

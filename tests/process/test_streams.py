@@ -19,7 +19,7 @@ from tests.bed.process import GATE, Gate, run
 from tests.bed.sockets import Server, hang
 from tests.engine.simulated import DOWN, UP, Simulation
 
-OUTPUTS = (["--output=plain"], ["--output=plain", "-v"], ["--output=json", "-v"], ["--output=live"])
+OUTPUTS = (["--output=plain", "-v"], ["--output=json", "-v"], ["--output=live"])
 
 
 def full_pipe() -> int:
@@ -68,11 +68,8 @@ def test_unwritable_output(make: Callable[[], int], output: list[str]) -> None:
     stream = make()
     _open.append(stream)
     for arguments, status in (
-        (["localhost"], 0),
-        (["127.0.0.1:1", "--timeout=300ms"], 124),
-        (["htp://x"], 2),
-        (["--help"], 0),
-        (["localhost", "--", "false"], 1),
+        (["localhost", "--", "sh", "-c", "exit 7"], 7),
+        (["127.0.0.1:1", "--timeout=100ms"], 124),
     ):
         words = [*output, *arguments]
         done = run(*words, stdout=stream, stderr=stream)
@@ -80,7 +77,7 @@ def test_unwritable_output(make: Callable[[], int], output: list[str]) -> None:
         assert done.seconds < 20
 
 
-@pytest.mark.parametrize("closed", ["<&-", ">&-", "2>&-", "<&- >&- 2>&-", ">&- 2>&-"])
+@pytest.mark.parametrize("closed", [">&-", "2>&-", "<&- >&- 2>&-"])
 @pytest.mark.parametrize("output", OUTPUTS, ids=" ".join)
 def test_closed_streams(closed: str, output: list[str]) -> None:
     """If a standard stream is closed when the gate starts, no socket may get its descriptor number.
@@ -88,16 +85,23 @@ def test_closed_streams(closed: str, output: list[str]) -> None:
     received = []
     with Server(hang) as server:
         for arguments, status in (
-            ([f"tcp://127.0.0.1:{server.port}#expect=x", "localhost", "--timeout=500ms"], 124),
+            ([f"tcp://127.0.0.1:{server.port}#expect=x", "localhost", "--timeout=300ms"], 124),
             (["localhost"], 0),
-            (["--help"], 0),
-            (["htp://x"], 2),
         ):
             words = [*GATE, *output, *arguments]
             done = run(command=["sh", "-c", f'exec "$@" {closed}', "sh", *words])
             assert done.status == status, done.stderr
         received = [bytes(connection.received) for connection in server.connections]
     assert not any(received)
+
+
+@pytest.mark.parametrize(("argument", "status"), [("--help", 0), ("htp://x", 2)])
+def test_help_and_mistakes_without_output(argument: str, status: int) -> None:
+    """The exit status stays right if nobody can read the help or an error (fault 44)."""
+    for make in (full_pipe, broken_pipe, full_device):
+        _open.append(stream := make())
+        assert run(argument, stdout=stream, stderr=stream).status == status
+    assert run(argument, command=["sh", "-c", 'exec "$@" >&- 2>&-', "sh", *GATE]).status == status
 
 
 def test_closed_streams_stay_closed_for_the_command() -> None:

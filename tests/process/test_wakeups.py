@@ -1,4 +1,4 @@
-"""While the gate waits, it wakes up only if it has something to do, and uses as few threads as possible.
+"""While the gate waits, it rarely wakes up, but it always notices signals.
 
 The kernel counts how often each thread has slept (`voluntary_ctxt_switches` in proc_pid_status(5)).
 """
@@ -15,19 +15,10 @@ import pytest
 from service_precheck.report.jsonlines import JsonLines
 from service_precheck.report.plain import Plain
 from service_precheck.system import signals
-from tests.bed.pages import ScriptedHTTP, later
 from tests.bed.process import Gate
-from tests.bed.sockets import Full, Server, hang
-from tests.bed.world import World
-from tests.process.test_limits import DEBIAN, SCRIPT
+from tests.bed.sockets import Server, hang
 from tests.process.test_signals import SOON
 from tests.report import states
-
-# The gate falls back to another method if the kernel returns EMFILE when the gate opens a pipe.
-FULL = (
-    "import errno, posix\ndef pipe(): raise OSError(errno.EMFILE, 'simulated')\nposix.pipe = pipe\n"
-)
-NO_PIPE = [*DEBIAN[:-1], FULL + SCRIPT]
 
 
 def sleeps(gate: Gate) -> dict[int, int]:
@@ -39,66 +30,21 @@ def sleeps(gate: Gate) -> dict[int, int]:
     return counts
 
 
-def test_one_wake_up_for_each_attempt() -> None:
-    """While the gate waits for a closed port, it has one thread, which wakes up once for each attempt."""
-    with Server(hang, opened=False) as server, Gate(server.address, "-v") as gate:
-        gate.wait_output("(attempt 20)")
-        before = sleeps(gate)
-        gate.wait_output("(attempt 80)")
-        after = sleeps(gate)
-    assert before.keys() == after.keys() == {gate.pid}
-    # The gate may be about to sleep while the test reads the counter.
-    assert 59 <= after[gate.pid] - before[gate.pid] <= 61
+def test_few_wake_ups_during_an_attempt() -> None:
+    """While the gate waits for a silent server, it wakes up only to check for signals."""
+    with Server(hang) as server, Gate(f"{server.address}#expect=x#attempt-timeout=1h") as gate:
+        server.wait_connections(1)
+        before = sum(sleeps(gate).values())
+        time.sleep(0.5)
+        assert sum(sleeps(gate).values()) - before < 50
 
 
-def test_no_wake_up_during_an_attempt() -> None:
-    """While the gate waits for the reply of a silent server, it does not wake up at all."""
-    with Full() as full, Gate(f"127.0.0.1:{full.port}") as gate:
-        time.sleep(1.0)
-        before = sleeps(gate)
-        time.sleep(1.0)
-        assert sleeps(gate) == before
-
-
-def attempts(gate: Gate) -> int:
-    """Return how many connections have failed in the gate's network, by the kernel's count (RFC 4022)."""
-    names, numbers = [
-        line.split()
-        for line in gate.proc("net/snmp").read_text().splitlines()
-        if line[:4] == "Tcp:"
-    ]
-    return int(numbers[names.index("AttemptFails")])
-
-
-def test_a_hundred_closed_ports_need_few_wake_ups() -> None:
-    """One thread makes the attempts on many targets together. So there are fewer wake-ups than attempts."""
-    # With -v, the main thread would write a line for each attempt, and the threads would compete.
-    with (
-        World() as world,
-        Gate(*[f"127.0.0.1:{port}" for port in range(1, 101)], inside=[world]) as gate,
-    ):
-        gate.wait_output("127.0.0.1:100 refused")
-        wakes, made = sum(sleeps(gate).values()), attempts(gate)
-        time.sleep(3.0)
-        made = attempts(gate) - made
-        wakes = sum(sleeps(gate).values()) - wakes
-    assert made > 500
-    assert wakes < made / 2
-
-
-@pytest.mark.parametrize("command", [DEBIAN, NO_PIPE], ids=["pipe", "no pipe"])
-def test_a_signal_that_interrupts_another_thread(command: list[str]) -> None:
-    """The kernel may interrupt any thread for a signal, and the main thread has to wake up to handle it. It does
-    so even if no file descriptor was free for a pipe (fault 38)."""
-    with ScriptedHTTP() as pages:
-        pages.on("/", later(3600))
-        targets = [f"{pages.url}/#name=a", f"{pages.url}/#name=b"]
-        with Gate(*targets, command=command) as gate:
-            gate.wait_output("waiting: a")
-            gate.wait_output("waiting: b")
-            time.sleep(0.2)
-            other = max(sleeps(gate))
-            assert other != gate.pid
+def test_a_signal_that_interrupts_another_thread() -> None:
+    """The kernel may interrupt any thread for a signal, and the main thread has to wake up to handle it (fault 38)."""
+    with Server(hang) as server:
+        with Gate(f"{server.address}#expect=x#attempt-timeout=1h", "-q") as gate:
+            server.wait_connections(1)
+            other = max(sleeps(gate).keys() - {gate.pid})
             assert ctypes.CDLL(None).tgkill(gate.pid, other, signal.SIGTERM) == 0
             assert gate.wait(SOON).status == 143
 

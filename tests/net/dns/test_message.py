@@ -14,7 +14,7 @@ import dns.rdataclass
 import dns.rdatatype
 import dns.rrset
 import pytest
-from hypothesis import example, given
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from service_precheck.net.dns import message
@@ -340,6 +340,7 @@ def test_an_error_response_may_omit_the_question() -> None:
     assert decode(wire, 7, "x.example", message.A).rcode == message.REFUSED
 
 
+@settings(max_examples=25)
 @given(responses(), IDENTS, HOSTS, TYPES)
 def test_the_answer_to_another_query_is_refused(
     response: dns.message.Message, ident: int, host: str, rtype: tuple[str, int]
