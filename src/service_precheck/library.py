@@ -58,11 +58,11 @@ class DependencyError(PrecheckError):
 
 
 class DependencyFailed(DependencyError):
-    """Raised when a dependency has failed: it can never become ready, or one of its options ended the wait."""
+    """Raised when a dependency can never become ready, or one of its options ended the wait."""
 
 
 class WaitTimeout(DependencyError, TimeoutError):
-    """Raised when time runs out: the `timeout` of the call, or that of a target (`#timeout=30s`)."""
+    """Raised after the `timeout` of the call, or that of a target (`#timeout=30s`)."""
 
     exit_status = 124
 
@@ -212,7 +212,7 @@ def parsed(targets: tuple[object, ...]) -> Group:
 
 @atexit.register
 def _end_threads() -> None:
-    """Kill commands that still run, and wait a moment for the threads of a call that has just ended.
+    """Kill commands that still run, and wait a moment for threads that are about to end.
 
     A thread that used OpenSSL frees OpenSSL's memory when it ends. The process frees the same memory when it
     exits. If both happen at the same time, the process crashes ("double free").

@@ -145,7 +145,7 @@ def test_successes_are_consecutive(sim: Simulation) -> None:
 def test_not_needs_proof(sim: Simulation, cause: str) -> None:
     """By default, only a missing name or address and a refused connection prove that a target is gone. All
     other causes, such as `starting`, leave `not(...)` waiting."""
-    sim.returns("a", Verdict(cause, "some news"))
+    sim.returns("a", Verdict(Cause(cause), "some news"))
     status = sim.run("not(x://a)", timeout=10.0).status
     assert status == (ExitStatus.OPEN if cause in NOBODY else ExitStatus.TIMED_OUT)
 
@@ -162,7 +162,7 @@ def test_not_explains_that_its_member_may_still_be_there(sim: Simulation) -> Non
 @pytest.mark.parametrize("cause", ["missing-object", "no-such-database"])
 def test_not_never_advises_to_create_its_member(sim: Simulation, cause: str) -> None:
     """If a scheme does not accept a missing object as proof, the hint explains why the gate waits."""
-    sim.returns("a", Verdict(cause, "has no database", "create it"))
+    sim.returns("a", Verdict(Cause(cause), "has no database", "create it"))
     (state,) = sim.run("not(x://a)", timeout=3.0).states
     assert state.verdict is not None
     assert state.verdict.hint.startswith("this does not prove that it is gone")
@@ -184,7 +184,9 @@ def test_not_keeps_probing_a_failed_member(sim: Simulation) -> None:
 
 def test_not_does_not_expect_its_member(sim: Simulation) -> None:
     """Under `not`, nobody waits for the object to appear, so the text has no "yet"."""
-    sim.script("a", lambda _: DOWN.replace(seen="there is no pod a yet", absence="there is no pod a"))
+    sim.script(
+        "a", lambda _: DOWN.replace(seen="there is no pod a yet", absence="there is no pod a")
+    )
     assert sim.run("not(x://a)").states[0].verdict == ready("there is no pod a, so it is gone")
 
 

@@ -192,9 +192,9 @@ def test_results_are_immutable(enter: Enter) -> None:
     """You cannot change an outcome. Two outcomes with the same content are equal."""
     outcome = check(enter(Server(hang)).address)
     with pytest.raises(AttributeError):
-        outcome.status = 1
+        outcome.waited = 1  # type: ignore[misc]
     with pytest.raises(AttributeError):
-        outcome.states[0].ready = False
+        outcome.states[0].ready = False  # type: ignore[misc]
     verdict = outcome.states[0].verdict
     assert verdict is not None
     with pytest.raises(AttributeError):
@@ -372,10 +372,10 @@ def test_public_names_exist_for_type_checkers_too() -> None:
     imported = {
         alias.name
         for node in ast.walk(ast.parse((SOURCE / "service_precheck/__init__.py").read_text()))
-        if isinstance(node, ast.ImportFrom) and node.level == 1
+        if isinstance(node, ast.ImportFrom) and str(node.module).startswith("service_precheck")
         for alias in node.names
     }
-    assert imported - {"library"} == set(service_precheck.__all__)
+    assert imported == set(service_precheck.__all__)
     code = "import service_precheck; print(*dir(service_precheck))"
     fresh = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     assert set(service_precheck.__all__) <= set(fresh.stdout.split())

@@ -24,6 +24,7 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.connect import connect as connect_tcp
 from service_precheck.net.connect import connect_any, connect_unix
 from service_precheck.net.stream import CHUNK_BYTES, MAX_BUFFERED_BYTES, Stream
+from service_precheck.net.tls_settings import Settings
 from service_precheck.system import clock
 from tests.bed.fixtures import Enter
 from tests.bed.sockets import (
@@ -427,7 +428,7 @@ def test_tls_works_like_tcp(enter: Enter, connect: Connect, authority: Authority
     several TLS records."""
     server = enter(Server(answer(b"!", b"y" * 100_000, then=close), tls=TLS(authority.issue())))
     client = connect(server)
-    session = client.upgrade(tls.Settings(ca=str(authority.file)), "localhost")
+    session = client.upgrade(Settings(ca=str(authority.file)), "localhost")
     assert (session.version, session.name) == ("TLSv1.3", "localhost")
     client.write(b"x" * 70_000 + b"!")
     assert client.read_exactly(100_000) == b"y" * 100_000
@@ -450,7 +451,7 @@ def test_closing_ends_the_tls_session_properly(
 
     server = enter(Server(wait_for_end, tls=TLS(authority.issue())))
     client = connect(server)
-    client.upgrade(tls.Settings(ca=str(authority.file)), "localhost")
+    client.upgrade(Settings(ca=str(authority.file)), "localhost")
     client.close()
     assert server.connections[0].ended.wait(10)
     assert ends == [b""]
@@ -471,7 +472,7 @@ def test_reading_certificates_for_too_long_is_local(
         slow.write_bytes(authority.file.read_bytes())
 
     threading.Thread(target=write_late).start()
-    seen = verdict(lambda: client.upgrade(tls.Settings(ca=str(slow)), "localhost"))
+    seen = verdict(lambda: client.upgrade(Settings(ca=str(slow)), "localhost"))
     assert seen.cause == "local"
     assert seen.seen.startswith("reading the root certificates took longer than ")
 
@@ -481,7 +482,7 @@ def test_data_before_the_tls_handshake_is_refused(enter: Enter, connect: Connect
     could have inserted it."""
     client = connect(enter(Server(say(b"+OK go ahead\r\nINJECTED"))))
     client.read_until(b"\n")
-    seen = verdict(lambda: client.upgrade(tls.Settings(insecure=True), "localhost"))
+    seen = verdict(lambda: client.upgrade(Settings(insecure=True), "localhost"))
     assert (seen.cause, seen.seen) == (
         "protocol",
         f"{client.peer} sent 8 bytes before the TLS handshake",
@@ -496,7 +497,7 @@ def test_the_server_learns_why_the_handshake_failed(
     server = enter(Server(echo, tls=secured))
     client = connect(server)
     with pytest.raises(NotReady):
-        client.upgrade(tls.Settings(), "localhost")
+        client.upgrade(Settings(), "localhost")
     assert server.connections[0].ended.wait(10)
     assert [str(getattr(error, "reason", error)) for error in secured.failures] == [
         "TLSV1_ALERT_UNKNOWN_CA"
@@ -508,7 +509,7 @@ def test_tls_connections_do_not_leak_memory(authority: Authority) -> None:
 
     def attempts(count: int) -> int:
         for _ in range(count):
-            settings = tls.Settings(ca=str(authority.file))
+            settings = Settings(ca=str(authority.file))
             context = tls.Contexts().get(settings)
             channel = tls.TlsClient(settings, "localhost", "peer", context)
             assert not channel.shake_hands()

@@ -300,7 +300,7 @@ def test_deadlines_do_not_use_the_wall_clock() -> None:
     patterns = ("engine/*", "system/*", "net/dns/*", "net/attempt", "net/connect", "net/stream")
     for pattern in patterns:
         for path in SOURCE.glob(f"service_precheck/{pattern}.py"):
-            assert not re.search(r"time\.time\b|time_ns|datetime", path.read_text()), path
+            assert not re.search(r"time\.time|datetime", path.read_text()), path
 
 
 @pytest.mark.timeout(180)

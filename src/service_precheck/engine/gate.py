@@ -1,4 +1,4 @@
-"""The gate: waits until all dependencies are ready, checks once more that they still are, and opens.
+"""The gate: waits until all dependencies are ready, confirms that they still are, and opens.
 
 One loop in the main thread starts the attempts that are due, takes their verdicts, and judges the tree. While
 some leaves are not ready, the gate does not probe the ready ones again. So before it opens, it probes each
@@ -161,7 +161,7 @@ class Gate:
                 self._prober.plan(leaf, now)
 
     def _consider(self, leaf: Leaf) -> None:
-        """Start an attempt on a leaf that is due, unless the leaf has to wait or needs no more attempts."""
+        """Start an attempt on a leaf that is due, unless it needs no more attempts."""
         if leaf.expired or (leaf.settled and leaf not in self._prober.confirming):
             return
         # The first attempt ends at the time limit at the latest, so that the gate can report its result.
@@ -251,7 +251,7 @@ class Deadlines:
         return min(self.end, _deadline(self._pending[-1]) if self._pending else FOREVER)
 
     def longest_pause(self, leaf: Leaf) -> float:
-        """Return the longest pause that leaves time for a last attempt before the next deadline of a leaf."""
+        """Return the longest pause that leaves time for a last attempt before a deadline."""
         deadlines = [self.end]
         node: Node | None = leaf
         while node is not None:

@@ -93,7 +93,7 @@ class Prober:
         self._draw = 0.0
 
     def plan(self, leaf: Leaf, when: float, soonest: float = FOREVER) -> None:
-        """Plan the next attempt on a leaf for this `monotonic()` time. This replaces an earlier plan.
+        """Plan the next attempt on a leaf for this `monotonic()` time, replacing any earlier plan.
 
         If another leaf is due a little earlier, the attempt starts together with that one, but not before
         `soonest`. So the gate wakes up less often.
@@ -165,7 +165,7 @@ class Prober:
         return [leaf for leaf in self._awaited if leaf.late_at == FOREVER]
 
     def _watch(self, leaf: Leaf) -> Callable[[Callable[[object], None]], object]:
-        """Return a function that runs a watch. It reports each verdict, and returns the last one."""
+        """Return a function that runs a watch, reports each verdict, and returns the last one."""
         target, workers = leaf.target, self._workers
 
         def report_all(attempt: Attempt, report: Callable[[object], None]) -> Verdict:
@@ -221,7 +221,7 @@ class Prober:
             self._on_note(leaf.target.name, printable(text))
 
     def take(self, timeout: float) -> tuple[Leaf, Verdict] | None:
-        """Return the next verdict and its leaf. Return None after `wake`, or if no verdict arrives in time."""
+        """Return the next verdict and its leaf, or None after `wake` or the timeout."""
         done = self._workers.take(timeout)
         if done is None:
             return None
@@ -252,7 +252,7 @@ class Prober:
         return leaf, result
 
     def _explain_defect(self, leaf: Leaf, result: object) -> Verdict:
-        """Return the verdict after an attempt that ended with an unexpected exception, or without a verdict."""
+        """Return the verdict on an attempt that raised an exception or returned no verdict."""
         scheme = leaf.target.scheme.name
         if isinstance(result, BaseException):
             error = result

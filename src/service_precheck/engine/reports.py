@@ -35,13 +35,13 @@ class Report(Protocol):
         """Handle the start of the gate, before the first attempt."""
 
     def changed(self, state: State) -> None:
-        """Handle a change of a dependency: it became ready, was lost or failed, or its cause changed."""
+        """Handle a dependency that became ready, was lost, failed, or has a new cause."""
 
     def attempted(self, state: State) -> None:
         """Handle a verdict. The gate calls this only if `verbose` is True."""
 
     def noted(self, name: str, text: str) -> None:
-        """Log a sentence about a target at once, before its attempt continues. Any thread may call this."""
+        """Log a sentence about a target at once. Any thread may call this."""
 
     def tick(self, now: float) -> None:
         """Do what is due at the time `wake`."""

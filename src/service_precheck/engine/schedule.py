@@ -60,7 +60,7 @@ def refused_wait(refusals: int, interval: float | None = None) -> float:
 
 
 def greeted_wait(greetings: int, interval: float | None = None) -> float:
-    """Return the delay after this many unanswered greetings of MySQL in a row: 1, 2, 3 and so on, up to 60 s.
+    """Return the delay after this many unanswered MySQL greetings in a row: 1, 2, 3 ... 60 s.
 
     `interval` limits the delay, but not to less than a second.
     """

@@ -67,7 +67,7 @@ class State:
 
     @property
     def cause(self) -> Cause | None:
-        """The cause if the dependency is not ready. None if it is ready, or if there is no verdict yet."""
+        """The cause, or None if the dependency is ready or has no verdict yet."""
         return self.verdict.cause if self.verdict is not None and not self.ready else None
 
     def __bool__(self) -> bool:
@@ -76,7 +76,7 @@ class State:
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """How a wait ended: the gate's exit status, the seconds it took, and the state of each dependency."""
+    """The end of a wait: its exit status, its seconds, and the state of each dependency."""
 
     status: ExitStatus
     waited: float

@@ -109,7 +109,7 @@ class Leaf:
 
     @property
     def settled(self) -> bool:
-        """True if the target is ready, or gone below `not`. Then the gate no longer waits for it."""
+        """True if the target is ready, or gone below `not`, so that nothing waits for it."""
         return self.value is self.wanted
 
     def outlook(self, ignore_deadline: bool) -> Outlook:
@@ -128,7 +128,7 @@ class Leaf:
         return Verdict(Cause.NOT_READY, f"{verdict.seen}, {count}", verdict.hint)
 
     def cause(self) -> Cause | None:
-        """Return the cause if the target is not ready. None if it is ready, or if there is no verdict yet."""
+        """Return the cause, or None if the target is ready or has no verdict yet."""
         verdict = self.shown()
         return None if verdict is None or self.value is True else verdict.cause
 
@@ -209,7 +209,7 @@ class Branch:
         return Outlook(ready >= self.group.need, gone > len(outlooks) - self.group.need)
 
     def cause(self) -> Cause | None:
-        """Return the cause that `group_verdict` reports, without creating the text of that verdict."""
+        """Return the cause that `group_verdict` reports, without building its text."""
         if self.value is True:
             return None
         if self.group.kind != "not":
@@ -302,7 +302,7 @@ class Tree:
         return self.failures > 0 and not node.outlook(ignore_deadline=False).can_be_ready
 
     def news(self, node: Node) -> Iterator[State]:
-        """Yield the new states of a node and of the groups around it, but only those that have changed.
+        """Yield the states of a node and of the groups around it, if they have changed.
 
         Two causes may alternate from one attempt to the next. So a cause is not news if the dependency already had
         it in the last RECENT_CAUSE_SECONDS seconds. Nodes below `not` have no news of their own.

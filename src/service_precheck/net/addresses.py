@@ -12,7 +12,7 @@ _LABEL = re.compile(r"[A-Za-z0-9_-]{1,63}")
 
 
 def family_of(address: str) -> int | None:
-    """Return `AF_INET` or `AF_INET6` for an IP address, with or without a zone (`%eth0`), or else None."""
+    """Return the family of an IP address, which may have a zone (`%eth0`), or else None."""
     bare, _, zone = address.partition("%")
     # The zone may come from a server. The name of a network interface has at most 15 bytes.
     if len(zone) > 15 or not (zone.isascii() and zone.isprintable()):
@@ -32,7 +32,7 @@ def host_port(host: str, port: int) -> str:
 
 
 def plain_host(host: str) -> str:
-    """Return a host as other machines know it: without the final dot, and without the zone of an address.
+    """Return a host as other machines know it: without a final dot or a zone.
 
     A zone has a meaning on this machine only (RFC 6874 section 4). Certificates contain no final dots, and
     many servers do not know their own name with such a dot.
@@ -41,7 +41,7 @@ def plain_host(host: str) -> str:
 
 
 def one_spelling(host: str) -> str:
-    """Return the same text for all spellings of a host, such as `db` and `DB`, or `::1` and `0::1`."""
+    """Return the same text for all spellings of a host, such as `::1` and `0::1`."""
     if family_of(host) != AF_INET6:
         return host.lower()
     address, percent, zone = host.partition("%")

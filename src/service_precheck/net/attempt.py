@@ -96,7 +96,7 @@ class Attempt:
         self.started = clock.monotonic()
 
     def restart(self) -> None:
-        """Start the time limit again, and forget old secrets. A watch calls this before it connects again."""
+        """Restart the time limit and forget old secrets, before a watch connects again."""
         forget_secrets()
         now = clock.monotonic()
         self.started, self.deadline = now, now + self.deadline - self.started

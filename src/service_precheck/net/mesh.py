@@ -71,7 +71,7 @@ def has_accepted(sock: socket.socket) -> bool:
 
 
 def explain(error: NotReady, addresses: Iterable[str], port: int) -> NotReady:
-    """Return the exception for refused connections, with the cause `mesh` if this machine refuses them.
+    """Return an exception with the cause `mesh` if this machine refuses the connections.
 
     `error` is the exception to return if another machine refuses them. The addresses must not be local.
     """

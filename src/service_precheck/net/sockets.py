@@ -24,7 +24,7 @@ elif sys.platform != "win32":
 
 
 def send(sock: socket.socket, data: bytes | memoryview) -> int:
-    """Send data, and return how much was sent. Never raise SIGPIPE, which may end a program that uses the library."""
+    """Send data and return how much was sent, without a SIGPIPE for the application."""
     return sock.send(data, getattr(socket, "MSG_NOSIGNAL", 0))
 
 
@@ -128,7 +128,7 @@ def udp(address: str, port: int) -> socket.socket:
 
 
 def readable(sock: socket.socket, deadline: float) -> bool:
-    """Wait until the socket has data, has an error or was closed by the peer. Return False at the deadline."""
+    """Wait for data, an error or the end of the connection. Return False at the deadline."""
     return bool(polling.wait((sock,), (), deadline))
 
 

@@ -19,9 +19,10 @@ from service_precheck.system import clock, polling
 
 from . import mesh, sockets
 from .attempt import CANCEL_CHECK_SECONDS, Attempt, Cancelled
+from .tls_settings import Session, Settings
 
 if TYPE_CHECKING:
-    from .tls import Session, Settings, TlsClient
+    from .tls import TlsClient
 
 
 # Watch a new connection for this many seconds, because a proxy without a backend soon closes it. Port forwards
@@ -77,7 +78,7 @@ class Stream:
             self.close()
 
     def keep(self, obstacle: NotReady) -> NotReady:
-        """Keep the connection open for the next attempt, because closing it now would harm the server.
+        """Keep the connection for the next attempt, because closing it would harm the server.
 
         Returns `obstacle`, for the caller to raise.
         """
@@ -122,7 +123,7 @@ class Stream:
         self._send(data)
 
     def read_some(self, max_bytes: int = CHUNK_BYTES) -> bytes:
-        """Wait for data and return up to `max_bytes` bytes of it, or b"" at the end of the connection."""
+        """Wait for data and return up to `max_bytes`, or b"" at the end of the connection."""
         if not self._buffer:
             self._buffer += self._receive()
         return self._taken(max_bytes)
@@ -187,7 +188,7 @@ class Stream:
             raise NotReady(error.verdict.replace(hint=hint)) from error
 
     def is_intercepted(self) -> bool:
-        """Return True if a proxy on this machine has accepted the connection in place of the peer."""
+        """Return True if a proxy on this machine has accepted the connection for the peer."""
         if self._accepted_before is None:
             return False
         try:
@@ -202,11 +203,11 @@ class Stream:
         return mesh.has_accepted(self._sock)
 
     def keep_alive(self) -> None:
-        """Have the kernel close the connection if the peer is silent for 25 s (RFC 9293 section 3.8.4)."""
+        """Have the kernel close the connection after 25 s of silence (RFC 9293 section 3.8.4)."""
         sockets.keep_alive(self._sock, 10, 5, 3)
 
     def settle(self, duration: float) -> None:
-        """Raise `closed-early` if the peer closes or resets the connection within `duration` seconds.
+        """Raise `closed-early` if the peer ends the connection within `duration` seconds.
 
         A proxy without a backend accepts connections, then closes them. With TLS, this method returns as
         soon as the server has confirmed the handshake. If the server refuses the handshake, this method
@@ -235,7 +236,7 @@ class Stream:
         self._buffer += data or b""
 
     def upgrade(self, settings: Settings, host: str) -> Session:
-        """Start TLS and describe the session. Raises NotReady with one of the causes that begin with `tls-`.
+        """Start TLS and describe the session. Raises NotReady with a `tls-` cause.
 
         Data that arrived before the handshake is not protected. In this case, the cause is `protocol`.
         """
@@ -390,7 +391,7 @@ class Stream:
 
 
 def _explained(error: NotReady, tls: TlsClient | None) -> NotReady:
-    """Return the error, or a better one if the handshake suggests why the peer closed the connection."""
+    """Return the error, or a better one if the handshake shows why the peer hung up."""
     if tls is None or error.verdict.cause != Cause.CLOSED_EARLY:
         return error
     return tls.silent_refusal() or error

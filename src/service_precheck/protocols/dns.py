@@ -53,7 +53,7 @@ _OPTIONS = (
 
 
 def check(target: Target) -> tuple[str, ...]:
-    """Return the mistake if no record can have a value in `expect`. Otherwise, `not(...)` would always be ready."""
+    """Reject a value in `expect` that no record can have: `not(...)` would always be ready."""
     record = target.text("type")
     for text in target.texts("expect") if record != "TXT" else ():
         if "," in text:

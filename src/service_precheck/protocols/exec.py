@@ -44,7 +44,7 @@ def _keep_secrets(variables: dict[str, str]) -> None:
 
 
 def _is_like_connection_string(text: str) -> bool:
-    """Return True if a text may contain a secret in another form than `SCHEME://USER:PASSWORD@HOST`."""
+    """Return True if a text may contain a secret besides `SCHEME://USER:PASSWORD@HOST`."""
     logins = sum("@" in url.partition("/")[0] for url in text.split("://")[1:])
     has_login = text.count("@") > logins and ":" in text.rpartition("@")[0] and text[0].isalnum()
     has_secret = any(f"{word}=" in text.upper() for word in SECRET_WORDS)
@@ -55,7 +55,7 @@ class _Argument(Option):
     """An option whose text does not show the secrets that `$(NAME)` has put into it."""
 
     def shown(self, value: object) -> str:
-        """Return an argument with its secrets masked. Look for values, because Kubernetes replaces names first."""
+        """Return an argument without the values of secret variables, which Kubernetes inserts."""
         text = super().shown(value)
         with Secrets():
             _keep_secrets(

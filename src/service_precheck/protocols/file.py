@@ -122,7 +122,7 @@ def _contains(path: str, text: bytes) -> bool:
 
 
 def _compare(path: str, rules: tuple[str, ...]) -> list[str]:
-    """Check the expected values in a file's JSON, and return a description of each. Raises NotReady.
+    """Check and describe the expected values in a file's JSON. Raises NotReady.
 
     Many files contain secrets. So the only part of the file that appears in a message is a value that is wrong.
     """
@@ -158,7 +158,7 @@ def _pieces(path: str, max_bytes: int) -> Iterator[bytes]:
 
 
 def _unreadable(seen: str, hint: str = "") -> NotReady:
-    """Return the exception for a file whose content is unknown, so that it does not prove anything."""
+    """Return the inconclusive exception for a file whose content is unknown."""
     return NotReady(Verdict(Cause.UNEXPECTED_BODY, seen, hint, inconclusive=True))
 
 

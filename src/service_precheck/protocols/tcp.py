@@ -79,7 +79,7 @@ _OPTIONS = (
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Return ready if the server accepts a connection, keeps it open, and sends the text in `expect`."""
+    """Return ready if the server keeps a connection open, or sends the text in `expect`."""
     port = target.port
     assert port is not None
     if not target.flag("each"):

@@ -18,7 +18,7 @@ _OPTIONS = (Option("settle", DURATION, "how long a new connection must stay open
 
 
 def check(target: Target) -> tuple[str, ...]:
-    """Return the mistake in a path such as `/run/docker.sock:/info`, with which other tools request a page."""
+    """Reject a path like `/run/docker.sock:/info`, with which other tools request a page."""
     socket, colon, page = target.path.partition(":/")
     if not colon:
         return ()

@@ -44,7 +44,7 @@ SECRET_WORDS = ("PASS", "_PW", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "AUTH")
 
 
 def keep_variables(environment: Mapping[str, str]) -> None:
-    """Mask the environment variables that contain secrets, because a program may print its environment.
+    """Mask the variables that contain secrets, because a program may print its environment.
 
     Only their names show that they contain secrets. Paths of files are not masked. In the URLs that any
     variable contains, the passwords are masked.

@@ -22,7 +22,7 @@ def child_environment() -> dict[str, str]:
 
 
 def secret_problem(value: str) -> str:
-    """Return why the value of an environment variable cannot be used as a secret, or "" if it can be."""
+    """Return why the value of a variable cannot be used as a secret, or "" if it can."""
     if not value:
         return "is not set, or empty"
     # Bytes that are not UTF-8 are decoded to these surrogates.

@@ -71,7 +71,7 @@ def secret_from_environment(name: str) -> str:
 
 
 def file_version(path: str) -> object:
-    """Return a value that changes when a file is changed or replaced, or None if the file does not exist."""
+    """Return a value that changes whenever a file does, or None if the file does not exist."""
     try:
         status = os.stat(path)
     except OSError:

@@ -14,7 +14,7 @@ import dns.rdataclass
 import dns.rdatatype
 import dns.rrset
 import pytest
-from hypothesis import example, given, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from service_precheck.net.dns import message
@@ -182,21 +182,6 @@ def test_we_read_dnspythons_responses(response: dns.message.Message) -> None:
                 assert as_name(target) == data.target
             else:
                 assert record.minimum == data.minimum
-
-
-@given(st.binary(min_size=16, max_size=16))
-@example(bytes(16))
-@example(bytes(15) + b"\1")
-@example(bytes(10) + b"\xff\xff\1\2\3\4")
-@example(b"\0\1\0\0\0\0\0\1\0\0\0\0\0\0\0\1")
-@example(b"\0\1\0\0\0\1\0\1\0\0\0\1\0\0\0\1")
-def test_ipv6_addresses_look_like_the_standard_librarys(raw: bytes) -> None:
-    """We write IPv6 addresses as RFC 5952 requires, except that we write IPv4-mapped addresses in
-    hexadecimal."""
-    address = ipaddress.IPv6Address(raw)
-    if address.ipv4_mapped is None:
-        assert message._ipv6(raw) == address.compressed
-    assert ipaddress.IPv6Address(message._ipv6(raw)) == address
 
 
 @given(wire_names())

@@ -7,6 +7,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -18,7 +19,7 @@ from service_precheck.net.dns.config import Files
 from service_precheck.net.dns.denials import LEARNING_PAUSES_SECONDS, NEAR_EXPIRY_SECONDS
 from service_precheck.net.dns.exchange import Server
 from service_precheck.net.dns.resolver import Found, Resolver
-from service_precheck.system import clock, threads
+from service_precheck.system import clock
 from tests.bed.fixtures import Enter
 from tests.bed.names import Reply, ScriptedDNS
 from tests.bed.ports import free_port
@@ -340,7 +341,7 @@ def _note_waiting_threads(monkeypatch: pytest.MonkeyPatch, servers: Slow) -> Non
                 servers.waiting.set()
             return self._lock.acquire(timeout=timeout)
 
-    monkeypatch.setattr(threads, "Lock", Lock)
+    monkeypatch.setattr("service_precheck.net.dns.resolver.threading", SimpleNamespace(Lock=Lock))
 
 
 def _find_twice(resolver: Resolver) -> list[object]:

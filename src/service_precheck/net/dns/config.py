@@ -32,7 +32,7 @@ class Config:
 
     @property
     def zone(self) -> str:
-        """The cluster's domain, such as `cluster.local`, or "" if the search list is not that of a pod."""
+        """The cluster's domain, such as `cluster.local`, or "" outside a pod."""
         for suffix in self.search:
             related = (s for s in self.search if s.endswith(f".{suffix}") or s == suffix[4:])
             if suffix.startswith("svc.") and any(related):

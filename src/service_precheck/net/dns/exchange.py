@@ -118,7 +118,7 @@ class Servers:
         raise _no_answer(name, order, failed)
 
     def _distrust(self, waiting: list[_Pending]) -> None:
-        """From now on, use servers last if they were silent although they had enough time to answer."""
+        """Move servers to the end of the order if they had enough time to answer."""
         now = clock.monotonic()
         for pending in waiting:
             if pending.sent <= now - HEDGE_SECONDS:

@@ -12,7 +12,7 @@ from service_precheck.system import clock, threads
 
 
 def addresses(name: str, deadline: float) -> tuple[str, ...]:
-    """Return the addresses that other programs on this Mac get, or nothing if there are none before the deadline."""
+    """Return the addresses that other programs on this Mac get, or nothing at the deadline."""
 
     def look_up() -> tuple[str, ...]:
         try:

@@ -40,7 +40,7 @@ class BadMessage(ValueError):
 
 @dataclass(frozen=True)
 class Record:
-    """One resource record. `value` is its data as text: an address, a name, four SRV fields or a TXT text.
+    """One resource record. `value` is an address, a name, four SRV fields or a TXT text.
 
     `minimum` is the last field of an SOA record, in seconds. It is 0 for every other type.
     """
@@ -72,12 +72,12 @@ class Answer:
         return None
 
     def is_referral(self) -> bool:
-        """Return True if the server only lists other servers, which is not a denial (RFC 2308 section 2.2)."""
+        """Return True if the server only lists other servers (RFC 2308 section 2.2)."""
         types = {record.rtype for record in self.authority}
         return self.rcode == NOERROR and not self.answers and NS in types and SOA not in types
 
     def values(self, name: str, rtype: int) -> tuple[tuple[str, ...], str]:
-        """Follow the aliases (CNAME) of `name`. Return the last name's values of type `rtype`, and that name.
+        """Follow the aliases of `name`. Return the last name's values of a type, and that name.
 
         Stops after 16 aliases, because they can form a loop (RFC 1034 section 3.6.2). Ignores the
         addresses in BLOCKED_ADDRESSES.
@@ -99,7 +99,7 @@ class Answer:
 
 
 def encode_name(name: str) -> bytes:
-    """Encode a name as length-prefixed labels. Raises ValueError if it is too long (RFC 1035 section 3.1)."""
+    """Encode a name (RFC 1035 section 3.1). Raises ValueError if it is too long."""
     wire = bytearray()
     for label in name.rstrip(".").split(".") if name.rstrip(".") else ():
         raw = label.encode("ascii")
@@ -114,7 +114,7 @@ def encode_name(name: str) -> bytes:
 
 
 def encode_query(ident: int, name: str, rtype: int, edns: bool = True) -> bytes:
-    """Encode a recursive query for one name and type of class IN. Raises ValueError for an invalid name."""
+    """Encode a recursive query of class IN. Raises ValueError for an invalid name."""
     header = _HEADER.pack(ident, _RECURSION_DESIRED, 1, 0, 0, edns)
     query = header + encode_name(name) + _QUESTION.pack(rtype, _CLASS_IN)
     if edns:
@@ -257,6 +257,6 @@ def _name(wire: bytes, at: int) -> tuple[str, int]:
 
 
 def _label(raw: bytes) -> str:
-    """Return a label as text, with dots, backslashes and unprintable bytes escaped (RFC 4343 section 2.1)."""
+    """Return a label as text, with special bytes escaped (RFC 4343 section 2.1)."""
     escaped = re.sub(rb"[.\\]", rb"\\\g<0>", raw.lower())
     return re.sub(rb"[^!-~]", lambda match: b"\\%03d" % ord(match[0]), escaped).decode("ascii")

@@ -89,12 +89,12 @@ def plan(name: str, config: Config, absolute: bool = False) -> tuple[Candidate, 
 
 
 def _is_cluster_domain(suffix: str, search: tuple[str, ...]) -> bool:
-    """Return True if a search domain is the default domain of clusters, or follows `svc` in another one."""
+    """Return True if a search domain is `cluster.local`, or follows `svc` in another one."""
     return suffix == "cluster.local" or any(f".{s}".endswith(f".svc.{suffix}") for s in search)
 
 
 def _service(name: str, namespace: str) -> str:
-    """Return the full spelling of a name that could be a Service's or a StatefulSet pod's, or else "".
+    """Return the full spelling of a name that a Service or a pod could have, or else "".
 
     `namespace` is the pod's own namespace. A pod of a StatefulSet has a name like `mysql-0`.
     """
@@ -106,12 +106,12 @@ def _service(name: str, namespace: str) -> str:
 
 
 def _without_port(name: str) -> str:
-    """Return a name without `_PORT._PROTOCOL`, which SRV records put in front of the service's name."""
+    """Return a name without the prefix `_PORT._PROTOCOL` of SRV records."""
     return name.split(".", 2)[2] if name.startswith("_") and name.count(".") > 1 else name
 
 
 def _cluster_suffixes(name: str, zone: str, search: tuple[str, ...]) -> tuple[str, ...]:
-    """Return the suffixes that can complete `name` in a cluster (Kubernetes DNS specification 1.1)."""
+    """Return the suffixes that can complete `name` (Kubernetes DNS specification 1.1)."""
     own = tuple(s for s in search if s.endswith(f".svc.{zone}"))
     service = _without_port(name)
     dots = service.count(".")

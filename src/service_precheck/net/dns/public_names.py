@@ -105,7 +105,7 @@ def refuse_wildcard(candidate: Candidate, rtype: int, found: Values, ask: Ask) -
 
 
 def _is_same(first: Values, second: Values) -> bool:
-    """Return True if two answers share a value, or are aliases of one name, whose addresses may rotate."""
+    """Return True if two answers share a value, or an alias whose addresses may rotate."""
     return first[1] == second[1] or not set(first[0]).isdisjoint(second[0])
 
 

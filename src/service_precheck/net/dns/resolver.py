@@ -189,7 +189,7 @@ class Resolver:
         return addresses
 
     def recent(self, name: str) -> tuple[str, ...]:
-        """Return the addresses that `addresses` found in the last second, unless their TTL has passed."""
+        """Return the addresses found in the last second, unless their TTL has passed."""
         until, addresses = self._recent.get(name, (0.0, ()))
         return addresses if clock.monotonic() < until else ()
 
@@ -222,7 +222,7 @@ class _Poll:
     denied: set[str] = field(default_factory=set)
 
     def run(self, since: float) -> Found:
-        """Return the result of this look-up, or that of another one if it counts (see `Resolver.find`)."""
+        """Return the result of this look-up, or of another that counts (see `Resolver.find`)."""
         memory, began = self.memory, clock.monotonic()
         likely = [candidate for candidate in self.candidates if candidate.when is Frequency.EACH]
         due: Iterable[Candidate] = self._due()
@@ -257,7 +257,7 @@ class _Poll:
             due = likely
 
     def _may_exist(self) -> bool:
-        """Return True unless DNS denied each likely candidate now, and each foreign one at its last look-up."""
+        """Return True unless DNS denied all likely candidates now, and foreign ones last time."""
         likely = {
             candidate.name for candidate in self.candidates if candidate.when is not Frequency.SWEEP
         }
@@ -265,7 +265,7 @@ class _Poll:
         return not (likely <= self.denied and foreign <= self.memory.missing)
 
     def _search(self, due: Iterable[Candidate]) -> Found | list[tuple[Candidate, NotReady]]:
-        """Return the values of the first candidate that has any, or the reason why each has none."""
+        """Return the values of the first candidate that has any, or why each has none."""
         obstacles: list[tuple[Candidate, NotReady]] = []
         cluster_failed = False
         for candidate in due:
@@ -363,7 +363,7 @@ class _Poll:
         return min(useful)
 
     def _look_up(self, candidate: Candidate) -> Found:
-        """Return a candidate's values of the first type that it has. NXDOMAIN rules out all types."""
+        """Return a candidate's values of the first type that it has. NXDOMAIN ends the search."""
         limit = self.deadline
         if candidate.when is not Frequency.EACH and candidate.name != self.memory.answered:
             limit = min(limit, clock.monotonic() + SIDE_QUERY_SECONDS)
