@@ -1,4 +1,5 @@
-"""The package on macOS. On Linux, these tests run it in a process that lacks everything that macOS lacks.
+"""The package on macOS. On Linux, these tests run it in a process that lacks everything that macOS
+lacks.
 
 `make macos-test` runs them on a real Mac. See `tests.bed.macos`.
 """
@@ -132,7 +133,8 @@ def test_a_command_ends_with_everything_it_started(
     """After a command has ended, the gate also kills what it left in the background."""
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)
-    # Opening the pipe waits until both ends are open. So the background process has opened it when the command ends.
+    # Opening the pipe waits until both ends are open. So the background process has opened it when
+    # the command ends.
     script = f"sleep 60 < {pipe} & : > {pipe}; exit 1"
     enter(Gate(f"exec:///bin/sh#arg=-c#arg={script}", command=gate)).wait_output("status 1")
 
@@ -148,7 +150,8 @@ def test_a_command_ends_with_everything_it_started(
 
 def test_the_live_table_ends_at_ctrl_c(gate: list[str], enter: Enter) -> None:
     """The gate draws on a terminal without poll(2), and restores the cursor at a signal."""
-    # As at a real terminal, a shell outlives the gate. Otherwise, macOS could discard the last output.
+    # As at a real terminal, a shell outlives the gate. Otherwise, macOS could discard the last
+    # output.
     shell = ["/bin/sh", "-c", 'trap : INT; "$@"; exit $?', "sh", *gate]
     waiting = enter(Gate("127.0.0.1:1#name=db", command=shell, tty=(80, 24)))
     waiting.wait_output("2 s")
@@ -194,7 +197,10 @@ def test_python_without_root_certificates_uses_those_of_macos(
 
 
 def test_a_certificate_in_a_kubeconfig_leaves_no_file(gate: list[str], tmp_path: Path) -> None:
-    """OpenSSL reads keys only from files, and macOS has no files in memory. The gate removes its files."""
+    """OpenSSL reads keys only from files, and macOS has no files in memory.
+
+    The gate removes its files.
+    """
     (tmp_path / "temporary").mkdir()
 
     def data(path: Path) -> str:
@@ -267,7 +273,10 @@ print("twice")
 
 
 def test_two_monitors_share_their_probes(toolbox: list[str], enter: Enter) -> None:
-    """Two processes with the same targets find each other without /dev/shm. When one ends, the other takes over."""
+    """Two processes with the same targets find each other without /dev/shm.
+
+    When one ends, the other takes over.
+    """
     server = enter(Server(hang))
     words = ("monitor", "--every=100ms", f"--port={free_port()}", f"{server.address}#name=db")
     first, second = (enter(Gate(*words, command=toolbox)) for _ in range(2))

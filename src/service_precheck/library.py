@@ -1,8 +1,8 @@
 """The library: `wait`, `wait_async` and `check`, on the gate's engine.
 
-They work in any thread, install no signal handler and print nothing. They run attempts in daemon threads.
-When the call returns, idle threads end at once, and busy threads end after their current attempt. Mistakes
-in the input raise `OperatorError` before the first probe.
+They work in any thread, install no signal handler and print nothing. They run attempts in daemon
+threads. When the call returns, idle threads end at once, and busy threads end after their current
+attempt. Mistakes in the input raise `OperatorError` before the first probe.
 """
 
 from __future__ import annotations
@@ -75,8 +75,9 @@ def wait(
 ) -> Outcome:
     """Block until all targets are ready, and return the outcome.
 
-    `timeout` is the time limit in seconds (default: none). `interval` is the longest pause between two
-    attempts, in seconds. With `keep_waiting`, the call keeps waiting after a dependency has failed.
+    `timeout` is the time limit in seconds (default: none). `interval` is the longest pause between
+    two attempts, in seconds. With `keep_waiting`, the call keeps waiting after a dependency has
+    failed.
 
     Raises `OperatorError` for a mistake in the arguments, `WaitTimeout` when time runs out, and
     `DependencyFailed` when a dependency has failed.
@@ -98,9 +99,9 @@ def wait_for(
 def check(*targets: str) -> Outcome:
     """Probe each target once, all at the same time, and return the outcome.
 
-    This function raises no exception if a target is not ready. Read `outcome.ready` and `outcome.states`
-    instead. The option `#successes=` has no effect here. Raises `OperatorError` for a mistake in the
-    arguments.
+    This function raises no exception if a target is not ready. Read `outcome.ready` and
+    `outcome.states` instead. The option `#successes=` has no effect here. Raises `OperatorError`
+    for a mistake in the arguments.
     """
     return look(parsed(targets))
 
@@ -214,8 +215,8 @@ def parsed(targets: tuple[object, ...]) -> Group:
 def _end_threads() -> None:
     """Kill commands that still run, and wait a moment for threads that are about to end.
 
-    A thread that used OpenSSL frees OpenSSL's memory when it ends. The process frees the same memory when it
-    exits. If both happen at the same time, the process crashes ("double free").
+    A thread that used OpenSSL frees OpenSSL's memory when it ends. The process frees the same
+    memory when it exits. If both happen at the same time, the process crashes ("double free").
     """
     cleanup.before_exit()
     threads.join_all(EXIT_TIMEOUT_SECONDS)

@@ -1,13 +1,15 @@
 """Turn this interpreter on Linux into one that behaves like CPython on macOS.
 
-A child process runs this file before it imports anything else. See `macos`. Besides missing names, these differences affect
-the package:
+A child process runs this file before it imports anything else. See `macos`. Besides missing names,
+these differences affect the package:
 
 - There are no folders /proc, /sys and /dev/shm.
 - poll(2) reports POLLNVAL for terminals and other devices.
 - Once both directions of a connection are closed, the kernel rejects all socket options.
-- shutdown(2) fails for a socket that listens, and does not wake the thread that waits for connections.
-- If a process group contains only dead processes, killpg(2) fails with EPERM. On Linux, it succeeds.
+- shutdown(2) fails for a socket that listens, and does not wake the thread that waits for
+  connections.
+- If a process group contains only dead processes, killpg(2) fails with EPERM. On Linux, it
+  succeeds.
 """
 
 from __future__ import annotations
@@ -119,7 +121,10 @@ def kill_group(group: int, number: int, /) -> None:
 
 
 def pretend(missing: list[str]) -> None:
-    """Change the interpreter. `missing` contains the names that modules of the standard library have only on Linux."""
+    """Change the interpreter.
+
+    `missing` contains the names that modules of the standard library have only on Linux.
+    """
     sys.platform = "darwin"
     sys.addaudithook(audit)
     changed: dict[str, dict[str, object]] = {

@@ -1,8 +1,8 @@
 """Let the package see Windows, in an interpreter on Linux. The standard library still sees Linux.
 
-A child process runs this file before it imports anything else. Then the package cannot import the modules and names
-that Windows lacks, and pipes use the code page of Western Europe. This finds imports that fail on Windows. It does not
-prove that everything works there.
+A child process runs this file before it imports anything else. Then the package cannot import the
+modules and names that Windows lacks, and pipes use the code page of Western Europe. This finds
+imports that fail on Windows. It does not prove that everything works there.
 """
 
 from __future__ import annotations

@@ -6,11 +6,11 @@
         ran = sim.run("all(x://a, x://b)", timeout=10)
         ran.status, ran.waited, sim.probed["a"]
 
-The gate probes targets of the scheme `x`. A probe takes `sim.takes` seconds, and returns the verdict
-that the test has set for the host. The gate watches targets of the scheme `w`. With `sim.reports("a",
-(0.0, DOWN), (5.0, UP))`, the watch reports the first verdict at once and the second one after 5 s.
-`sim.watched["a"]` lists the times at which a watch started. Only the clock, the threads and the servers
-are simulated.
+The gate probes targets of the scheme `x`. A probe takes `sim.takes` seconds, and returns the
+verdict that the test has set for the host. The gate watches targets of the scheme `w`. With
+`sim.reports("a", (0.0, DOWN), (5.0, UP))`, the watch reports the first verdict at once and the
+second one after 5 s. `sim.watched["a"]` lists the times at which a watch started. Only the clock,
+the threads and the servers are simulated.
 """
 
 from __future__ import annotations
@@ -85,12 +85,17 @@ class Record:
 
 
 class _EndlessError(Exception):
-    """Raised after the last report in the script of a watch. The simulated watch then stays silent, but
-    does not end."""
+    """Raised after the last report in the script of a watch.
+
+    The simulated watch then stays silent, but does not end.
+    """
 
 
 class Simulation:
-    """A simulation of the clock, the workers and the hosts. The module's docstring has an example."""
+    """A simulation of the clock, the workers and the hosts.
+
+    The module's docstring has an example.
+    """
 
     def __init__(self, takes: float = 0.0, floor: float = 0.025) -> None:
         self.begun = self.now = 1000.0
@@ -154,8 +159,10 @@ class Simulation:
         self.script(name, lambda t: UP if sum(t >= change for change in changes) % 2 else down)
 
     def reports(self, name: str, *changes: tuple[float, Verdict | Exception]) -> None:
-        """Set the verdicts that a host's watch reports, and the time of each report. An exception instead
-        of a verdict ends the watch at that time."""
+        """Set the verdicts that a host's watch reports, and the time of each report.
+
+        An exception instead of a verdict ends the watch at that time.
+        """
         self._changes[name] = changes
         seen = [(at, verdict) for at, verdict in changes if isinstance(verdict, Verdict)]
         self.script(name, lambda t: [verdict for at, verdict in seen if at <= t][-1])
@@ -213,7 +220,10 @@ class Simulation:
     closed = False
 
     def watch(self, token: object, work: Callable[[Callable[[object], None]], object]) -> bool:
-        """Start a simulated watch, and schedule all its reports. Return False if no thread is free."""
+        """Start a simulated watch, and schedule all its reports.
+
+        Return False if no thread is free.
+        """
         if not self.threads:
             return False
         self.threads -= 1

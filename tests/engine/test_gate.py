@@ -45,8 +45,10 @@ def test_single_ready_target_is_probed_once(sim: Simulation) -> None:
 
 
 def test_ready_target_is_left_alone(sim: Simulation) -> None:
-    """While the gate waits for b, it does not keep probing a, which is ready. It probes a at the start,
-    and once more before it opens."""
+    """While the gate waits for b, it does not keep probing a, which is ready.
+
+    It probes a at the start, and once more before it opens.
+    """
     sim.returns("a", UP)
     sim.up("b", 30.0)
     outcome = sim.run("x://a", "x://b")
@@ -65,8 +67,10 @@ def test_fresh_verdict_is_not_checked_again(sim: Simulation) -> None:
 
 
 def test_short_interval_shortens_how_long_a_verdict_is_fresh(sim: Simulation) -> None:
-    """Before it opens, the gate probes ready targets again. With an interval of 100 ms, it skips only
-    those that it has probed within the last 100 ms."""
+    """Before it opens, the gate probes ready targets again.
+
+    With an interval of 100 ms, it skips only those that it has probed within the last 100 ms.
+    """
     sim.returns("a", UP)
     sim.up("b", 0.9)
     assert sim.run("x://a#interval=100ms", "x://b").status == ExitStatus.OPEN
@@ -94,8 +98,8 @@ def test_quick_targets_follow_a_slow_last_check(
 
 
 def test_gate_stays_closed_if_a_ready_target_is_lost(sim: Simulation) -> None:
-    """If the target a is no longer ready when b becomes ready, the gate reports that and does not open
-    (fault 46c)."""
+    """If the target a is no longer ready when b becomes ready, the gate reports that and does not
+    open (fault 46c)."""
     sim.up("a", 0.0, 20.0, 40.0)
     sim.up("b", 30.0)
     outcome = sim.run("x://a", "x://b")
@@ -108,8 +112,11 @@ def test_gate_stays_closed_if_a_ready_target_is_lost(sim: Simulation) -> None:
 
 
 def test_alternating_causes_are_reported_once(sim: Simulation) -> None:
-    """A server may close one connection and refuse the next, for example behind a load balancer. The gate reports
-    each cause once, not at every attempt. If a cause comes back after 30 s, it is news again."""
+    """A server may close one connection and refuse the next, for example behind a load balancer.
+
+    The gate reports each cause once, not at every attempt. If a cause comes back after 30 s, it is
+    news again.
+    """
     other = Verdict(Cause.CLOSED_EARLY, "closed the connection")
     sim.script("a", lambda t: (DOWN, other)[len(sim.probed["a"]) % 2] if t < 300 else other)
     sim.script("b", lambda t: DOWN if t < 100 or t > 200 else other)
@@ -120,8 +127,10 @@ def test_alternating_causes_are_reported_once(sim: Simulation) -> None:
 
 
 def test_slow_last_check_decides(sim: Simulation) -> None:
-    """The gate checks all targets once more before it opens. Even if that takes five seconds, it opens
-    only if all are ready."""
+    """The gate checks all targets once more before it opens.
+
+    Even if that takes five seconds, it opens only if all are ready.
+    """
     sim.takes = 5.0
     sim.up("a", 0.0, 8.0, 30.0)
     sim.up("b", 9.0)
@@ -130,7 +139,10 @@ def test_slow_last_check_decides(sim: Simulation) -> None:
 
 
 def test_successes_are_consecutive(sim: Simulation) -> None:
-    """With `successes=3`, a target is ready after three successes in a row. A failure resets the count."""
+    """With `successes=3`, a target is ready after three successes in a row.
+
+    A failure resets the count.
+    """
     sim.returns("a", UP, UP, DOWN, UP, UP, UP)
     assert sim.run("x://a#successes=3").status == ExitStatus.OPEN
     assert len(sim.probed["a"]) == 6
@@ -143,15 +155,16 @@ def test_successes_are_consecutive(sim: Simulation) -> None:
 
 @pytest.mark.parametrize("cause", Cause)
 def test_not_needs_proof(sim: Simulation, cause: str) -> None:
-    """By default, only a missing name or address and a refused connection prove that a target is gone. All
-    other causes, such as `starting`, leave `not(...)` waiting."""
+    """By default, only a missing name or address and a refused connection prove that a target is
+    gone. All other causes, such as `starting`, leave `not(...)` waiting."""
     sim.returns("a", Verdict(Cause(cause), "some news"))
     status = sim.run("not(x://a)", timeout=10.0).status
     assert status == (ExitStatus.OPEN if cause in NOBODY else ExitStatus.TIMED_OUT)
 
 
 def test_not_explains_that_its_member_may_still_be_there(sim: Simulation) -> None:
-    """If a verdict proves neither that a is ready nor that it is gone, the text about `not(a)` says so."""
+    """If a verdict proves neither that a is ready nor that it is gone, the text about `not(a)` says
+    so."""
     sim.returns("a", Verdict(Cause.STARTING, "is starting"))
     (state,) = sim.run("not(x://a)", timeout=3.0).states
     assert state.cause == "starting"
@@ -161,7 +174,8 @@ def test_not_explains_that_its_member_may_still_be_there(sim: Simulation) -> Non
 
 @pytest.mark.parametrize("cause", ["missing-object", "no-such-database"])
 def test_not_never_advises_to_create_its_member(sim: Simulation, cause: str) -> None:
-    """If a scheme does not accept a missing object as proof, the hint explains why the gate waits."""
+    """If a scheme does not accept a missing object as proof, the hint explains why the gate
+    waits."""
     sim.returns("a", Verdict(Cause(cause), "has no database", "create it"))
     (state,) = sim.run("not(x://a)", timeout=3.0).states
     assert state.verdict is not None
@@ -200,7 +214,8 @@ def test_not_is_ready_when_its_member_is_gone(sim: Simulation) -> None:
 
 
 def test_not_reports_when_a_whole_group_is_gone(sim: Simulation) -> None:
-    """The log ends with "ready". It has no lines about the group itself, which the gate does not want to be ready."""
+    """The log ends with "ready". It has no lines about the group itself, which the gate does not
+    want to be ready."""
     sim.returns("a", DOWN)
     sim.returns("b", DOWN)
     assert sim.run("not(any(x://a, x://b))").status == ExitStatus.OPEN
@@ -211,7 +226,10 @@ def test_not_reports_when_a_whole_group_is_gone(sim: Simulation) -> None:
 
 
 def test_not_explains_that_its_member_is_still_there(sim: Simulation) -> None:
-    """If a is up, the verdict on `not(a)` says so. The gate does not report that a itself is ready."""
+    """If a is up, the verdict on `not(a)` says so.
+
+    The gate does not report that a itself is ready.
+    """
     sim.returns("a", UP)
     outcome = sim.run("not(x://a)", timeout=3.0)
     assert (outcome.status, outcome.states[0].cause) == (ExitStatus.TIMED_OUT, "not-ready")
@@ -248,8 +266,8 @@ def test_groups(sim: Simulation, text: str, opens: float) -> None:
 
 
 def test_group_explains_which_members_are_missing(sim: Simulation) -> None:
-    """The verdict on a group contains the number of ready members, and the reason why each other member
-    is not ready."""
+    """The verdict on a group contains the number of ready members, and the reason why each other
+    member is not ready."""
     sim.returns("a", UP)
     sim.returns("b", DOWN)
     sim.returns("c", NOWHERE)
@@ -290,7 +308,10 @@ def test_time_limit_is_exact(sim: Simulation) -> None:
 
 
 def test_time_limit_of_a_target_ends_the_gate(sim: Simulation) -> None:
-    """When a target's own time limit passes, the target has failed. The gate ends with status 124."""
+    """When a target's own time limit passes, the target has failed.
+
+    The gate ends with status 124.
+    """
     sim.returns("a", UP)
     sim.returns("b", DOWN)
     outcome = sim.run("x://a", "x://b#timeout=5s")
@@ -299,8 +320,8 @@ def test_time_limit_of_a_target_ends_the_gate(sim: Simulation) -> None:
 
 
 def test_any_does_not_need_a_member_whose_time_limit_has_passed(sim: Simulation) -> None:
-    """When the time limit of one member of `any(...)` passes, the gate stops probing it and waits for
-    the other."""
+    """When the time limit of one member of `any(...)` passes, the gate stops probing it and waits
+    for the other."""
     sim.up("a", 6.0)
     sim.up("b", 20.0)
     outcome = sim.run("any(x://a#timeout=5s, x://b)")
@@ -326,7 +347,8 @@ def test_target_that_is_lost_after_its_time_limit_has_failed(sim: Simulation) ->
 
 
 def test_group_has_its_own_time_limit(sim: Simulation) -> None:
-    """When a group's time limit passes, the group has failed, even if a member becomes ready later."""
+    """When a group's time limit passes, the group has failed, even if a member becomes ready
+    later."""
     sim.up("a", 6.0)
     sim.returns("b", UP)
     outcome = sim.run("any(x://a)#timeout=5s", "x://b")
@@ -334,14 +356,16 @@ def test_group_has_its_own_time_limit(sim: Simulation) -> None:
 
 
 def test_time_limit_of_a_group_below_not(sim: Simulation) -> None:
-    """If a group below `not` reaches its time limit, the group counts as gone, and `not` stays ready."""
+    """If a group below `not` reaches its time limit, the group counts as gone, and `not` stays
+    ready."""
     sim.returns("a", DOWN)
     sim.up("b", 20.0)
     assert sim.run("not(any(x://a)#timeout=5s)", "x://b").status == ExitStatus.OPEN
 
 
 def test_final_verdict_ends_the_gate_at_once(sim: Simulation) -> None:
-    """A target that can never become ready ends the gate with status 1, without waiting for the others."""
+    """A target that can never become ready ends the gate with status 1, without waiting for the
+    others."""
     sim.returns("a", DOWN)
     sim.returns("b", FINAL)
     outcome = sim.run("x://a", "x://b", timeout=60.0)
@@ -349,7 +373,8 @@ def test_final_verdict_ends_the_gate_at_once(sim: Simulation) -> None:
 
 
 def test_any_does_not_need_a_failed_member(sim: Simulation) -> None:
-    """When one member of `any(...)` has failed, the gate stops probing it and waits for the other."""
+    """When one member of `any(...)` has failed, the gate stops probing it and waits for the
+    other."""
     sim.up("a", 10.0)
     sim.returns("b", FINAL)
     assert sim.run("any(x://a, x://b)").status == ExitStatus.OPEN
@@ -357,8 +382,8 @@ def test_any_does_not_need_a_failed_member(sim: Simulation) -> None:
 
 
 def test_keep_waiting_retries_after_a_final_verdict(sim: Simulation) -> None:
-    """With `--keep-waiting`, the gate keeps probing a target that has failed, and opens if it becomes
-    ready after all."""
+    """With `--keep-waiting`, the gate keeps probing a target that has failed, and opens if it
+    becomes ready after all."""
     sim.up("a", 10.0, down=FINAL)
     assert sim.run("x://a", keep_waiting=True).status == ExitStatus.OPEN
     assert len(sim.probed["a"]) > 10
@@ -373,8 +398,8 @@ def test_status_shows_whether_more_time_would_help(sim: Simulation) -> None:
 
 
 def test_refused_login_backs_off(sim: Simulation) -> None:
-    """After refused logins, the gate doubles its delays from 1 s to 30 s, because servers lock accounts
-    after too many failures."""
+    """After refused logins, the gate doubles its delays from 1 s to 30 s, because servers lock
+    accounts after too many failures."""
     sim.returns("a", Verdict(Cause.AUTH_REFUSED, "login refused"))
     sim.run("x://a", timeout=130.0)
     assert sim.probed["a"] == pytest.approx([0, 1, 3, 7, 15, 31, 61, 91, 121, 129])
@@ -386,7 +411,10 @@ def test_refused_login_backs_off(sim: Simulation) -> None:
 def test_a_note_announces_long_pauses(
     sim: Simulation, monkeypatch: pytest.MonkeyPatch, option: str, refusals: int, notes: int
 ) -> None:
-    """The log shows hints only after 30 s, when the pauses are already long. A note follows the second refusal."""
+    """The log shows hints only after 30 s, when the pauses are already long.
+
+    A note follows the second refusal.
+    """
     texts: list[str] = []
     monkeypatch.setattr(Record, "noted", lambda _self, _name, text: texts.append(text))
     sim.returns("a", *[Verdict(Cause.AUTH_REFUSED, "login refused")] * refusals, UP)
@@ -447,7 +475,8 @@ def test_no_last_attempt_on_an_overloaded_server(sim: Simulation) -> None:
 
 
 def test_refused_login_may_be_final(sim: Simulation) -> None:
-    """With `on-auth-refused=fail`, the first refused login ends the gate, except with `--keep-waiting`."""
+    """With `on-auth-refused=fail`, the first refused login ends the gate, except with
+    `--keep-waiting`."""
     sim.returns("a", DOWN, Verdict(Cause.AUTH_REFUSED, "login refused"))
     assert sim.run("x://a#on-auth-refused=fail", timeout=60.0).status == ExitStatus.FAILED
     assert len(sim.probed["a"]) == 2
@@ -459,8 +488,10 @@ def test_refused_login_may_be_final(sim: Simulation) -> None:
 
 
 def test_new_credentials_are_tried_soon(sim: Simulation, tmp_path: Path) -> None:
-    """When a credential file changes, the gate tries the new credentials within a second. If the server
-    refuses them too, the delays start at one second again."""
+    """When a credential file changes, the gate tries the new credentials within a second.
+
+    If the server refuses them too, the delays start at one second again.
+    """
     secret = tmp_path / "password"
     secret.write_text("old")
     sim.returns("a", Verdict(Cause.AUTH_REFUSED, "login refused"))
@@ -485,7 +516,8 @@ def test_new_credentials_are_tried_soon(sim: Simulation, tmp_path: Path) -> None
 def test_change_of_a_credential_file_with_a_relative_path(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, text: str
 ) -> None:
-    """The gate notices a change of a credential file even if the target contains a relative path."""
+    """The gate notices a change of a credential file even if the target contains a relative
+    path."""
     monkeypatch.chdir(tmp_path)
     (target,) = leaves(parse(text))
     versions = set()
@@ -496,7 +528,8 @@ def test_change_of_a_credential_file_with_a_relative_path(
 
 
 def test_credentials_that_change_during_an_attempt(sim: Simulation, tmp_path: Path) -> None:
-    """If the credentials change during an attempt with the old ones, the gate soon tries the new ones."""
+    """If the credentials change during an attempt with the old ones, the gate soon tries the new
+    ones."""
     secret = tmp_path / "password"
     secret.write_text("old")
     sim.takes = 0.5
@@ -522,8 +555,10 @@ def test_retry_after_is_respected(sim: Simulation) -> None:
 
 
 def test_shortest_delay_depends_on_whether_the_server_was_reached() -> None:
-    """The gate retries soon after a refused connection, which costs the server nothing. It waits longer
-    after other attempts."""
+    """The gate retries soon after a refused connection, which costs the server nothing.
+
+    It waits longer after other attempts.
+    """
     with Simulation(floor=1.0) as sim:
         sim.returns(
             "a", DOWN, DOWN, Verdict(Cause.STARTING, "soon"), Verdict(Cause.STARTING, "soon"), UP
@@ -546,7 +581,8 @@ def test_interval_is_the_longest_delay(sim: Simulation) -> None:
 
 @pytest.mark.parametrize(("length", "max_probes"), [(300.0, 520), (3600.0, 1300)])
 def test_number_of_probes_is_bounded(sim: Simulation, length: float, max_probes: int) -> None:
-    """The gate probes each dependency at most 520 times in five minutes, and 1,300 times in an hour."""
+    """The gate probes each dependency at most 520 times in five minutes, and 1,300 times in an
+    hour."""
     for name in "abc":
         sim.returns(name, DOWN)
     sim.run("x://a", "x://b", "x://c", timeout=length)
@@ -576,8 +612,8 @@ def test_process_stopped_past_its_time_limit_gives_up(sim: Simulation) -> None:
 
 
 def test_process_stopped_past_the_time_limit_of_a_target(sim: Simulation) -> None:
-    """If the time limit of a target or group passes while the process is suspended, the gate makes one
-    more attempt (fault 46)."""
+    """If the time limit of a target or group passes while the process is suspended, the gate makes
+    one more attempt (fault 46)."""
     sim.up("a", 30.0)
     sim.up("b", 30.0)
     sim.stop(5.0, 60.0)
@@ -585,8 +621,8 @@ def test_process_stopped_past_the_time_limit_of_a_target(sim: Simulation) -> Non
 
 
 def test_process_stopped_before_its_time_limit(sim: Simulation) -> None:
-    """If the process is suspended and continues before its time limit, this does not extend the limit
-    (fault 46)."""
+    """If the process is suspended and continues before its time limit, this does not extend the
+    limit (fault 46)."""
     sim.returns("a", DOWN)
     sim.stop(5.0, 60.0)
     outcome = sim.run("x://a", timeout=100.0)
@@ -603,7 +639,10 @@ def test_once_probes_each_target_once(sim: Simulation) -> None:
 
 
 def test_once_returns_all_verdicts(sim: Simulation) -> None:
-    """With `once`, the outcome has a verdict on each target. The status is 1 if one is not ready."""
+    """With `once`, the outcome has a verdict on each target.
+
+    The status is 1 if one is not ready.
+    """
     sim.returns("a", UP)
     sim.returns("b", DOWN)
     outcome = sim.run("x://a", "x://b", once=True)
@@ -631,8 +670,10 @@ def test_gate_without_targets_opens(sim: Simulation) -> None:
 
 @pytest.mark.parametrize("error", [ZeroDivisionError, RecursionError, AssertionError, SystemExit])
 def test_a_defect_in_a_probe_is_a_verdict(sim: Simulation, error: type[BaseException]) -> None:
-    """An unexpected exception in an attempt becomes a verdict with the exception's type and place. The gate
-    keeps waiting, and opens when the target becomes ready (fault 46d)."""
+    """An unexpected exception in an attempt becomes a verdict with the exception's type and place.
+
+    The gate keeps waiting, and opens when the target becomes ready (fault 46d).
+    """
 
     def broken(t: float) -> Verdict:
         if t < 5:
@@ -653,8 +694,10 @@ def test_a_defect_in_a_probe_is_a_verdict(sim: Simulation, error: type[BaseExcep
 
 
 def test_an_attempt_knows_how_long_connections_stayed_open() -> None:
-    """Each attempt receives the longest lifetime that earlier attempts have seen. It decides how long to watch a
-    new connection (fault 2)."""
+    """Each attempt receives the longest lifetime that earlier attempts have seen.
+
+    It decides how long to watch a new connection (fault 2).
+    """
     received = []
 
     class Closing(Simulation):
@@ -670,8 +713,10 @@ def test_an_attempt_knows_how_long_connections_stayed_open() -> None:
 
 
 def test_a_defect_does_not_prove_that_a_target_is_gone(sim: Simulation) -> None:
-    """If the probe has a defect, nobody knows whether the target is gone. So `not(...)` is not ready
-    (fault 46d)."""
+    """If the probe has a defect, nobody knows whether the target is gone.
+
+    So `not(...)` is not ready (fault 46d).
+    """
 
     def broken(_: float) -> Verdict:
         raise ZeroDivisionError
@@ -691,8 +736,8 @@ def test_probe_must_return_a_verdict(sim: Simulation) -> None:
 
 
 def test_defect_after_a_refused_login(sim: Simulation) -> None:
-    """If a probe returns nothing after a refused login, this is a defect, and the gate retries on its normal
-    schedule (fault 46d)."""
+    """If a probe returns nothing after a refused login, this is a defect, and the gate retries on
+    its normal schedule (fault 46d)."""
     refused = Verdict(Cause.AUTH_REFUSED, "login refused")
     sim.script("a", lambda t: refused if t < 0.5 else None)  # type: ignore[arg-type, return-value]
     assert sim.run("x://a", timeout=20.0).status == ExitStatus.TIMED_OUT
@@ -755,8 +800,10 @@ TARGET = re.compile(r"x://([a-z]+)")
 
 
 def truth(text: str, up: list[bool]) -> bool:
-    """Evaluate a group's text as Python code, and return True if the group is ready. `up` has one value
-    for each target, which is True if the target is ready."""
+    """Evaluate a group's text as Python code, and return True if the group is ready.
+
+    `up` has one value for each target, which is True if the target is ready.
+    """
 
     def atleast(need: int, *members: bool) -> bool:
         return sum(members) >= need
@@ -777,8 +824,10 @@ def truth(text: str, up: list[bool]) -> bool:
     TREES, st.fixed_dictionaries({name: st.lists(TIMES, max_size=5).map(sorted) for name in NAMES})
 )
 def test_any_group_with_any_changes(text: str, changes: dict[str, list[float]]) -> None:
-    """The gate opens only if the group was ready within the last second. If the group stays ready, the
-    gate opens soon."""
+    """The gate opens only if the group was ready within the last second.
+
+    If the group stays ready, the gate opens soon.
+    """
     with Simulation() as sim:
         for name, moments in changes.items():
             sim.up(name, *moments)
@@ -803,8 +852,10 @@ def test_any_group_with_any_changes(text: str, changes: dict[str, list[float]]) 
 
 
 def test_many_targets_share_a_rate(sim: Simulation) -> None:
-    """The gate makes about 250 attempts per second on a hundred targets together. When only one of them is
-    not ready, the gate probes it as often as if it were the only target."""
+    """The gate makes about 250 attempts per second on a hundred targets together.
+
+    When only one of them is not ready, the gate probes it as often as if it were the only target.
+    """
     names = [f"n{number}" for number in range(100)]
     for name in names[:-1]:
         sim.up(name, 1.0)
@@ -817,7 +868,8 @@ def test_many_targets_share_a_rate(sim: Simulation) -> None:
 
 
 def test_targets_are_probed_together(sim: Simulation, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The gate probes five targets at the same moments, so it wakes up as often as for a single target."""
+    """The gate probes five targets at the same moments, so it wakes up as often as for a single
+    target."""
     monkeypatch.setattr(prober, "_draw", random.Random(7).random)
     for name in "abcde":
         sim.returns(name, DOWN)

@@ -55,7 +55,8 @@ Gate(root, Settings(interval=0.001), Report(2, False, True), workers=workers.Wor
 
 @pytest.mark.timeout(400)
 def test_many_attempts() -> None:
-    """The memory and the number of open descriptors do not grow with the number of attempts (faults 10, 40)."""
+    """The memory and the number of open descriptors do not grow with the number of attempts (faults
+    10, 40)."""
     with ExitStack() as stack:
         closed = stack.enter_context(Server(hang, opened=False)).address
         names = stack.enter_context(ScriptedDNS())
@@ -87,7 +88,8 @@ class Nothing(list[float]):
 
 @pytest.mark.timeout(300)
 def test_half_a_year() -> None:
-    """In 180 simulated days of all kinds of verdicts, the engine keeps no more objects than on the first."""
+    """In 180 simulated days of all kinds of verdicts, the engine keeps no more objects than on the
+    first."""
     refused = Verdict(Cause.AUTH_REFUSED, "login refused")
     ends = [
         NotReady(Verdict(Cause.REFUSED, "the API server refused", inconclusive=True))
@@ -99,7 +101,8 @@ def test_half_a_year() -> None:
         sim.watched = {"w": Nothing()}
         sim.returns("a", DOWN)
         sim.script("b", lambda t: UP if t // DAY % 2 else DOWN)
-        # After a refused login, the gate checks the credentials every second. An hour of this is enough.
+        # After a refused login, the gate checks the credentials every second. An hour of this is
+        # enough.
         sim.script("c", lambda t: refused if t % (30 * DAY) < 3600 else DOWN)
         sim.reports("w", *((day * DAY, (DOWN, UP, ends[day // 3])[day % 3]) for day in range(180)))
         counts = []

@@ -1,4 +1,7 @@
-"""MySQL blocks an address after 100 connections without a login. So other schemes slow down at its greeting."""
+"""MySQL blocks an address after 100 connections without a login.
+
+So other schemes slow down at its greeting.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,8 @@ def test_the_gate_slows_down_and_suggests_mysql() -> None:
 
 
 def test_the_pauses_grow() -> None:
-    """The gate connects after 0, 1 and 3 seconds, and for a last time shortly before its deadline."""
+    """The gate connects after 0, 1 and 3 seconds, and for a last time shortly before its
+    deadline."""
     with Server(say(GREETING)) as server:
         run("--timeout=5.5", f"not({server.address})")
         assert len(server.connections) <= 4

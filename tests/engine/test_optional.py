@@ -27,7 +27,10 @@ def sim() -> Iterator[Simulation]:
     "optional", ["x://cache#optional", "any(x://cache, x://spare)#optional", "not(x://up)#optional"]
 )
 def test_gate_opens_without_an_optional_target(sim: Simulation, optional: str) -> None:
-    """The gate opens as soon as all other targets are ready. The outcome lists the optional ones, too."""
+    """The gate opens as soon as all other targets are ready.
+
+    The outcome lists the optional ones, too.
+    """
     sim.up("db", 10.0)
     sim.returns("cache", DOWN)
     sim.returns("spare", DOWN)
@@ -41,8 +44,10 @@ def test_gate_opens_without_an_optional_target(sim: Simulation, optional: str) -
 
 
 def test_first_result_of_an_optional_target_is_reported(sim: Simulation) -> None:
-    """All targets are up, but the first attempt on an optional one takes a little longer. The gate waits for it, to
-    report that it is ready."""
+    """All targets are up, but the first attempt on an optional one takes a little longer.
+
+    The gate waits for it, to report that it is ready.
+    """
     sim.takes = OPTIONAL_GRACE_SECONDS / 2
     sim.returns("cache", UP)
     outcome = sim.run("x://cache#optional")
@@ -54,7 +59,8 @@ def test_first_result_of_an_optional_target_is_reported(sim: Simulation) -> None
 def test_silent_optional_target_costs_almost_nothing(
     sim: Simulation, comes: float, opens: float
 ) -> None:
-    """If an optional target does not reply, the gate opens after 0.2 s, or when the last required target is ready."""
+    """If an optional target does not reply, the gate opens after 0.2 s, or when the last required
+    target is ready."""
     sim.reports("db", (0.0, UP if not comes else DOWN), (comes, UP))
     sim.returns("cache", UP)
     sim.takes = 20.0
@@ -74,8 +80,8 @@ def test_optional_target_is_not_checked_again(sim: Simulation) -> None:
 
 
 def test_failed_optional_target_does_not_end_the_gate(sim: Simulation) -> None:
-    """The gate keeps waiting for db, although one optional target has failed, and the time limit of another one has
-    passed."""
+    """The gate keeps waiting for db, although one optional target has failed, and the time limit of
+    another one has passed."""
     sim.up("db", 10.0)
     sim.returns("job", FINAL)
     sim.returns("cache", DOWN)
@@ -97,7 +103,10 @@ def test_optional_target_does_not_open_the_gate(
 
 
 def test_single_check_has_a_result_for_every_target(sim: Simulation) -> None:
-    """`precheck check` waits for the results on optional targets, too. They do not change the outcome."""
+    """`precheck check` waits for the results on optional targets, too.
+
+    They do not change the outcome.
+    """
     sim.takes = 2.0
     sim.returns("cache", DOWN)
     outcome = sim.run("x://cache#optional", once=True)
@@ -119,7 +128,8 @@ def test_healthy_optional_port_has_time_to_settle(sim: Simulation) -> None:
 def test_optional_target_without_a_result_is_not_called_unready(
     sim: Simulation, target: str
 ) -> None:
-    """The target may be healthy, so the last line says only that its first attempt has not ended."""
+    """The target may be healthy, so the last line says only that its first attempt has not
+    ended."""
     sim.takes = 2.0
     sim.returns("a", UP)
     sim.returns("b", UP)

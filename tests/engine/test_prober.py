@@ -25,7 +25,10 @@ def sim() -> Iterator[Simulation]:
 
 
 def verdicts(sim: Simulation, text: str, pause: float, until: float) -> list[tuple[float, bool]]:
-    """Probe a target again after each `pause`. Return when each verdict arrived, and whether it was "ready"."""
+    """Probe a target again after each `pause`.
+
+    Return when each verdict arrived, and whether it was "ready".
+    """
     tree = Tree(parse_all([(text, "")]), sim.begun)
     prober = Prober(tree, sim.begun, workers=cast("Workers", sim))
     (leaf,) = tree.leaves
@@ -67,7 +70,10 @@ def test_refused_logins_keep_their_own_pauses(sim: Simulation) -> None:
 
 
 def test_watch_repeats_its_last_verdict(sim: Simulation) -> None:
-    """A watch reports each change only once. After each pause without a change, its last verdict counts again."""
+    """A watch reports each change only once.
+
+    After each pause without a change, its last verdict counts again.
+    """
     sim.reports("a", (0.0, UP), (1.5, DOWN))
     assert verdicts(sim, "w://a", 1.0, 4.0) == [
         (0.0, True),

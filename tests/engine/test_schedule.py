@@ -1,5 +1,8 @@
-"""Tests for the delays between attempts. The delays determine how late a gate notices a ready target,
-how often it probes, and whether many gates probe at the same moment."""
+"""Tests for the delays between attempts.
+
+The delays determine how late a gate notices a ready target, how often it probes, and whether many
+gates probe at the same moment.
+"""
 
 from __future__ import annotations
 
@@ -62,8 +65,8 @@ def test_number_of_probes_is_bounded_with_random_jitter(
 @pytest.mark.parametrize("floor", FLOORS)
 @pytest.mark.parametrize("draw", WORST)
 def test_delays_are_bounded(floor: float, draw: str) -> None:
-    """A delay is at most 2% of the time waited so far, and at most a second in the first five minutes.
-    Only the minimum delay may exceed these limits. No delay is longer than 30 s."""
+    """A delay is at most 2% of the time waited so far, and at most a second in the first five
+    minutes. Only the minimum delay may exceed these limits. No delay is longer than 30 s."""
     moments = probes(7200, floor, WORST[draw])
     minimum = max(floor, 0.025)
     for place, (before, after) in enumerate(itertools.pairwise(moments)):
@@ -86,8 +89,10 @@ def test_delays_are_bounded(floor: float, draw: str) -> None:
 def test_delay_is_between_the_shortest_and_the_longest(
     waited: float, attempts: int, floor: float, draw: float, interval: float | None
 ) -> None:
-    """Each delay is at least the minimum. It is at most the maximum, or twice the minimum if that is
-    longer."""
+    """Each delay is at least the minimum.
+
+    It is at most the maximum, or twice the minimum if that is longer.
+    """
     pause = next_wait(waited, attempts, floor, draw, interval)
     minimum = max(floor, 0.025)
     maximum = ceiling(waited) if interval is None else interval
@@ -96,14 +101,19 @@ def test_delay_is_between_the_shortest_and_the_longest(
 
 
 def test_longest_delay() -> None:
-    """In the first five minutes, the maximum delay is just below a second. Then it grows to 30 s."""
+    """In the first five minutes, the maximum delay is just below a second.
+
+    Then it grows to 30 s.
+    """
     moments = (0, 1, 285, 300, 600, 9000, 10**6)
     assert [ceiling(waited) for waited in moments] == [0.95, 0.95, 0.95, 1, 2, 30, 30]
 
 
 def test_interval_replaces_the_longest_delay() -> None:
-    """The option `interval` replaces the maximum delay with a shorter or longer one. The limit of 2%
-    and the minimum delay still apply."""
+    """The option `interval` replaces the maximum delay with a shorter or longer one.
+
+    The limit of 2% and the minimum delay still apply.
+    """
     quick = probes(60, 0.025, WORST["least"], interval=0.1)
     assert max(b - a for a, b in itertools.pairwise(quick)) <= 0.1 + 1e-9
     slow = probes(7200, 0.025, WORST["least"], interval=60)
@@ -123,7 +133,8 @@ def shares(moments: list[float], grid: float, width: float) -> list[float]:
 
 
 def test_gates_that_start_together_probe_at_different_times() -> None:
-    """If a thousand gates start at the same moment, their later attempts are spread evenly over time."""
+    """If a thousand gates start at the same moment, their later attempts are spread evenly over
+    time."""
     source = random.Random(7)
     waits = [probes(310, 0.025, lambda _: source.random()) for _ in range(1000)]
     assert max(shares([wait[1] for wait in waits], 0.025, 0.001)) < 0.08
@@ -135,7 +146,7 @@ def test_gates_that_start_together_probe_at_different_times() -> None:
 
 
 def test_delays_after_refused_logins() -> None:
-    """After refused logins, the delays double from 1 s to 30 s, because servers lock accounts after too
-    many failures."""
+    """After refused logins, the delays double from 1 s to 30 s, because servers lock accounts after
+    too many failures."""
     assert [refused_wait(n) for n in range(1, 9)] == [1, 2, 4, 8, 16, 30, 30, 30]
     assert refused_wait(10**9) == 30

@@ -1,4 +1,7 @@
-"""Tests for several targets with the same name. The clock, the threads and the DNS server are simulated."""
+"""Tests for several targets with the same name.
+
+The clock, the threads and the DNS server are simulated.
+"""
 
 from __future__ import annotations
 
@@ -24,8 +27,11 @@ SPACING = 0.025
 
 
 class Names(Simulation):
-    """A simulated gate that looks up the names of its targets. They appear `appears` seconds after the
-    gate began. `finds` lists the times at which a target has found its name."""
+    """A simulated gate that looks up the names of its targets.
+
+    They appear `appears` seconds after the gate began. `finds` lists the times at which a target
+    has found its name.
+    """
 
     def __init__(self, appears: float) -> None:
         super().__init__()
@@ -62,8 +68,10 @@ def wait(monkeypatch: pytest.MonkeyPatch, appears: float, seed: int, *targets: s
 def test_targets_with_the_same_name_share_denials(
     monkeypatch: pytest.MonkeyPatch, appears: float, seed: int
 ) -> None:
-    """Three targets with the same name need hardly more queries than one. Each of them still finds the
-    name within the usual delay (fault 26)."""
+    """Three targets with the same name need hardly more queries than one.
+
+    Each of them still finds the name within the usual delay (fault 26).
+    """
     alone = wait(monkeypatch, appears, seed, "x://db.")
     three = wait(monkeypatch, appears, seed, *(f"x://db.#name={n}" for n in range(3)))
     assert len(three.zone.queries) <= len(alone.zone.queries) + 6

@@ -32,8 +32,10 @@ def causes(sim: Simulation, name: str) -> list[str | None]:
 
 
 def test_gate_opens_the_moment_a_watch_reports_ready(sim: Simulation) -> None:
-    """The gate starts one watch and makes no attempts. It opens at the moment when the watch reports
-    that the target is ready."""
+    """The gate starts one watch and makes no attempts.
+
+    It opens at the moment when the watch reports that the target is ready.
+    """
     sim.reports("a", (0.0, DOWN), (312.0, UP))
     assert sim.run("w://a").waited == 312.0
     assert sim.watched == {"a": [0.0]}
@@ -41,8 +43,8 @@ def test_gate_opens_the_moment_a_watch_reports_ready(sim: Simulation) -> None:
 
 
 def test_watched_target_is_always_fresh(sim: Simulation) -> None:
-    """The gate does not probe a watched target again before it opens, because the watch reports every
-    change."""
+    """The gate does not probe a watched target again before it opens, because the watch reports
+    every change."""
     sim.reports("a", (0.0, UP))
     sim.up("b", 3600.0)
     assert sim.run("w://a", "x://b").status == ExitStatus.OPEN
@@ -51,8 +53,8 @@ def test_watched_target_is_always_fresh(sim: Simulation) -> None:
 
 
 def test_watch_reports_a_lost_target(sim: Simulation) -> None:
-    """If a watched target is no longer ready, the watch reports that at once and the gate does not open
-    (fault 46c)."""
+    """If a watched target is no longer ready, the watch reports that at once and the gate does not
+    open (fault 46c)."""
     sim.reports("a", (0.0, UP), (20.0, DOWN), (40.0, UP))
     sim.up("b", 30.0)
     assert sim.run("w://a", "x://b").waited == 40.0
@@ -68,7 +70,8 @@ def test_broken_watch_starts_again_on_the_schedule(sim: Simulation) -> None:
 
 
 def test_watch_starts_again_after_a_refused_login(sim: Simulation) -> None:
-    """After a refused login, the next attempt is a watch, too, so that it costs no extra request (fault 49)."""
+    """After a refused login, the next attempt is a watch, too, so that it costs no extra request
+    (fault 49)."""
     refused = NotReady(Verdict(Cause.AUTH_REFUSED, "login refused"))
     sim.reports("a", (0.0, DOWN), (10.0, refused), (30.0, UP))
     assert sim.run("w://a").waited == 30.0
@@ -77,8 +80,8 @@ def test_watch_starts_again_after_a_refused_login(sim: Simulation) -> None:
 
 
 def test_a_defect_in_a_watch_is_a_verdict(sim: Simulation) -> None:
-    """After an unexpected exception in a watch, the gate starts a new watch, and opens when it reports that
-    the target is ready (fault 46d)."""
+    """After an unexpected exception in a watch, the gate starts a new watch, and opens when it
+    reports that the target is ready (fault 46d)."""
     sim.reports("a", (0.0, DOWN), (10.0, ZeroDivisionError()), (30.0, UP))
     assert sim.run("w://a").waited == 30.0
     assert causes(sim, "w://a") == ["refused", "local", None]
@@ -86,8 +89,10 @@ def test_a_defect_in_a_watch_is_a_verdict(sim: Simulation) -> None:
 
 
 def test_stale_verdict_does_not_prove_that_a_target_is_gone(sim: Simulation) -> None:
-    """If the API server is unavailable, nobody knows whether the object is gone. So `not(...)` is not
-    ready."""
+    """If the API server is unavailable, nobody knows whether the object is gone.
+
+    So `not(...)` is not ready.
+    """
     sim.reports(
         "a",
         (0.0, UP),
@@ -104,8 +109,10 @@ def test_watch_reports_that_a_target_is_gone(sim: Simulation) -> None:
 
 
 def test_watch_counts_successes_on_the_schedule(sim: Simulation) -> None:
-    """With `successes=3`, a watched target must stay ready for as long as three probes would take. If the
-    target is lost in that time, the gate counts from zero again."""
+    """With `successes=3`, a watched target must stay ready for as long as three probes would take.
+
+    If the target is lost in that time, the gate counts from zero again.
+    """
     sim.reports("a", (0.0, UP), (0.03, DOWN), (100.0, UP))
     outcome = sim.run("w://a#successes=3")
     assert outcome.status == ExitStatus.OPEN
@@ -149,7 +156,8 @@ def test_watch_continues_after_a_complete_job(sim: Simulation) -> None:
 
 
 def test_new_job_with_the_same_name_counts(sim: Simulation) -> None:
-    """If somebody replaces a complete job with a new one, the gate waits until the new one is complete."""
+    """If somebody replaces a complete job with a new one, the gate waits until the new one is
+    complete."""
     running = Verdict(Cause.NOT_READY, "is running")
     sim.reports("job", (0.0, COMPLETE), (10.0, DELETED), (11.0, running), (50.0, COMPLETE))
     sim.up("db", 30.0)
@@ -157,7 +165,8 @@ def test_new_job_with_the_same_name_counts(sim: Simulation) -> None:
 
 
 def test_complete_job_needs_no_more_successes(sim: Simulation) -> None:
-    """With `successes=3`, a complete job is ready at once, because further attempts would succeed, too."""
+    """With `successes=3`, a complete job is ready at once, because further attempts would succeed,
+    too."""
     sim.reports("job", (0.0, DOWN), (10.0, COMPLETE))
     assert sim.run("w://job#successes=3").waited == 10.0
 
@@ -170,8 +179,8 @@ def test_complete_job_can_still_go(sim: Simulation) -> None:
 
 
 def test_keep_waiting_keeps_the_watch(sim: Simulation) -> None:
-    """With --keep-waiting, the watch continues after a failure, and can still report that the target is
-    ready."""
+    """With --keep-waiting, the watch continues after a failure, and can still report that the
+    target is ready."""
     sim.reports("a", (0.0, DOWN), (7.0, FINAL), (9.0, UP))
     outcome = sim.run("w://a", keep_waiting=True)
     assert (outcome.status, outcome.waited) == (ExitStatus.OPEN, 9.0)

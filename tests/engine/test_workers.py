@@ -1,7 +1,7 @@
 """Tests for the threads that make the attempts and return the results to the gate.
 
-The tests use real threads. They only simulate the error that occurs when the kernel cannot start another
-thread.
+The tests use real threads. They only simulate the error that occurs when the kernel cannot start
+another thread.
 """
 
 from __future__ import annotations
@@ -84,7 +84,10 @@ def test_jobs_take_turns() -> None:
 
 
 def test_exception_is_a_result() -> None:
-    """If a job raises an exception, `take` returns it as the job's result. The thread keeps working."""
+    """If a job raises an exception, `take` returns it as the job's result.
+
+    The thread keeps working.
+    """
     workers = Workers()
     for _ in range(3):
         workers.submit("token", lambda: 1 / 0)
@@ -94,8 +97,10 @@ def test_exception_is_a_result() -> None:
 
 
 def test_caller_works_if_no_thread_can_start(monkeypatch: pytest.MonkeyPatch) -> None:
-    """If no thread can start, `take` does the jobs in the calling thread, in order. `shortage` says why
-    no thread can start (fault 10b)."""
+    """If no thread can start, `take` does the jobs in the calling thread, in order.
+
+    `shortage` says why no thread can start (fault 10b).
+    """
 
     def none_left(*_: object) -> None:
         raise RuntimeError("can't start new thread")

@@ -48,8 +48,10 @@ LIMIT = 30.0
 
 
 def until_gone(limit: float = LIMIT) -> list[str]:
-    """Wait until the package's threads have ended. If some are left after `limit` seconds, return their
-    names."""
+    """Wait until the package's threads have ended.
+
+    If some are left after `limit` seconds, return their names.
+    """
     end = time.monotonic() + limit
     while (left := own_threads()) and time.monotonic() < end:
         time.sleep(0.01)
@@ -81,8 +83,10 @@ def test_wait_returns_when_all_targets_are_ready(enter: Enter) -> None:
 
 
 def test_timeout_error_explains_what_blocks(enter: Enter) -> None:
-    """The message of WaitTimeout contains the dependency's name and the cause. The exception also has the
-    outcome as an attribute."""
+    """The message of WaitTimeout contains the dependency's name and the cause.
+
+    The exception also has the outcome as an attribute.
+    """
     closed = enter(Server(hang, opened=False))
     with pytest.raises(WaitTimeout) as caught:
         wait(closed.address, timeout=0.2)
@@ -100,8 +104,10 @@ def test_timeout_error_explains_what_blocks(enter: Enter) -> None:
 def test_failed_dependency_ends_the_wait(
     enter: Enter, folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """If a dependency can never become ready, `wait` raises an error at once. With `keep_waiting`, only
-    the time limit ends the wait."""
+    """If a dependency can never become ready, `wait` raises an error at once.
+
+    With `keep_waiting`, only the time limit ends the wait.
+    """
 
     def probe(_target: Target, _attempt: Attempt) -> Verdict:
         return Verdict(Cause.FAILED, "the job failed", "look at its log", final=True)
@@ -203,8 +209,10 @@ def test_results_are_immutable(enter: Enter) -> None:
 
 
 def test_wait_works_in_any_thread(enter: Enter) -> None:
-    """`wait` can run in eight threads at the same time. Each call returns its own outcome, and leaves
-    no thread behind."""
+    """`wait` can run in eight threads at the same time.
+
+    Each call returns its own outcome, and leaves no thread behind.
+    """
     servers = [enter(Server(hang, opened=False)) for _ in range(8)]
     outcomes: dict[str, bool] = {}
 
@@ -225,8 +233,9 @@ def test_wait_works_in_any_thread(enter: Enter) -> None:
 def test_wait_changes_no_settings_of_the_process(
     enter: Enter, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """`wait` does not change the signal handlers, the stack size of new threads, or the switch interval. It does
-    not change them for a moment either, because another thread could then restore the wrong value."""
+    """`wait` does not change the signal handlers, the stack size of new threads, or the switch
+    interval. It does not change them for a moment either, because another thread could then restore
+    the wrong value."""
     server = enter(Server(hang))
     during = []
     start = threads.spawn
@@ -248,7 +257,8 @@ def test_wait_changes_no_settings_of_the_process(
 
 
 def test_interrupt_ends_a_wait(enter: Enter) -> None:
-    """Ctrl-C in the main thread raises KeyboardInterrupt in `wait`, and the package's threads end."""
+    """Ctrl-C in the main thread raises KeyboardInterrupt in `wait`, and the package's threads
+    end."""
     closed = enter(Server(hang, opened=False))
     killer = threading.Timer(0.2, os.kill, [os.getpid(), signal.SIGINT])
     killer.start()
@@ -288,8 +298,9 @@ def test_wait_does_not_reap_children_of_the_caller(monkeypatch: pytest.MonkeyPat
 def test_defect_in_a_probe_is_a_verdict(
     monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
-    """If a probe has a defect, the library raises no other exception than usual, and prints nothing. The
-    verdict contains the exception's type and place. The package's threads end (fault 46d)."""
+    """If a probe has a defect, the library raises no other exception than usual, and prints
+    nothing. The verdict contains the exception's type and place. The package's threads end (fault
+    46d)."""
 
     def probe(_target: Target, _attempt: Attempt) -> NoReturn:
         raise ZeroDivisionError
@@ -347,7 +358,10 @@ def test_wait_async_raises_the_same_errors_as_wait(enter: Enter) -> None:
 
 
 def test_cancelled_task_ends_at_once() -> None:
-    """A cancelled task does not wait for an attempt that is stuck. The attempt's thread ends later."""
+    """A cancelled task does not wait for an attempt that is stuck.
+
+    The attempt's thread ends later.
+    """
 
     async def main(target: str) -> None:
         task = asyncio.create_task(wait_async(target))
@@ -384,8 +398,8 @@ def test_public_names_exist_for_type_checkers_too() -> None:
 
 
 def test_no_thread_is_left_when_the_interpreter_ends(enter: Enter) -> None:
-    """When the interpreter exits, the package's threads end before OpenSSL frees its memory, because they
-    may still be using TLS."""
+    """When the interpreter exits, the package's threads end before OpenSSL frees its memory,
+    because they may still be using TLS."""
     silent = enter(Server(hang))
     target = f"https://{silent.address}#attempt-timeout=200ms"
     done = run_python(
@@ -401,7 +415,10 @@ def test_no_thread_is_left_when_the_interpreter_ends(enter: Enter) -> None:
 
 
 def test_a_target_of_another_type_is_not_shown() -> None:
-    """Applications keep their URLs in objects, such as Pydantic's `PostgresDsn`. These contain the password."""
+    """Applications keep their URLs in objects, such as Pydantic's `PostgresDsn`.
+
+    These contain the password.
+    """
     with pytest.raises(TypeError) as caught:
         wait(urlsplit("postgresql://app:hunter22@db/shop"))  # type: ignore[arg-type]
     assert str(caught.value) == "a target must be a str, not SplitResult; convert it to a str"
@@ -432,7 +449,10 @@ def test_errors_and_results_can_be_pickled_and_copied() -> None:
     ],
 )
 def test_a_masked_password_is_a_mistake(target: str) -> None:
-    """SQLAlchemy's `str(url)` and our own messages show this mask. Tools that probe nothing still read it."""
+    """SQLAlchemy's `str(url)` and our own messages show this mask.
+
+    Tools that probe nothing still read it.
+    """
     with pytest.raises(
         OperatorError, match=r"only a mask.*render_as_string\(hide_password=False\)"
     ):
@@ -447,7 +467,10 @@ def test_a_url_of_sqlalchemy() -> None:
 
 
 def test_a_state_is_true_only_if_it_is_ready() -> None:
-    """`all(outcome.states)` notices a target that is not ready. Its verdict is still true, unlike None."""
+    """`all(outcome.states)` notices a target that is not ready.
+
+    Its verdict is still true, unlike None.
+    """
     states = check("exec:///bin/true", "exec:///bin/false").states
     assert [bool(state) for state in states] == [True, False]
     assert all(state.verdict for state in states)

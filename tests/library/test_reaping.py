@@ -37,7 +37,8 @@ ZOMBIE = "import os; os.waitid(os.P_PID, os.fork() or os._exit(4), os.WEXITED | 
 
 
 def assert_unnoticed(target: str, seen: str, setup: str = "") -> None:
-    """Assert that each probe has this result, and that the application reaps no status other than 0."""
+    """Assert that each probe has this result, and that the application reaps no status other than
+    0."""
     ran = run_python(REAPER.format(target=target, setup=setup))
     assert not ran.stderr
     statuses, results = ast.literal_eval(ran.stdout)
@@ -81,10 +82,12 @@ def test_a_command_ends_with_the_application(tmp_path: Path) -> None:
 
 
 def test_a_command_inherits_no_descriptors() -> None:
-    """A background process that inherits a server's listening socket would block the server's restart."""
+    """A background process that inherits a server's listening socket would block the server's
+    restart."""
     target = shell("test ! -e /proc/$$/fd/77 && test ! -e /proc/$PPID/fd/77")
     ran = run_python(
-        f"import os, service_precheck\nos.dup2(1, 77)\nprint(bool(service_precheck.check({target!r})))"
+        "import os, service_precheck\nos.dup2(1, 77)\n"
+        f"print(bool(service_precheck.check({target!r})))"
     )
     assert ran.stdout == "True\n"
 
@@ -119,7 +122,8 @@ def test_a_command_ends_without_the_application(limit: str, leave: str, tmp_path
 
 @pytest.mark.parametrize("ending", ["return", "cancel"])
 def test_a_command_ends_with_the_call(tmp_path: Path, ending: str) -> None:
-    """When a call ends, its command and the command's children are killed long before their time limit."""
+    """When a call ends, its command and the command's children are killed long before their time
+    limit."""
     pids = tmp_path / "pids"
     script = f"sleep 1000 & echo $$ $! > {pids}.new; mv {pids}.new {pids}; wait"
     target = shell(script) + "#attempt-timeout=60s"

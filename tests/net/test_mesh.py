@@ -131,7 +131,8 @@ def test_a_proxy_that_is_not_running(host: str, port: int) -> None:
 
 @pytest.mark.parametrize("host", [SERVER, SERVER6])
 def test_a_firewall_is_not_a_mesh(plain: Mesh, host: str) -> None:
-    """A server or a firewall that refuses connections does not look like a proxy that is not running."""
+    """A server or a firewall that refuses connections does not look like a proxy that is not
+    running."""
     with Server(hang, host=host, place=plain.network) as server:
         assert ask(plain, server.address)[0].ready
         for how in (PORT, RESET):
@@ -173,8 +174,11 @@ def test_other_connections_do_not_look_like_a_proxy(plain: Mesh) -> None:
 
 
 def test_no_search_for_a_proxy_in_front_of_this_machine(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A proxy intercepts only connections to other machines. After the first refused connection to an address
-    of this machine, attempts no longer read the kernel's counters."""
+    """A proxy intercepts only connections to other machines.
+
+    After the first refused connection to an address of this machine, attempts no longer read the
+    kernel's counters.
+    """
     read, reads = tcp_counters, []
 
     def count() -> TcpCounters:
@@ -189,8 +193,8 @@ def test_no_search_for_a_proxy_in_front_of_this_machine(monkeypatch: pytest.Monk
 
 
 def test_an_address_that_cannot_be_checked_is_not_local(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Without a free file descriptor or a route, the gate cannot find out whether an address belongs to this
-    machine. It then still searches for a proxy (fault 2b)."""
+    """Without a free file descriptor or a route, the gate cannot find out whether an address
+    belongs to this machine. It then still searches for a proxy (fault 2b)."""
 
     def fail(*_: object) -> NoReturn:
         raise OSError(errno.EMFILE, os.strerror(errno.EMFILE))

@@ -77,8 +77,8 @@ def wait_for_reset(client: Stream) -> None:
 
 
 def test_reads_never_lose_data(enter: Enter, connect: Connect) -> None:
-    """You can mix three kinds of reads without losing data: a number of bytes, everything up to a mark,
-    or whatever has arrived."""
+    """You can mix three kinds of reads without losing data: a number of bytes, everything up to a
+    mark, or whatever has arrived."""
     client = connect(enter(Server(say(b"abcdef\r\nrest and more", then=close))))
     assert client.read_exactly(2) == b"ab"
     assert client.read_until(b"\r\n") == b"cdef\r\n"
@@ -126,8 +126,8 @@ def test_writing_ends_at_the_deadline(enter: Enter, connect: Connect) -> None:
 
 
 def test_fault_3_a_server_that_hangs(enter: Enter, connect: Connect) -> None:
-    """If the server accepts the connection but sends nothing, the cause is `no-reply` for each kind of
-    read."""
+    """If the server accepts the connection but sends nothing, the cause is `no-reply` for each kind
+    of read."""
     server = enter(Server(hang))
     reads: tuple[Callable[[Stream], bytes], ...] = (
         Stream.read_some,
@@ -154,7 +154,8 @@ def test_fault_4_a_byte_now_and_then_does_not_extend_the_deadline(
 
 
 def test_no_reply_names_the_missing_reply(enter: Enter, connect: Connect) -> None:
-    """If a server falls silent after its first reply, the verdict names the reply that is missing."""
+    """If a server falls silent after its first reply, the verdict names the reply that is
+    missing."""
     client = connect(enter(Server(say(b"+OK\n"))))
     client.read_until(b"\n")
     client.deadline = 0.0
@@ -212,8 +213,10 @@ def test_skipped_data_is_not_kept(enter: Enter, connect: Connect) -> None:
 
 
 def test_a_connection_that_ends_early_is_explained(enter: Enter, connect: Connect) -> None:
-    """If a connection ends early, the message contains the number of bytes that arrived. It also says
-    whether the server closed or reset the connection."""
+    """If a connection ends early, the message contains the number of bytes that arrived.
+
+    It also says whether the server closed or reset the connection.
+    """
     client = connect(enter(Server(say(b"abc", then=close))))
     seen = verdict(lambda: client.read_exactly(9, "its greeting"))
     assert (seen.cause, seen.seen) == (
@@ -227,13 +230,16 @@ def test_a_connection_that_ends_early_is_explained(enter: Enter, connect: Connec
 
 
 def test_reads_a_refusal_that_arrived_while_writing(enter: Enter, connect: Connect) -> None:
-    """A server may refuse and close the connection while we still send our request. We must not lose
-    its reply."""
+    """A server may refuse and close the connection while we still send our request.
+
+    We must not lose its reply.
+    """
     server = enter(Server(say(b"too busy\n", then=close)))
     client = connect(server)
     server.wait_connections(1)
     assert server.connections[0].ended.wait(10)
-    # The first write reaches a closed socket, which resets the connection. So the second write fails.
+    # The first write reaches a closed socket, which resets the connection. So the second write
+    # fails.
     client._send(b"request")
     wait_for_reset(client)
     client.write(b"request")
@@ -323,7 +329,8 @@ def test_with_several_hosts_messages_name_the_host(enter: Enter) -> None:
 
 
 def test_a_look_up_that_takes_all_the_time_is_reported() -> None:
-    """If looking up the name takes all the time, the verdict says so and does not blame an address."""
+    """If looking up the name takes all the time, the verdict says so and does not blame an
+    address."""
     seen = verdict(lambda: connect_any("host", ("127.0.0.1",), 1, attempt(-1)))
     assert seen.cause == "connect-timeout"
     assert seen.seen.endswith("left no time to connect")
@@ -355,8 +362,8 @@ def test_a_deadline_in_a_month_works(enter: Enter, connect: Connect) -> None:
 
 
 def test_fault_10_no_file_descriptor_left_is_local(enter: Enter) -> None:
-    """If the process has no free file descriptor, the cause is `local`, because the server is not to
-    blame. If one address fails for a local reason, we still try the next one (fault 10)."""
+    """If the process has no free file descriptor, the cause is `local`, because the server is not
+    to blame. If one address fails for a local reason, we still try the next one (fault 10)."""
     server = enter(Server(echo))
     limits = resource.getrlimit(resource.RLIMIT_NOFILE)
     descriptors = []
@@ -398,8 +405,10 @@ def test_every_descriptor_is_closed(enter: Enter) -> None:
 
 
 def test_a_socket_that_connects_to_itself_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
-    """When a port is closed, the kernel may choose the same port as our source port. The socket then
-    connects to itself. We must not mistake this for an open port."""
+    """When a port is closed, the kernel may choose the same port as our source port.
+
+    The socket then connects to itself. We must not mistake this for an open port.
+    """
     holder = socket.create_server(("127.0.0.1", 0))
     port = holder.getsockname()[1]
     holder.close()
@@ -439,8 +448,10 @@ def test_tls_works_like_tcp(enter: Enter, connect: Connect, authority: Authority
 def test_closing_ends_the_tls_session_properly(
     enter: Enter, connect: Connect, authority: Authority
 ) -> None:
-    """`close` ends the TLS session before the connection. Otherwise the server could not rule out an
-    attack or a crash."""
+    """`close` ends the TLS session before the connection.
+
+    Otherwise the server could not rule out an attack or a crash.
+    """
     ends: list[bytes | OSError] = []
 
     def wait_for_end(connection: Connection) -> None:
@@ -460,8 +471,10 @@ def test_closing_ends_the_tls_session_properly(
 def test_reading_certificates_for_too_long_is_local(
     enter: Enter, connect: Connect, authority: Authority, tmp_path: Path
 ) -> None:
-    """Reading all public root certificates may take seconds if the gate has little CPU time. That is not the
-    server's fault (fault 41)."""
+    """Reading all public root certificates may take seconds if the gate has little CPU time.
+
+    That is not the server's fault (fault 41).
+    """
     slow = tmp_path / "ca.pem"
     os.mkfifo(slow)
     client = connect(enter(Server(echo, tls=TLS(authority.issue()))))
@@ -478,8 +491,8 @@ def test_reading_certificates_for_too_long_is_local(
 
 
 def test_data_before_the_tls_handshake_is_refused(enter: Enter, connect: Connect) -> None:
-    """We refuse data that arrives between the reply to STARTTLS and the handshake, because an attacker
-    could have inserted it."""
+    """We refuse data that arrives between the reply to STARTTLS and the handshake, because an
+    attacker could have inserted it."""
     client = connect(enter(Server(say(b"+OK go ahead\r\nINJECTED"))))
     client.read_until(b"\n")
     seen = verdict(lambda: client.upgrade(Settings(insecure=True), "localhost"))
@@ -521,7 +534,8 @@ def test_tls_connections_do_not_leak_memory(authority: Authority) -> None:
 
 
 def test_sending_never_raises_sigpipe() -> None:
-    """Some programs restore the default action of SIGPIPE. A peer that has gone must not end them."""
+    """Some programs restore the default action of SIGPIPE. A peer that has gone must not end
+    them."""
     program = (
         "import signal, socket; from service_precheck.net import sockets\n"
         "signal.signal(signal.SIGPIPE, signal.SIG_DFL)\n"

@@ -1,4 +1,5 @@
-"""With `-- COMMAND`, the gate replaces itself with the command and leaves nothing of its own behind.
+"""With `-- COMMAND`, the gate replaces itself with the command and leaves nothing of its own
+behind.
 
 Each test compares the command's environment after the gate with its environment without the gate.
 """
@@ -43,8 +44,10 @@ def fields(text: str) -> dict[str, str]:
 
 @pytest.mark.parametrize("start", [START, PIP], ids=["lean", "pip"])
 def test_signals_threads_and_permissions_are_unchanged(start: list[str]) -> None:
-    """The command has one thread and default signal handling. Its umask, ids and capabilities are the
-    same as without the gate."""
+    """The command has one thread and default signal handling.
+
+    Its umask, ids and capabilities are the same as without the gate.
+    """
     alone, gated = both("cat", "/proc/self/status", start=start)
     assert fields(gated) == fields(alone)
     assert fields(gated)["Threads"] == "1"
@@ -53,8 +56,8 @@ def test_signals_threads_and_permissions_are_unchanged(start: list[str]) -> None
 
 @pytest.mark.parametrize("start", [START, PIP], ids=["lean", "pip"])
 def test_the_environment_is_unchanged(start: list[str]) -> None:
-    """The command gets all variables unchanged, even empty ones and invalid UTF-8. Python does not add
-    LC_CTYPE."""
+    """The command gets all variables unchanged, even empty ones and invalid UTF-8. Python does not
+    add LC_CTYPE."""
     env = {"LANG": "C", "EMPTY": "", "ODD": os.fsdecode(b"\xff\xfe=x"), "PRECHECK_QUIET": "true"}
     alone, gated = both("cat", "/proc/self/environ", env=env, start=start)
     assert gated == alone
@@ -90,7 +93,10 @@ def test_the_gate_closes_its_descriptors() -> None:
     """The command inherits no socket, file or pipe of the gate."""
     with Server(hang) as server, Server(hang, opened=False) as other:
         targets = [
-            f"any(127.0.0.1:{server.port}, http://127.0.0.1:{server.port}/, 127.0.0.1:{other.port})",
+            (
+                f"any(127.0.0.1:{server.port}, http://127.0.0.1:{server.port}/, "
+                f"127.0.0.1:{other.port})"
+            ),
             "any(localhost, exec:///bin/sleep#arg=9)",
         ]
         done = run("-q", *targets, "--", "ls", "/proc/self/fd")
@@ -128,15 +134,18 @@ def test_the_process_id_is_unchanged(tmp_path: Path) -> None:
 
 
 def test_standard_output_belongs_to_the_command() -> None:
-    """The gate writes only to standard error, so standard output contains only the command's text."""
+    """The gate writes only to standard error, so standard output contains only the command's
+    text."""
     done = run("localhost", "--", "echo", "mine")
     assert done.stdout == "mine\n"
     assert "127.0.0.1" in done.stderr
 
 
 def test_ignored_signals_stay_ignored() -> None:
-    """The command ignores the signals that the gate's parent ignores. So `nohup service-precheck ... --
-    COMMAND` works."""
+    """The command ignores the signals that the gate's parent ignores.
+
+    So `nohup service-precheck ... -- COMMAND` works.
+    """
     script = 'trap "" HUP INT QUIT; exec "$@"'
     command = ["cat", "/proc/self/status"]
     alone = run(command=["sh", "-c", script, "sh", *command])
@@ -149,7 +158,10 @@ def test_ignored_signals_stay_ignored() -> None:
 
 
 def test_parent_ignores_sigchld() -> None:
-    """The gate and the toolbox still get the exit status of a program. The command ignores SIGCHLD again."""
+    """The gate and the toolbox still get the exit status of a program.
+
+    The command ignores SIGCHLD again.
+    """
     ignoring = ["env", "--ignore-signal=CHLD"]
     words = ["--timeout=5s", "exec:///bin/true", "--", "cat", "/proc/self/status"]
     gated = run(command=[*ignoring, *GATE, *words])
@@ -160,7 +172,8 @@ def test_parent_ignores_sigchld() -> None:
 
 @pytest.mark.parametrize("inside", [[], [PID1]], ids=["child", "process 1"])
 def test_no_child_process_is_left(inside: list[object], tmp_path: Path) -> None:
-    """If an `exec` target's program is still running when the gate opens, the gate kills and reaps it."""
+    """If an `exec` target's program is still running when the gate opens, the gate kills and reaps
+    it."""
     mark = tmp_path / "runs"
     child = f"exec:///bin/sh#arg=-c#arg=echo > {mark}; sleep 1000 & sleep 1000"
     script = 'read children < /proc/$$/task/$$/children; echo "[$children]"'
@@ -170,8 +183,10 @@ def test_no_child_process_is_left(inside: list[object], tmp_path: Path) -> None:
 
 
 def test_the_command_is_looked_up_in_path(tmp_path: Path) -> None:
-    """The gate searches PATH like a shell. If a file is not executable, the gate uses the next one with
-    this name."""
+    """The gate searches PATH like a shell.
+
+    If a file is not executable, the gate uses the next one with this name.
+    """
     first, second = tmp_path / "first", tmp_path / "second"
     for folder, mode in ((first, 0o644), (second, 0o755)):
         folder.mkdir()
@@ -199,7 +214,8 @@ def test_after_tls(authority: Authority) -> None:
 
 
 def test_an_assignment_before_the_command() -> None:
-    """Only a shell understands `NAME=VALUE COMMAND`. The message shows the name, but not the value."""
+    """Only a shell understands `NAME=VALUE COMMAND`. The message shows the name, but not the
+    value."""
     done = run("-q", "localhost", "--", "FOO=secret99", "env")
     assert done.status == 127
     assert done.stderr == (

@@ -1,4 +1,5 @@
-"""The gate reacts to signals, to its time limit and to all other targets while a file system hangs."""
+"""The gate reacts to signals, to its time limit and to all other targets while a file system
+hangs."""
 
 from __future__ import annotations
 
@@ -16,7 +17,8 @@ from tests.bed.world import HUNG
 # The gate may take this many seconds longer than it should, because the machine may be busy.
 SOON = 5.0
 
-# Each of these command lines makes the gate access a file in /mnt, which is on the file system that hangs.
+# Each of these command lines makes the gate access a file in /mnt, which is on the file system that
+# hangs.
 TARGETS = [
     "mysql://app@127.0.0.1:1#password-file=/mnt/password",
     "https://127.0.0.1:1#ca=/mnt/ca.pem",
@@ -51,7 +53,8 @@ def test_the_time_limit_while_a_file_hangs(words: list[str]) -> None:
 
 
 def test_a_mistake_while_the_termination_log_hangs() -> None:
-    """The gate reports a mistake in the input even if it cannot write the termination log (fault 46e)."""
+    """The gate reports a mistake in the input even if it cannot write the termination log (fault
+    46e)."""
     done = run("db:x", "--termination-log=/mnt/log", inside=[HUNG], timeout=SOON)
     assert done.status == 2
     assert "'x' is not a port" in done.stderr
@@ -64,7 +67,8 @@ def test_other_targets_while_files_hang() -> None:
 
 
 def test_the_log_says_that_an_attempt_hangs() -> None:
-    """A few seconds after the time limit of an attempt that hangs, the cause is `local` (fault 46e)."""
+    """A few seconds after the time limit of an attempt that hangs, the cause is `local` (fault
+    46e)."""
     with Gate(f"{TARGETS[0]}#attempt-timeout=100ms", inside=[HUNG]) as gate:
         gate.wait_output("the attempt does not end, although its time limit has passed [local]")
         gate.wait_output("check that the file systems with the target's files respond")
@@ -79,8 +83,10 @@ def test_a_single_check_while_a_file_hangs() -> None:
 
 
 def test_a_credential_file_that_hangs_later(tmp_path: Path) -> None:
-    """After a refused login, the gate checks once a second whether the credentials have changed. It reacts to
-    signals even if the file system hangs during this check (fault 46e)."""
+    """After a refused login, the gate checks once a second whether the credentials have changed.
+
+    It reacts to signals even if the file system hangs during this check (fault 46e).
+    """
     secret, other = tmp_path / "secret", tmp_path / "other"
     (tmp_path / "real").write_text("wrong")
     secret.symlink_to("real")

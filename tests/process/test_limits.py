@@ -1,5 +1,5 @@
-"""The gate's verdicts stay right with little memory or CPU time, and with few threads, descriptors or
-permissions."""
+"""The gate's verdicts stay right with little memory or CPU time, and with few threads, descriptors
+or permissions."""
 
 from __future__ import annotations
 
@@ -48,8 +48,8 @@ def test_32_mib_of_memory(open_port: str) -> None:
 
 
 def test_48_mib_of_memory(open_port: str, authority: Authority) -> None:
-    """48 MiB of memory is enough to probe names, ports, pages and TLS, even with the memory that the
-    kernel uses for the gate (fault 40)."""
+    """48 MiB of memory is enough to probe names, ports, pages and TLS, even with the memory that
+    the kernel uses for the gate (fault 40)."""
     with ExitStack() as stack:
         pages = stack.enter_context(ScriptedHTTP())
         pages.on("/", page(200, b"x" * 100_000))
@@ -92,7 +92,8 @@ def test_little_cpu_time_and_a_late_server(closed: str) -> None:
 
 
 def requires_a_long_computation(connection: Connection) -> None:
-    """Behave like a PostgreSQL server whose SCRAM login needs the largest number of iterations that the gate accepts."""
+    """Behave like a PostgreSQL server whose SCRAM login needs the largest number of iterations that
+    the gate accepts."""
     if len(connection.read()) == 8:
         # The client asked for TLS.
         connection.write(b"N")
@@ -105,8 +106,8 @@ def requires_a_long_computation(connection: Connection) -> None:
 
 
 def test_a_signal_during_a_login() -> None:
-    """With a twentieth of a CPU, computing this login takes 6 s. SIGTERM ends the gate much sooner, because the
-    main thread does not compute (faults 38, 41)."""
+    """With a twentieth of a CPU, computing this login takes 6 s. SIGTERM ends the gate much sooner,
+    because the main thread does not compute (faults 38, 41)."""
     delays = []
     with Server(requires_a_long_computation) as server, ExitStack() as stack:
         target = f"postgresql://app:some-word@{server.address}/shop"
@@ -194,8 +195,10 @@ def test_few_threads(more: int, open_port: str, closed: str) -> None:
 
 
 def test_no_threads_and_a_signal(closed: str) -> None:
-    """If no other thread can start, the main thread makes the attempts. A signal still ends the gate
-    (faults 10b, 38)."""
+    """If no other thread can start, the main thread makes the attempts.
+
+    A signal still ends the gate (faults 10b, 38).
+    """
     with Cgroup(pids=1) as group, Full() as full:
         with Gate(f"127.0.0.1:{full.port}", closed, inside=[group]) as gate:
             time.sleep(0.5)
@@ -205,8 +208,8 @@ def test_no_threads_and_a_signal(closed: str) -> None:
 
 @pytest.mark.parametrize("limit", [5, 6, 9])
 def test_few_descriptors(limit: int, open_port: str, closed: str) -> None:
-    """If no file descriptor is free for an attempt, the cause is `local`, and the gate retries later.
-    No verdict blames a server (fault 10)."""
+    """If no file descriptor is free for an attempt, the cause is `local`, and the gate retries
+    later. No verdict blames a server (fault 10)."""
     with ExitStack() as stack:
         ports = [f"127.0.0.1:{stack.enter_context(Server(hang)).port}" for _ in range(20)]
         names = stack.enter_context(ScriptedDNS())
@@ -238,7 +241,8 @@ def test_descriptors_are_reused() -> None:
 
 
 def test_no_descriptor_leaks(closed: str) -> None:
-    """The number of open descriptors does not grow, however many attempts the gate makes (fault 10)."""
+    """The number of open descriptors does not grow, however many attempts the gate makes (fault
+    10)."""
     with ExitStack() as stack:
         hanging = stack.enter_context(Server(hang))
         names = stack.enter_context(ScriptedDNS())
@@ -262,8 +266,10 @@ def test_no_descriptor_leaks(closed: str) -> None:
 
 
 def test_threads_start_on_demand(closed: str) -> None:
-    """A single target needs one thread besides the main thread. If several targets do not reply, the gate
-    starts one thread for each, up to 128."""
+    """A single target needs one thread besides the main thread.
+
+    If several targets do not reply, the gate starts one thread for each, up to 128.
+    """
     with Gate(closed, "-v") as gate:
         gate.wait_output("(attempt 40)")
         assert len(gate.threads()) == 2
@@ -305,8 +311,8 @@ def test_deadlines_do_not_use_the_wall_clock() -> None:
 
 @pytest.mark.timeout(180)
 def test_a_thousand_targets_in_48_mib() -> None:
-    """With 48 MiB of memory, the gate returns the right verdict on each of a thousand targets, although
-    900 of them are silent."""
+    """With 48 MiB of memory, the gate returns the right verdict on each of a thousand targets,
+    although 900 of them are silent."""
     with World("10.54.0.1") as world, ExitStack() as stack:
         world.drop("10.54.0.1")
         server = stack.enter_context(Server(hang, place=world))
@@ -319,7 +325,8 @@ def test_a_thousand_targets_in_48_mib() -> None:
         gate = stack.enter_context(Gate("--from", "-", inside=inside, stdin=subprocess.PIPE))
         gate.stdin.write("\n".join(targets).encode())
         gate.stdin.close()
-        # The gate probes the targets in order. Once the last one has a verdict, all of them have one.
+        # The gate probes the targets in order. Once the last one has a verdict, all of them have
+        # one.
         gate.wait_output("closed49", 100)
         gate.wait_output("10.54.0.1:10899 did not answer", 100)
         gate.signal(signal.SIGTERM)
@@ -340,8 +347,8 @@ def test_a_thousand_targets_in_48_mib() -> None:
 
 @pytest.mark.timeout(180)
 def test_any_of_a_thousand_targets() -> None:
-    """With 48 MiB of memory, the gate opens for a group in which only the last of a thousand members
-    replies."""
+    """With 48 MiB of memory, the gate opens for a group in which only the last of a thousand
+    members replies."""
     with World("10.54.0.1") as world, Server(hang, place=world) as server:
         world.drop("10.54.0.1")
         members = ", ".join(f"10.54.0.1:{10_000 + n}#attempt-timeout=500ms" for n in range(999))
@@ -364,8 +371,10 @@ def test_a_hundred_targets_need_little_cpu_time(closed: str) -> None:
 
 
 def test_process_1_reaps_orphans() -> None:
-    """As process 1, the gate reaps the processes that `exec` targets leave behind. It does not reap a
-    program whose exit status a probe still needs."""
+    """As process 1, the gate reaps the processes that `exec` targets leave behind.
+
+    It does not reap a program whose exit status a probe still needs.
+    """
     script = "(sleep 0.05 & ) ; (sleep 0.01 & ) ; exit 3"
     target = f"exec:///bin/sh#arg=-c#arg={script}#interval=20ms"
     with Gate(target, "-v", "--interval=20ms", inside=[PID1]) as gate:
@@ -377,8 +386,8 @@ def test_process_1_reaps_orphans() -> None:
             time.sleep(0.01)
         gate.signal(signal.SIGTERM)
         done = gate.wait()
-    # At most one program is running. All other children are orphans, or programs that the gate has not
-    # reaped yet.
+    # At most one program is running. All other children are orphans, or programs that the gate has
+    # not reaped yet.
     assert min(zombies) <= 2
     assert max(zombies) < 12
     attempts = [line for line in done.stderr.splitlines() if "(attempt " in line]
@@ -386,8 +395,10 @@ def test_process_1_reaps_orphans() -> None:
 
 
 def test_process_1_keeps_every_exit_status() -> None:
-    """As process 1, the gate runs many `exec` targets at once. Each probe gets the exit status of its
-    own program."""
+    """As process 1, the gate runs many `exec` targets at once.
+
+    Each probe gets the exit status of its own program.
+    """
     targets = [f"not(exec:///bin/sh#arg=-c#arg=exit {n})" for n in range(1, 30)]
     done = run(*targets, "exec:///bin/true", "-v", inside=[PID1])
     assert done.status == 0, done.stderr
@@ -395,7 +406,8 @@ def test_process_1_keeps_every_exit_status() -> None:
 
 
 def test_silent_targets_do_not_block_others() -> None:
-    """While sixty probes wait for silent servers, the gate still notices another server that starts."""
+    """While sixty probes wait for silent servers, the gate still notices another server that
+    starts."""
     with Server(hang) as server, Full() as full, Server(hang, opened=False) as late:
         silent = [f"127.0.0.1:{full.port}#name=s{n}" for n in range(60)]
         text = f"any(all({', '.join(silent)}), all(127.0.0.1:{server.port}, 127.0.0.1:{late.port}))"
@@ -405,8 +417,10 @@ def test_silent_targets_do_not_block_others() -> None:
 
 
 def test_a_pods_resolver(world: World) -> None:
-    """The names of two pods appear in DNS one after the other. The gate finds each name as soon as it
-    appears."""
+    """The names of two pods appear in DNS one after the other.
+
+    The gate finds each name as soon as it appears.
+    """
     zone = "default.svc.cluster.local"
     search = [zone, "svc.cluster.local", "cluster.local"]
     with (
@@ -423,8 +437,10 @@ def test_a_pods_resolver(world: World) -> None:
 
 
 def test_the_number_of_requests() -> None:
-    """The server gets one request for each attempt that the gate reports. If the first attempt succeeds,
-    the server gets no further requests."""
+    """The server gets one request for each attempt that the gate reports.
+
+    If the first attempt succeeds, the server gets no further requests.
+    """
     with ScriptedHTTP() as pages:
         pages.on("/", page(503))
         pages.on("/ready", page(200))

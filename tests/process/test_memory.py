@@ -56,7 +56,10 @@ def mesh_pod(name: str) -> Object:
 
 
 def test_fifty_pods_of_a_mesh(tmp_path: Path) -> None:
-    """The API server sends 50 pods at once. The gate keeps only one of them in memory (fault 40)."""
+    """The API server sends 50 pods at once.
+
+    The gate keeps only one of them in memory (fault 40).
+    """
     pods = [mesh_pod(f"web-{n}") for n in range(50)]
     assert 22_000 < len(json.dumps(pods[0])) < 26_000
     with closing(ApiServer()) as api:
@@ -68,7 +71,10 @@ def test_fifty_pods_of_a_mesh(tmp_path: Path) -> None:
 
 
 def test_keys_of_large_configmaps(tmp_path: Path) -> None:
-    """To find a key, the gate does not keep the values. An emoji would make each four times larger (fault 40)."""
+    """To find a key, the gate does not keep the values.
+
+    An emoji would make each four times larger (fault 40).
+    """
     data = {"dashboard": '{"title": "📈"}' + '"panel", ' * 110_000, "last": ""}
     with closing(ApiServer()) as api:
         api.lists = [listed("1", {"metadata": {"name": "a"}, "data": data})] * 8
@@ -111,8 +117,8 @@ def test_a_service_with_5000_endpoints(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("form", ["bundle", "folder", "SSL_CERT_FILE", "SSL_CERT_DIR"])
 def test_forty_pages_over_tls(form: str, authority: Authority, enter: Enter) -> None:
-    """Forty targets share one copy of the public root certificates, which may be in a file or in a folder
-    (fault 40)."""
+    """Forty targets share one copy of the public root certificates, which may be in a file or in a
+    folder (fault 40)."""
     bundle = authority.folder / "bundle.pem"
     bundle.write_bytes(BUNDLE.read_bytes() + authority.file.read_bytes())
     folder = authority.folder / "folder"

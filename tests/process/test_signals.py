@@ -1,7 +1,9 @@
-"""Tests for signals. A signal ends the gate soon, whatever the gate is doing, even if it is process 1.
+"""Tests for signals.
 
-The tests send signals at random moments. The gate gets five seconds to end, since the machine may be
-busy. That is less than the 20 s for which a C library waits for a silent DNS server. A benchmark
+A signal ends the gate soon, whatever the gate is doing, even if it is process 1.
+
+The tests send signals at random moments. The gate gets five seconds to end, since the machine may
+be busy. That is less than the 20 s for which a C library waits for a silent DNS server. A benchmark
 measures the exact delay.
 """
 
@@ -143,7 +145,10 @@ PHASES: dict[str, Start] = {
 
 
 def await_handlers(gate: Gate) -> None:
-    """Wait until the gate handles signals. Until then, SIGINT ends the Python interpreter with status 1."""
+    """Wait until the gate handles signals.
+
+    Until then, SIGINT ends the Python interpreter with status 1.
+    """
     end = time.monotonic() + 30
     while not {signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGQUIT} <= gate.signals(
         "SigCgt"
@@ -190,8 +195,10 @@ def test_a_signal_while_services_are_probed(number: int, status: int, authority:
 @pytest.mark.parametrize(("number", "status"), SIGNALS)
 @pytest.mark.parametrize("phase", ["reading targets", "connecting", "running a child"])
 def test_a_signal_for_process_1(phase: str, number: int, status: int) -> None:
-    """If the gate is process 1, the kernel drops all signals until the gate handles them. After that, a
-    signal ends the gate (fault 46b)."""
+    """If the gate is process 1, the kernel drops all signals until the gate handles them.
+
+    After that, a signal ends the gate (fault 46b).
+    """
     plain = Gate.__init__
 
     def inside(self: Gate, *arguments: str, **options: object) -> None:
@@ -278,8 +285,8 @@ def started(gate: Gate) -> bool:
 
 
 def test_a_starting_command_ends_with_the_gate(tmp_path: Path) -> None:
-    """If a signal arrives while the gate starts the program of an `exec` target, this program ends too
-    (fault 39)."""
+    """If a signal arrives while the gate starts the program of an `exec` target, this program ends
+    too (fault 39)."""
     program = tmp_path / "slow-to-leave"
     program.symlink_to("/bin/sleep")
     for _ in range(3):
@@ -316,8 +323,10 @@ def test_exit_statuses() -> None:
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGHUP])
 def test_ignored_signals_stay_ignored(number: int) -> None:
-    """If the gate's parent ignores a signal, the gate ignores it too. Examples are nohup, and a shell
-    that starts a background job."""
+    """If the gate's parent ignores a signal, the gate ignores it too.
+
+    Examples are nohup, and a shell that starts a background job.
+    """
     name = signal.Signals(number).name.removeprefix("SIG")
     ignoring = ["sh", "-c", f'trap "" {name}; exec "$@"', "sh"]
     with Gate("127.0.0.1:1", command=[*ignoring, *Gate().argv]) as gate:
@@ -354,8 +363,8 @@ def test_a_paused_gate_that_can_open() -> None:
 
 
 def test_a_paused_gate_that_gives_up() -> None:
-    """If the time limit passes while the gate is suspended, the gate makes one more attempt before it
-    gives up (fault 46)."""
+    """If the time limit passes while the gate is suspended, the gate makes one more attempt before
+    it gives up (fault 46)."""
     with Server(hang, opened=False) as server:
         with Gate(f"{server.address}#attempt-timeout=500ms", "-v", "--timeout=1s") as gate:
             gate.wait_output("[refused]")

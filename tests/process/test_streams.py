@@ -1,5 +1,7 @@
-"""Tests for output that the gate cannot write. Such a problem never changes the exit status, and never
-delays the gate."""
+"""Tests for output that the gate cannot write.
+
+Such a problem never changes the exit status, and never delays the gate.
+"""
 
 from __future__ import annotations
 
@@ -113,7 +115,8 @@ def test_closed_streams_stay_closed_for_the_command() -> None:
 
 
 def test_json_lines_are_complete(tmp_path: Path) -> None:
-    """If the reader is slow, the gate skips whole lines, so that each line is a complete JSON object."""
+    """If the reader is slow, the gate skips whole lines, so that each line is a complete JSON
+    object."""
     reading, writing = os.pipe()
     with Gate("127.0.0.1:1", "-v", "--output=json", "--timeout=1500ms", stdout=writing) as gate:
         done = gate.wait()
@@ -133,8 +136,10 @@ def log(tmp_path: Path) -> Path:
 
 
 def test_the_termination_log_names_the_cause(log: Path) -> None:
-    """While the gate waits, the termination log shows what is not ready. In the end, it shows how the
-    gate ended."""
+    """While the gate waits, the termination log shows what is not ready.
+
+    In the end, it shows how the gate ended.
+    """
     with Gate("127.0.0.1:1#name=database", f"--termination-log={log}") as gate:
         gate.wait_output("[refused]")
         end = time.monotonic() + 10
@@ -156,7 +161,8 @@ def test_the_termination_log_is_empty_after_success(log: Path) -> None:
 
 
 def test_the_termination_log_contains_mistakes(log: Path) -> None:
-    """The termination log contains messages about invalid targets, so that the pod's status shows them."""
+    """The termination log contains messages about invalid targets, so that the pod's status shows
+    them."""
     assert run("htp://x", "--termination-log", str(log)).status == 2
     assert "write http://" in log.read_text()
     log.write_text("")
@@ -174,8 +180,8 @@ def test_the_termination_log_has_at_most_one_kibibyte(log: Path) -> None:
 
 
 def test_an_unwritable_termination_log(tmp_path: Path) -> None:
-    """The exit status stays the same if the termination log is full, read-only, missing, a folder or a
-    pipe (fault 45)."""
+    """The exit status stays the same if the termination log is full, read-only, missing, a folder
+    or a pipe (fault 45)."""
     fifo = tmp_path / "fifo"
     os.mkfifo(fifo)
     missing = tmp_path / "missing"
@@ -219,8 +225,8 @@ def test_closed_standard_input() -> None:
 
 
 def test_a_reader_that_stops_early() -> None:
-    """The exit status stays right if the reader closes the pipe early, as in `service-precheck ... |
-    head -1`."""
+    """The exit status stays right if the reader closes the pipe early, as in
+    `service-precheck ... | head -1`."""
     with Gate("127.0.0.1:1", "-v", "--timeout=600ms", stderr=subprocess.PIPE) as gate:
         gate.wait_output("(attempt 1)")
         assert gate.wait().status == 124

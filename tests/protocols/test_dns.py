@@ -51,7 +51,8 @@ def test_an_ipv6_address_is_enough(names: ScriptedDNS) -> None:
 
 
 def test_a_headless_service_without_ready_pods_is_not_ready(names: ScriptedDNS) -> None:
-    """If a headless service has no ready pods, its name does not exist or has no address (fault 36).
+    """If a headless service has no ready pods, its name does not exist or has no address (fault
+    36).
 
     In both cases, the target is not ready.
     """
@@ -101,7 +102,10 @@ def test_type_selects_the_record(names: ScriptedDNS, rtype: str, value: str, see
 
 
 def test_an_srv_record_without_a_target_does_not_count(names: ScriptedDNS) -> None:
-    """The target "." means that the service is not available (RFC 2782). A text may end in the same way."""
+    """The target "." means that the service is not available (RFC 2782).
+
+    A text may end in the same way.
+    """
     names.add(DB, "SRV", "0 0 1 .")
     verdict = probe("dns://db.shop#type=SRV", names)
     assert (verdict.cause, verdict.seen) == (
@@ -210,7 +214,8 @@ def test_absolute_ignores_the_search_list(names: ScriptedDNS) -> None:
 def test_a_wildcard_in_a_search_domain_is_not_ready(names: ScriptedDNS) -> None:
     """If a wildcard record in a search domain provides the address, the target is not ready.
 
-    The hint contains the full name, which makes the target ready. The option `wildcard=ok` does this, too.
+    The hint contains the full name, which makes the target ready. The option `wildcard=ok` does
+    this, too.
     """
     names.add("*.corp.example", "A", "203.0.113.1")
     verdict = probe("db.shop", names)
@@ -236,9 +241,8 @@ def test_the_verdict_contains_the_real_name_of_an_alias(names: ScriptedDNS) -> N
 
 
 def test_a_silent_dns_server_is_reported(names: ScriptedDNS) -> None:
-    """If a DNS server does not reply, the attempt ends at its time limit, and the verdict names the server
-    (fault 28).
-    """
+    """If a DNS server does not reply, the attempt ends at its time limit, and the verdict names the
+    server (fault 28)."""
     names.script("*", Reply(silent=True))
     verdict = probe("db.shop", names, timeout=0.4)
     assert verdict.cause == "resolver-timeout"

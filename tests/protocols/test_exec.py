@@ -70,7 +70,10 @@ def own_children() -> list[str]:
 
 
 def test_exit_status_0_is_ready(ask: Ask) -> None:
-    """A command that exits with status 0 is ready. The verdict contains the last line of its output."""
+    """A command that exits with status 0 is ready.
+
+    The verdict contains the last line of its output.
+    """
     assert ask("exec:///bin/true").seen == "/bin/true exited with status 0"
     verdict = ask(shell("echo starting; echo; echo 'accepting connections' >&2; echo"))
     assert verdict.ready
@@ -115,7 +118,8 @@ def test_arguments_are_passed_on_unchanged(ask: Ask) -> None:
 def test_the_command_inherits_environment_and_working_directory(
     ask: Ask, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    """A command runs in the gate's environment and working directory, so a script finds its settings."""
+    """A command runs in the gate's environment and working directory, so a script finds its
+    settings."""
     monkeypatch.setenv("SOMETHING", "to know")
     monkeypatch.chdir(tmp_path)
     assert ask(shell('echo "$SOMETHING in $PWD"')).seen.endswith(f": to know in {tmp_path}")
@@ -163,7 +167,10 @@ def test_secrets_in_the_environment_are_masked(
 def test_the_password_of_a_connection_string_is_masked_alone(
     url: str, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A command may print only the password. Variables that merely resemble a login stay readable."""
+    """A command may print only the password.
+
+    Variables that merely resemble a login stay readable.
+    """
     monkeypatch.setenv("URL", url)
     monkeypatch.setenv("FOLDERS", "/bin:/opt/python@3/bin")
     monkeypatch.setenv("WORD", "canary")
@@ -201,7 +208,10 @@ def test_unusual_secrets_are_not_shown(
 def test_a_secret_variable_in_an_argument_is_masked(
     name: str, value: str, shown: str, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Kubernetes or the gate may have replaced `$(NAME)`. Neither the target's text nor the output shows it."""
+    """Kubernetes or the gate may have replaced `$(NAME)`.
+
+    Neither the target's text nor the output shows it.
+    """
     monkeypatch.setenv(name, value)
     target = command("/bin/echo", value)
     assert ask(target).seen.endswith(f": {shown}")
@@ -238,7 +248,8 @@ def test_the_command_does_not_ignore_sigpipe(ask: Ask) -> None:
 
 
 def test_a_command_that_hangs_is_killed_at_the_deadline(ask: Ask, tmp_path: Path) -> None:
-    """At the deadline, the gate kills the command and its whole process group, even if they ignore signals.
+    """At the deadline, the gate kills the command and its whole process group, even if they ignore
+    signals.
 
     The verdict contains the last line of output.
     """
@@ -333,9 +344,8 @@ def test_a_program_that_cannot_start_is_local(
 
 
 def test_no_file_descriptor_left_is_local(ask: Ask) -> None:
-    """If no file descriptor is left, the command does not start, and the gate leaves no descriptor open
-    (fault 10).
-    """
+    """If no file descriptor is left, the command does not start, and the gate leaves no descriptor
+    open (fault 10)."""
     limits = resource.getrlimit(resource.RLIMIT_NOFILE)
     before = descriptors()
     ask("exec:///bin/true")
@@ -381,7 +391,9 @@ def test_running_commands_are_killed_when_the_gate_exits(
 
 
 def test_an_unknown_exit_status_is_local(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
-    """If an application ignores SIGCHLD, the kernel discards exit statuses. Only a supervisor can get them.
+    """If an application ignores SIGCHLD, the kernel discards exit statuses.
+
+    Only a supervisor can get them.
 
     A frozen application cannot start one. Then the cause is `local`.
     """

@@ -18,7 +18,10 @@ from tests.bed.sockets import Server, say
 
 
 def test_any_existing_path_is_ready(tmp_path: Path, ask: Ask) -> None:
-    """A path is ready if it exists. It can be a file, a folder, a device, a pipe, a socket or a link."""
+    """A path is ready if it exists.
+
+    It can be a file, a folder, a device, a pipe, a socket or a link.
+    """
     (tmp_path / "file").touch()
     os.mkfifo(tmp_path / "pipe")
     (tmp_path / "link").symlink_to("file")
@@ -45,7 +48,8 @@ def test_a_missing_path_is_not_ready(tmp_path: Path, ask: Ask) -> None:
 
 
 def test_percent_encoded_paths(tmp_path: Path, ask: Ask) -> None:
-    """A path in a target can contain `#`, spaces and other special characters if they are percent-encoded."""
+    """A path in a target can contain `#`, spaces and other special characters if they are
+    percent-encoded."""
     (tmp_path / "a#b c,d)ü%").touch()
     assert ask(f"file://{tmp_path}/a%23b%20c,d)%C3%BC%25").ready
 
@@ -97,7 +101,8 @@ def test_max_age_needs_a_recent_change(tmp_path: Path, ask: Ask) -> None:
 def test_contains_needs_each_text_in_the_first_mebibyte(tmp_path: Path, ask: Ask) -> None:
     """Each text in `contains` must be in the first MiB of the file.
 
-    The gate reads the file in pieces. It also finds a text that begins in one piece and ends in the next.
+    The gate reads the file in pieces. It also finds a text that begins in one piece and ends in the
+    next.
     """
     file = tmp_path / "file"
     file.write_bytes(b"x" * 65_530 + "schlüssel".encode() + b"x" * MAX_SEARCH_BYTES + b"late")
@@ -199,7 +204,8 @@ def test_json_with_an_empty_text(tmp_path: Path, ask: Ask) -> None:
 
 
 def test_an_unreadable_path_is_local(tmp_path: Path, ask: Ask) -> None:
-    """The cause is `local` if a path is too long, links form a loop, or the user may not read the file."""
+    """The cause is `local` if a path is too long, links form a loop, or the user may not read the
+    file."""
     (tmp_path / "loop").symlink_to("loop")
     assert ask(f"file:///{'x' * 300}").cause == "local"
     assert ask(f"file://{tmp_path}/loop").cause == "local"
@@ -253,7 +259,8 @@ def test_invalid_options_are_errors(text: str, error: str) -> None:
 
 
 def test_a_text_after_the_limit_is_not_gone(tmp_path: Path, ask: Ask) -> None:
-    """If the probe has not read all of a file or a page, it does not know that a text is missing."""
+    """If the probe has not read all of a file or a page, it does not know that a text is
+    missing."""
     content = b"x" * MAX_SEARCH_BYTES + b"running"
     (tmp_path / "long").write_bytes(content)
     head = f"HTTP/1.1 200 OK\r\nContent-Length: {len(content)}\r\n\r\n".encode()

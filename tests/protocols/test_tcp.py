@@ -107,7 +107,8 @@ def after(seconds: float, then: Behaviour) -> Behaviour:
 
 @pytest.mark.parametrize("lifetime", [0.012, 0.05, 0.09])
 def test_a_connection_that_closes_soon_is_not_ready(ask: Ask, lifetime: float) -> None:
-    """A port forward or a distant proxy may need up to 100 ms before it closes the connection (fault 2).
+    """A port forward or a distant proxy may need up to 100 ms before it closes the connection
+    (fault 2).
 
     The first attempt already notices this.
     """
@@ -179,7 +180,8 @@ def test_expect_finds_text_in_a_greeting(ask: Ask) -> None:
 
 
 def test_another_greeting_is_unexpected(ask: Ask) -> None:
-    """If the greeting does not contain the text in `expect`, the verdict quotes the greeting (faults 2, 67).
+    """If the greeting does not contain the text in `expect`, the verdict quotes the greeting
+    (faults 2, 67).
 
     Control characters in it are escaped.
     """
@@ -193,7 +195,8 @@ def test_another_greeting_is_unexpected(ask: Ask) -> None:
 
 
 def test_a_missing_greeting_is_no_reply(ask: Ask) -> None:
-    """If a server accepts the connection but sends no greeting, the cause is `no-reply` (fault 3)."""
+    """If a server accepts the connection but sends no greeting, the cause is `no-reply` (fault
+    3)."""
     with Server(hang) as server:
         verdict = ask(f"{server.address}#expect=220", timeout=0.3)
         assert verdict.cause == "no-reply"
@@ -201,9 +204,8 @@ def test_a_missing_greeting_is_no_reply(ask: Ask) -> None:
 
 
 def test_a_close_instead_of_a_greeting_is_closed_early(ask: Ask) -> None:
-    """If a server closes or resets the connection before it sends a greeting, the cause is `closed-early`
-    (fault 2).
-    """
+    """If a server closes or resets the connection before it sends a greeting, the cause is
+    `closed-early` (fault 2)."""
     with Server(close) as server:
         assert ask(f"{server.address}#expect=220").cause == "closed-early"
     with Server(reset()) as server:
@@ -355,7 +357,8 @@ def test_a_full_connection_queue_is_a_timeout(ask: Ask) -> None:
     ],
 )
 def test_a_firewall_that_rejects(world: World, host: str, how: str, causes: set[str]) -> None:
-    """If a firewall rejects the connection, the cause depends on the packet that it sends back (fault 6)."""
+    """If a firewall rejects the connection, the cause depends on the packet that it sends back
+    (fault 6)."""
     with Server(hang, host=host, place=world) as server:
         world.reject(host, server.port, how)
         assert probe_inside(server.address, world, 30).cause in causes
@@ -387,7 +390,8 @@ def test_a_missing_route_is_unreachable(world: World) -> None:
 
 
 def named(world: World, *addresses: str) -> Callable[[str], Verdict]:
-    """Return a function that probes from a separate network, in which db.example has these addresses."""
+    """Return a function that probes from a separate network, in which db.example has these
+    addresses."""
     dns = ScriptedDNS(host=FOUR, place=world)
     four = [a for a in addresses if ":" not in a]
     six = [a for a in addresses if ":" in a]
@@ -462,7 +466,8 @@ def test_a_name_with_ipv4_and_ipv6_addresses(world: World) -> None:
 
 
 def test_a_name_that_does_not_resolve_is_the_cause(names: ScriptedDNS) -> None:
-    """If a name does not resolve, the verdict reports that, and not a failed connection (faults 26, 27)."""
+    """If a name does not resolve, the verdict reports that, and not a failed connection (faults 26,
+    27)."""
     resolver = Shared(Resolver(Set(servers=(names.address,))))
     assert probe("db.example.:80", resolver).cause == "name-not-found"
     names.add("text.example", "TXT", '"x"')
@@ -470,9 +475,8 @@ def test_a_name_that_does_not_resolve_is_the_cause(names: ScriptedDNS) -> None:
 
 
 def test_the_first_address_closes_the_connection(names: ScriptedDNS, enter: Enter) -> None:
-    """If the first address accepts the connection and closes it, the target is not ready, although another
-    address works. Clients do not try another address after a connection was accepted.
-    """
+    """If the first address accepts the connection and closes it, the target is not ready, although
+    another address works. Clients do not try another address after a connection was accepted."""
     server = enter(Server(hang, host="127.0.0.3"))
     enter(Server(close, host="127.0.0.2", port=server.port))
     names.add("db.example", "A", "127.0.0.2", "127.0.0.3")
@@ -499,8 +503,8 @@ def attempts(*servers: ScriptedDNS, timeout: float = 5.0) -> Callable[[str], Ver
 def test_a_closed_port_needs_one_query_a_second(
     names: ScriptedDNS, monkeypatch: pytest.MonkeyPatch, ttl: int
 ) -> None:
-    """While a port refuses connections, all targets at this host use the addresses of the last look-up.
-    They do so for a second, but never longer than the TTL (fault 35)."""
+    """While a port refuses connections, all targets at this host use the addresses of the last
+    look-up. They do so for a second, but never longer than the TTL (fault 35)."""
     clock = Clock(monkeypatch)
     names.add("db.example", "A", "127.0.0.2", ttl=ttl)
     ask = attempts(names)
@@ -520,8 +524,8 @@ def test_a_closed_port_needs_one_query_a_second(
 def test_a_new_address_is_found_within_a_second(
     names: ScriptedDNS, enter: Enter, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """If the name has a new address while the old one still refuses connections, the gate finds the server
-    a second later (fault 35)."""
+    """If the name has a new address while the old one still refuses connections, the gate finds the
+    server a second later (fault 35)."""
     clock = Clock(monkeypatch)
     server = enter(Server(say(b"welcome"), host="127.0.0.3"))
     names.add("db.example", "A", "127.0.0.2", ttl=3600)
@@ -535,8 +539,11 @@ def test_a_new_address_is_found_within_a_second(
 
 
 def test_an_old_address_never_makes_a_target_ready(names: ScriptedDNS, enter: Enter) -> None:
-    """After a refusal, the gate tries the old address again. By then, this address may belong to another
-    server. If it accepts the connection, the gate looks up the name before it sends anything (fault 35)."""
+    """After a refusal, the gate tries the old address again.
+
+    By then, this address may belong to another server. If it accepts the connection, the gate looks
+    up the name before it sends anything (fault 35).
+    """
     stranger = enter(Server(say(b"welcome"), host="127.0.0.2", opened=False))
     target = f"db.example.:{stranger.port}#send=password#expect=welcome"
     names.add("db.example", "A", "127.0.0.2", ttl=3600)
@@ -553,8 +560,10 @@ def test_an_old_address_never_makes_a_target_ready(names: ScriptedDNS, enter: En
 
 
 def test_a_port_that_opens_gets_one_connection(names: ScriptedDNS) -> None:
-    """The gate uses the connection to the old address if the name still has this address. After that, it
-    looks up the name before each connection (fault 35)."""
+    """The gate uses the connection to the old address if the name still has this address.
+
+    After that, it looks up the name before each connection (fault 35).
+    """
     with Server(say(b"welcome"), host="127.0.0.2", opened=False) as server:
         target = f"db.example.:{server.port}"
         names.add("db.example", "A", "127.0.0.2", ttl=3600)
@@ -570,8 +579,9 @@ def test_a_port_that_opens_gets_one_connection(names: ScriptedDNS) -> None:
 
 
 def test_a_pod_that_moves_is_found_at_once(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    """If the old address no longer refuses connections, because its pod is gone, the same attempt looks up
-    the name and connects to the new address (fault 35). Even a short attempt has enough time for this."""
+    """If the old address no longer refuses connections, because its pod is gone, the same attempt
+    looks up the name and connects to the new address (fault 35). Even a short attempt has enough
+    time for this."""
     monkeypatch.setattr("service_precheck.net.connect.REFUSAL_SECONDS", 60.0)
     with (
         ScriptedDNS(host=FOUR, place=world) as inside,
@@ -588,7 +598,8 @@ def test_a_pod_that_moves_is_found_at_once(world: World, monkeypatch: pytest.Mon
 
 
 def test_lost_packets(world: World) -> None:
-    """If 30% of packets are lost, most attempts still connect, and the others time out (fault 9)."""
+    """If 30% of packets are lost, most attempts still connect, and the others time out (fault
+    9)."""
     with Server(hang, host=FOUR, place=world) as server:
         world.loss(FOUR, 30)
         with ThreadPoolExecutor(12) as pool:
@@ -605,8 +616,8 @@ def test_no_file_descriptor_left_is_local(ask: Ask) -> None:
     """
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     with Server(hang) as server:
-        # This first attempt loads all modules. Let its server close the connection, so that the count below
-        # is stable.
+        # This first attempt loads all modules. Let its server close the connection, so that the
+        # count below is stable.
         assert ask(server.address).ready
     with Server(hang) as server:
         before = len(os.listdir("/proc/self/fd"))

@@ -1,4 +1,5 @@
-"""Tests of `unix:` targets, with sockets that accept, refuse or close connections, and with other files."""
+"""Tests of `unix:` targets, with sockets that accept, refuse or close connections, and with other
+files."""
 
 from __future__ import annotations
 
@@ -16,7 +17,8 @@ from tests.bed.webservers import Nginx
 
 
 def test_a_listening_socket_is_ready(enter: Enter, folder: Path, ask: Ask) -> None:
-    """A socket that accepts connections is ready, whether the server sends a greeting or nothing."""
+    """A socket that accepts connections is ready, whether the server sends a greeting or
+    nothing."""
     for behaviour in (hang, say(b"hello")):
         server = enter(Server(behaviour, path=folder / "s"))
         verdict = ask(f"unix://{folder}/s")
@@ -45,8 +47,8 @@ def test_a_connection_that_closes_is_not_ready(
 def test_a_path_without_a_listening_stream_socket(folder: Path, ask: Ask) -> None:
     """If the gate cannot connect to a path, the cause shows what is wrong.
 
-    The path may be missing, or it may be a file or a datagram socket. It may also be a socket on which no
-    server listens, or whose queue of connections is full.
+    The path may be missing, or it may be a file or a datagram socket. It may also be a socket on
+    which no server listens, or whose queue of connections is full.
     """
     path = folder / "s"
     assert ask(f"unix://{path}").cause == "missing-object"

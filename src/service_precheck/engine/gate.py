@@ -1,8 +1,8 @@
 """The gate: waits until all dependencies are ready, confirms that they still are, and opens.
 
-One loop in the main thread starts the attempts that are due, takes their verdicts, and judges the tree. While
-some leaves are not ready, the gate does not probe the ready ones again. So before it opens, it probes each
-leaf whose last verdict is older than a second.
+One loop in the main thread starts the attempts that are due, takes their verdicts, and judges the
+tree. While some leaves are not ready, the gate does not probe the ready ones again. So before it
+opens, it probes each leaf whose last verdict is older than a second.
 """
 
 from __future__ import annotations
@@ -23,16 +23,17 @@ from .state import ExitStatus, Outcome, Settings, State
 from .tree import Leaf, Node, Tree
 from .workers import Workers
 
-# If the loop wakes up this many seconds late, the process was suspended. Each target then gets one more
-# attempt before its deadline counts.
+# If the loop wakes up this many seconds late, the process was suspended. Each target then gets one
+# more attempt before its deadline counts.
 SUSPENDED_SECONDS = 1.0
-# If the first attempt on a target is about to end at a deadline, wait up to this many seconds longer.
+# If the first attempt on a target is about to end at a deadline, wait up to this many seconds
+# longer.
 GRACE_SECONDS = 0.1
-# The gate gives this many seconds to the first attempts on optional targets. A healthy port that sends nothing needs
-# `stream.SETTLE_SECONDS`, besides the time to connect.
+# The gate gives this many seconds to the first attempts on optional targets. A healthy port that
+# sends nothing needs `stream.SETTLE_SECONDS`, besides the time to connect.
 OPTIONAL_GRACE_SECONDS = 0.2
-# If a long pause would reach a deadline, make a last attempt this many seconds before the deadline. No pause becomes
-# shorter than this.
+# If a long pause would reach a deadline, make a last attempt this many seconds before the deadline.
+# No pause becomes shorter than this.
 LAST_ATTEMPT_SECONDS = 1.0
 # The loop never sleeps for longer than this many seconds, even if nothing happens.
 MAX_SLEEP_SECONDS = 60.0
@@ -45,9 +46,9 @@ REFUSED_LOGIN_NOTE = (
 class Gate:
     """One wait. Call `run` once.
 
-    If a defect in a probe ends an attempt, the gate passes the exception to `on_defect`, once for each
-    defect. The verdict on the target describes the defect, and the gate keeps waiting. If the first attempt
-    on a target fails, `advise` may return a note about the target.
+    If a defect in a probe ends an attempt, the gate passes the exception to `on_defect`, once for
+    each defect. The verdict on the target describes the defect, and the gate keeps waiting. If the
+    first attempt on a target fails, `advise` may return a note about the target.
     """
 
     def __init__(
@@ -79,7 +80,8 @@ class Gate:
         timeout = FOREVER if settings.timeout is None else settings.timeout
         self._deadlines = Deadlines(self._tree, self.begun + timeout)
         self._cancelled = False
-        # Until this time, the gate stays closed while an optional target has no verdict, so that it can report one.
+        # Until this time, the gate stays closed while an optional target has no verdict, so that it
+        # can report one.
         has_optional = any(node.optional for node in self._tree.members)
         self._optional_deadline = self.begun + (OPTIONAL_GRACE_SECONDS if has_optional else 0.0)
         # The number of failures when the gate last checked whether it can still open.
@@ -101,12 +103,12 @@ class Gate:
     def run(self) -> Outcome:
         """Wait until the gate opens, fails or gives up, and return the outcome.
 
-        If a dependency fails, or its probe has a defect, this raises no exception. Any exception is a defect in
-        the engine.
+        If a dependency fails, or its probe has a defect, this raises no exception. Any exception is
+        a defect in the engine.
         """
         self._report.begin(self)
-        # Reap children only in the gate's own process. A program that uses the library has other children,
-        # which it must reap itself.
+        # Reap children only in the gate's own process. A program that uses the library has other
+        # children, which it must reap itself.
         reaping = os.getpid() == 1 and signals.owns_children
         for leaf in self._tree.leaves:
             for note in leaf.target.notes:
@@ -133,8 +135,8 @@ class Gate:
             if news is not None:
                 self._note(*news)
             if self._prober.runs_inline:
-                # Without threads, `take` makes the attempts itself and returns late. This does not mean that
-                # the process was suspended.
+                # Without threads, `take` makes the attempts itself and returns late. This does not
+                # mean that the process was suspended.
                 sleeping_until = FOREVER
             if reaping:
                 cleanup.reap_orphans()
@@ -152,7 +154,8 @@ class Gate:
             self._deadlines.next,
             self._optional_deadline if self._optional_deadline > now else FOREVER,
         )
-        # If a deadline has passed, the loop is only waiting for a first verdict, for at most GRACE_SECONDS seconds.
+        # If a deadline has passed, the loop is only waiting for a first verdict, for at most
+        # GRACE_SECONDS seconds.
         return min(at if at > now else at + GRACE_SECONDS for at in times)
 
     def _retry_all(self, now: float) -> None:
@@ -164,7 +167,8 @@ class Gate:
         """Start an attempt on a leaf that is due, unless it needs no more attempts."""
         if leaf.expired or (leaf.settled and leaf not in self._prober.confirming):
             return
-        # The first attempt ends at the time limit at the latest, so that the gate can report its result.
+        # The first attempt ends at the time limit at the latest, so that the gate can report its
+        # result.
         deadline = FOREVER
         if leaf.verdict is None:
             deadline = min(self._deadlines.end, leaf.deadline or FOREVER)
@@ -263,8 +267,9 @@ class Deadlines:
     def postpone(self, planned: float, now: float) -> bool:
         """Postpone the deadlines that passed while the process was suspended.
 
-        `planned` is the time at which the process should have woken up. The new deadlines leave time for one
-        more attempt. A gate postpones deadlines only once. Returns True if it has done so now.
+        `planned` is the time at which the process should have woken up. The new deadlines leave
+        time for one more attempt. A gate postpones deadlines only once. Returns True if it has done
+        so now.
         """
         if self._postponed:
             return False

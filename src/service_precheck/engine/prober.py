@@ -1,7 +1,7 @@
 """The prober: probes leaves when they are due. Each attempt runs in a thread.
 
-The prober does not know why it probes a leaf. The gate and the monitor decide which leaf to probe, and what a
-verdict means. After each verdict, `retry` plans the next attempt.
+The prober does not know why it probes a leaf. The gate and the monitor decide which leaf to probe,
+and what a verdict means. After each verdict, `retry` plans the next attempt.
 """
 
 from __future__ import annotations
@@ -27,18 +27,19 @@ from .tree import Leaf, Tree
 from .workers import News, Workers
 
 FOREVER = math.inf
-# After a refused login, the pauses between attempts are long. During a pause, check at this interval, in
-# seconds, whether the target's credential files have changed.
+# After a refused login, the pauses between attempts are long. During a pause, check at this
+# interval, in seconds, whether the target's credential files have changed.
 CREDENTIAL_CHECK_SECONDS = 1.0
 # The result of an attempt that made no probe, because it is too early to retry a refused login.
 TOO_EARLY = object()
-# If N targets are not ready, the delay between two attempts on one of them is at least N times this many
-# seconds, up to the longest delay. So a hundred targets cause 250 attempts per second.
+# If N targets are not ready, the delay between two attempts on one of them is at least N times this
+# many seconds, up to the longest delay. So a hundred targets cause 250 attempts per second.
 DELAY_PER_TARGET_SECONDS = 0.004
 # Do not rely on a verdict that is older than this many seconds. See `Prober.confirm`.
 FRESH_SECONDS = 1.0
-# An attempt ends at its deadline, unless a file system or a scheme from another package hangs. If it still runs
-# this many seconds later, report that. With little CPU time, attempts also end a little late.
+# An attempt ends at its deadline, unless a file system or a scheme from another package hangs. If
+# it still runs this many seconds later, report that. With little CPU time, attempts also end a
+# little late.
 LATE_SECONDS = 5.0
 # Do not repeat the last MAX_NOTES notes of a target in the log.
 MAX_NOTES = 64
@@ -67,14 +68,17 @@ class Prober:
         self._begun = begun
         self._interval = interval
         self._once = once
-        # If True, a final success ends a watch. A gate keeps watching, because a new job may replace the old one.
+        # If True, a final success ends a watch. A gate keeps watching, because a new job may
+        # replace the old one.
         self._stops_at_final = stops_at_final
         self._workers = workers or Workers()
         self._shared = shared or Shared()
-        # A heap of (when, number, leaf, soonest). Ignore an entry if its leaf is now due at another time.
+        # A heap of (when, number, leaf, soonest). Ignore an entry if its leaf is now due at another
+        # time.
         self._planned: list[tuple[float, int, Leaf, float]] = []
         self._plans = 0
-        # The leaves with an attempt in flight, and the time of the next search for one that is late.
+        # The leaves with an attempt in flight, and the time of the next search for one that is
+        # late.
         self._awaited: set[Leaf] = set()
         self._late_check = begun + LATE_SECONDS
         self._on_defect = on_defect
@@ -82,21 +86,23 @@ class Prober:
         # The verdicts on the defects that `on_defect` has received.
         self._defects: set[str] = set()
         self._closed = False
-        # True while everything is ready. `confirming` contains the leaves that `confirm` then probes once more.
+        # True while everything is ready. `confirming` contains the leaves that `confirm` then
+        # probes once more.
         self.is_confirming = False
         self.confirming: set[Leaf] = set()
         # True if one of those attempts was slow.
         self._met_slow = False
         # The leaves that `confirm` never probes again.
         self.trusted: set[Leaf] = set()
-        # The jitter of the next delays. Attempts that started together get the same, so they stay together.
+        # The jitter of the next delays. Attempts that started together get the same, so they stay
+        # together.
         self._draw = 0.0
 
     def plan(self, leaf: Leaf, when: float, soonest: float = FOREVER) -> None:
         """Plan the next attempt on a leaf for this `monotonic()` time, replacing any earlier plan.
 
-        If another leaf is due a little earlier, the attempt starts together with that one, but not before
-        `soonest`. So the gate wakes up less often.
+        If another leaf is due a little earlier, the attempt starts together with that one, but not
+        before `soonest`. So the gate wakes up less often.
         """
         leaf.due = when
         self._plans += 1
@@ -111,8 +117,8 @@ class Prober:
     def due(self, now: float) -> Iterator[Leaf]:
         """Yield each leaf that is due and has no attempt in flight.
 
-        If an attempt should have ended long ago, also let `take` return a verdict that says so. The attempt
-        stays in flight, so that no more threads hang.
+        If an attempt should have ended long ago, also let `take` return a verdict that says so. The
+        attempt stays in flight, so that no more threads hang.
         """
         if now >= self._late_check:
             self._late_check = now + LATE_SECONDS
@@ -130,8 +136,8 @@ class Prober:
             if when != leaf.due:
                 continue
             if leaf.running:
-                # A watch has reported no change since the last verdict, or an attempt still does not end. So the
-                # last verdict counts once more.
+                # A watch has reported no change since the last verdict, or an attempt still does
+                # not end. So the last verdict counts once more.
                 self._workers.post(leaf, News(None))
             else:
                 yield leaf
@@ -139,8 +145,8 @@ class Prober:
     def start(self, leaf: Leaf, deadline: float) -> None:
         """Start an attempt or a watch on a leaf.
 
-        If it is too early to retry a refused login, the attempt ends without a verdict, unless a credential
-        file of the target has changed. The attempt ends at `deadline` at the latest.
+        If it is too early to retry a refused login, the attempt ends without a verdict, unless a
+        credential file of the target has changed. The attempt ends at `deadline` at the latest.
         """
         leaf.running = True
         self._awaited.add(leaf)
@@ -262,7 +268,8 @@ class Prober:
         if scheme in schemes.BUILT_IN:
             seen, owner = f"a defect in service-precheck: {origin(error)}", "service-precheck"
         else:
-            # The author of a scheme needs the line in the probe, even if our code raised the exception.
+            # The author of a scheme needs the line in the probe, even if our code raised the
+            # exception.
             probe = getattr(leaf.target.scheme.probe, "__code__", None)
             owner = f"{scheme}://"
             seen = f"a defect in the scheme {owner}: {origin(error, probe)}"
@@ -279,9 +286,10 @@ class Prober:
     ) -> None:
         """Plan the next attempt on a leaf after this verdict.
 
-        `pause` replaces the delay of the schedule, unless the server refused the login or asked for more time. It
-        also applies to a watch, and to an attempt that does not end: they then repeat their last verdict.
-        `longest` limits the delay, whatever its reason. But after MySQL's greeting, the delay is at least a second.
+        `pause` replaces the delay of the schedule, unless the server refused the login or asked for
+        more time. It also applies to a watch, and to an attempt that does not end: they then repeat
+        their last verdict. `longest` limits the delay, whatever its reason. But after MySQL's
+        greeting, the delay is at least a second.
         """
         if leaf.running and not leaf.watching and pause is None:
             return
@@ -324,8 +332,8 @@ class Prober:
     def confirm(self, now: float) -> bool:
         """Return True once everything is ready, and was so a moment ago.
 
-        If the last verdict on a leaf is too old, probe the leaf once more. If one of these attempts is slow, probe
-        the quick leaves again after it. Call this method until it returns True.
+        If the last verdict on a leaf is too old, probe the leaf once more. If one of these attempts
+        is slow, probe the quick leaves again after it. Call this method until it returns True.
         """
         if self._tree.root.value is not True:
             self.is_confirming = False
@@ -406,7 +414,8 @@ def _run_probe(probe: Callable[[Attempt], Verdict], leaf: Leaf, attempt: Attempt
 def _count_greeting(leaf: Leaf, attempt: Attempt, verdict: Verdict) -> Verdict:
     """Count an attempt that left MySQL's greeting unanswered, and return its verdict with advice.
 
-    MySQL does not count connections to its Unix socket, and a scheme from another package may log in.
+    MySQL does not count connections to its Unix socket, and a scheme from another package may log
+    in.
     """
     target = leaf.target
     scheme = target.scheme.name
@@ -428,7 +437,8 @@ def _late_verdict(leaf: Leaf) -> Verdict:
     scheme = leaf.target.scheme.name
     seen = "the attempt does not end, although its time limit has passed"
     if scheme in schemes.BUILT_IN:
-        # Only a file system can hang here, so this is the same problem as a file that cannot be read.
+        # Only a file system can hang here, so this is the same problem as a file that cannot be
+        # read.
         hint = "check that the file systems with the target's files respond"
         return Verdict(Cause.LOCAL, seen, hint)
     # The probe may still wait for its server. Like every defect of a probe, this is inconclusive.

@@ -1,9 +1,9 @@
 """When to retry: the delay between two attempts, as a pure function.
 
-A delay is 2% of the time waited so far, within two limits. If the last attempt reached a server, the lower
-limit depends on the scheme. The upper limit is one second for the first five minutes. Then it grows with the
-time waited, up to 30 s. So a gate is at most 2% late, and makes at most 520 attempts in five minutes and
-1,300 in an hour.
+A delay is 2% of the time waited so far, within two limits. If the last attempt reached a server,
+the lower limit depends on the scheme. The upper limit is one second for the first five minutes.
+Then it grows with the time waited, up to 30 s. So a gate is at most 2% late, and makes at most 520
+attempts in five minutes and 1,300 in an hour.
 """
 
 from __future__ import annotations
@@ -12,8 +12,8 @@ DELAY_RATIO = 0.02
 # The shortest delay of all schemes. The numbers above depend on it.
 MIN_DELAY_SECONDS = 0.025
 STEADY_SECONDS = 300.0
-# The longest delay during the first five minutes. The delay and the next attempt together take about a
-# second.
+# The longest delay during the first five minutes. The delay and the next attempt together take
+# about a second.
 MAX_EARLY_DELAY_SECONDS = 0.95
 MAX_DELAY_SECONDS = 30.0
 # Jitter shortens a delay by at most this share. The numbers above include it.
@@ -22,7 +22,8 @@ JITTER = 0.03
 # The delays after refused logins grow, because servers lock accounts.
 MIN_REFUSED_SECONDS = 1.0
 MAX_REFUSED_SECONDS = 30.0
-# MySQL blocks an address after 100 connections without a login. With these delays, that takes over an hour.
+# MySQL blocks an address after 100 connections without a login. With these delays, that takes over
+# an hour.
 MIN_GREETED_SECONDS = 1.0
 MAX_GREETED_SECONDS = 60.0
 
@@ -37,11 +38,12 @@ def next_wait(
 ) -> float:
     """Return the seconds from the end of an attempt to the next one.
 
-    `waited` is the time since the gate began, and `attempts` the number of attempts so far. `floor` is the
-    scheme's shortest delay, `interval` replaces the longest one, and `draw` is a random number in [0, 1).
+    `waited` is the time since the gate began, and `attempts` the number of attempts so far. `floor`
+    is the scheme's shortest delay, `interval` replaces the longest one, and `draw` is a random
+    number in [0, 1).
 
-    The first delay is random, between `floor` and twice `floor`. This is enough to keep apart gates that
-    started together, because each later delay is the same share of the time waited.
+    The first delay is random, between `floor` and twice `floor`. This is enough to keep apart gates
+    that started together, because each later delay is the same share of the time waited.
     """
     floor = max(floor, MIN_DELAY_SECONDS)
     if attempts == 1:

@@ -1,6 +1,7 @@
 """The settings of a wait, the state of each dependency, and the outcome.
 
-All are immutable and contain no secrets. Reports, JSON, metrics and the library use the same objects.
+All are immutable and contain no secrets. Reports, JSON, metrics and the library use the same
+objects.
 """
 
 from __future__ import annotations
@@ -32,8 +33,8 @@ class ExitStatus(IntEnum):
 class Settings:
     """How to wait. Durations are in seconds.
 
-    `timeout` is None for no time limit, and `interval` is None for the delays of the schedule. With `once`,
-    the gate probes each target only once.
+    `timeout` is None for no time limit, and `interval` is None for the delays of the schedule. With
+    `once`, the gate probes each target only once.
     """
 
     timeout: float | None = None
@@ -46,11 +47,11 @@ class Settings:
 class State:
     """The state of a dependency, or of a group of them.
 
-    `name` is the `name` option, or else the target without its options. `target` is the whole target.
-    `verdict` is the last verdict, or None before the first one. `waited` is the time from the start of the
-    wait to that verdict, in seconds. `retry_in` is the time until the next attempt, in seconds. It is None
-    during an attempt, and if no attempt is planned. `failed` is True if the gate has given up on the
-    dependency. `optional` is True if nothing waits for it.
+    `name` is the `name` option, or else the target without its options. `target` is the whole
+    target. `verdict` is the last verdict, or None before the first one. `waited` is the time from
+    the start of the wait to that verdict, in seconds. `retry_in` is the time until the next
+    attempt, in seconds. It is None during an attempt, and if no attempt is planned. `failed` is
+    True if the gate has given up on the dependency. `optional` is True if nothing waits for it.
     """
 
     name: str
@@ -104,8 +105,8 @@ def unready_optional(states: tuple[State, ...]) -> list[State]:
 def group_verdict(group: Group, ready: bool, members: tuple[State, ...]) -> Verdict | None:
     """Return a verdict on a group.
 
-    If the group is ready, the text names its ready members. Otherwise, it names the other members and says
-    why they are not ready.
+    If the group is ready, the text names its ready members. Otherwise, it names the other members
+    and says why they are not ready.
     """
     known = [member for member in members if member.verdict is not None]
     if not known:

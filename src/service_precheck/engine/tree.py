@@ -1,7 +1,7 @@
 """The tree: what is known about every dependency and group, and what can still change.
 
-A value is True (ready), False (proven to be gone) or None (neither). The gate and the monitor read values
-and states from here. Only `Tree.note` and `Tree.expire` change them.
+A value is True (ready), False (proven to be gone) or None (neither). The gate and the monitor read
+values and states from here. Only `Tree.note` and `Tree.expire` change them.
 """
 
 from __future__ import annotations
@@ -43,8 +43,8 @@ class Leaf:
         self.target = target
         # Build these texts only once, because every report of a change uses them.
         self.name, self.text = target.name, str(target)
-        # The target is ready after this many successes in a row. If each target is probed only once, one
-        # success is enough.
+        # The target is ready after this many successes in a row. If each target is probed only
+        # once, one success is enough.
         self.needed = 1 if once else target.number("successes") or 1
         self.interval = target.number("interval")
         self.attempt_timeout = target.number("attempt-timeout") or target.scheme.attempt_timeout
@@ -70,14 +70,16 @@ class Leaf:
 
         self.verdict: Verdict | None = None
         self.attempts = self.successes = self.refusals = 0
-        # How many attempts in a row have received MySQL's greeting, although the scheme cannot answer it.
+        # How many attempts in a row have received MySQL's greeting, although the scheme cannot
+        # answer it.
         self.greetings = 0
         # The time from which the last verdict dates, and the time at which the next attempt is due.
         self.checked = self.due = begun
         # While `refusals` is not 0, the time at which to retry the login with the same credentials.
         self.refused_until = begun
         self.running = False
-        # True if the last attempt took so long that other verdicts have become stale in the meantime.
+        # True if the last attempt took so long that other verdicts have become stale in the
+        # meantime.
         self.is_slow = False
         # True while a watch runs. Its verdicts arrive without further attempts.
         self.watching = False
@@ -146,8 +148,8 @@ class Leaf:
         if not self.target.given:
             return ()
         versions: list[object] = []
-        # In schemes with the option `cert-key`, that option names the certificate's key, and `key` means
-        # something else.
+        # In schemes with the option `cert-key`, that option names the certificate's key, and `key`
+        # means something else.
         key = "key" if self.target.scheme.option("cert-key") is None else "cert-key"
         for name, value in self.target.given:
             if isinstance(value, str) and (name.endswith("-file") or name in ("cert", key)):
@@ -179,8 +181,8 @@ class Branch:
         self.parent: Branch | None = None
         self.reported: tuple[bool, bool, Reason] | None = None
         self.causes: dict[Reason, float] = {}
-        # The number of members with each value. Counting a thousand members for each verdict would cost more
-        # than the probes.
+        # The number of members with each value. Counting a thousand members for each verdict would
+        # cost more than the probes.
         self.counts: dict[bool | None, int] = {True: 0, False: 0, None: len(members)}
         for member in members:
             member.parent = self
@@ -223,9 +225,9 @@ Node = Leaf | Branch
 class Tree:
     """All dependencies of one wait.
 
-    `members` are the dependencies in the order given. `root` is the group of those that are not optional.
-    `unsettled` is the number of leaves that the gate still probes. `unchecked` is the number of leaves without a
-    verdict.
+    `members` are the dependencies in the order given. `root` is the group of those that are not
+    optional. `unsettled` is the number of leaves that the gate still probes. `unchecked` is the
+    number of leaves without a verdict.
     """
 
     def __init__(self, root: Group, begun: float, *, once: bool = False) -> None:
@@ -239,7 +241,8 @@ class Tree:
         required = tuple(member for member in self.members if not member.optional)
         self.root = Branch(Group("all", len(required), ()), required, True, False, begun)
         self.unsettled = self.unchecked = len(self.leaves)
-        # The number of nodes that have failed or expired. While it is 0, every node can still become ready.
+        # The number of nodes that have failed or expired. While it is 0, every node can still
+        # become ready.
         self.failures = 0
 
     def _grow(self, node: Target | Group, wanted: bool, optional: bool) -> Node:
@@ -304,8 +307,9 @@ class Tree:
     def news(self, node: Node) -> Iterator[State]:
         """Yield the states of a node and of the groups around it, if they have changed.
 
-        Two causes may alternate from one attempt to the next. So a cause is not news if the dependency already had
-        it in the last RECENT_CAUSE_SECONDS seconds. Nodes below `not` have no news of their own.
+        Two causes may alternate from one attempt to the next. So a cause is not news if the
+        dependency already had it in the last RECENT_CAUSE_SECONDS seconds. Nodes below `not` have
+        no news of their own.
         """
         now = clock.monotonic()
         changed: Node | None = node

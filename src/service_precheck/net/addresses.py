@@ -34,8 +34,8 @@ def host_port(host: str, port: int) -> str:
 def plain_host(host: str) -> str:
     """Return a host as other machines know it: without a final dot or a zone.
 
-    A zone has a meaning on this machine only (RFC 6874 section 4). Certificates contain no final dots, and
-    many servers do not know their own name with such a dot.
+    A zone has a meaning on this machine only (RFC 6874 section 4). Certificates contain no final
+    dots, and many servers do not know their own name with such a dot.
     """
     return host.partition("%")[0].removesuffix(".")
 

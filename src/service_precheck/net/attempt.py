@@ -37,8 +37,8 @@ class Cancelled(Exception):
 class Shared:
     """What the attempts of one gate share: the resolver and the certificates.
 
-    `refused` contains the hosts and ports that
-    refused the last connection. `local` contains the addresses that are known to belong to this machine.
+    `refused` contains the hosts and ports that refused the last connection. `local` contains the
+    addresses that are known to belong to this machine.
     """
 
     def __init__(self, resolver: Resolver | None = None) -> None:

@@ -33,12 +33,13 @@ REFUSAL_SECONDS = 0.05
 def connect(host: str, port: int, attempt: Attempt, *, listed: bool = False) -> Stream:
     """Connect to a host through the first of its addresses that accepts.
 
-    IPv6 and IPv4 addresses take turns. The next one starts after 250 ms, or as soon as the previous one has
-    failed (RFC 8305, "happy eyeballs"). `listed` is as in `Attempt.addresses`. Raises NotReady with one of the
-    causes of a look-up, or with `refused`, `mesh`, `unreachable`, `connect-timeout` or `local`.
+    IPv6 and IPv4 addresses take turns. The next one starts after 250 ms, or as soon as the previous
+    one has failed (RFC 8305, "happy eyeballs"). `listed` is as in `Attempt.addresses`. Raises
+    NotReady with one of the causes of a look-up, or with `refused`, `mesh`, `unreachable`,
+    `connect-timeout` or `local`.
 
-    If the port has refused the last connection, this first tries the addresses of the last look-up. If they all refuse
-    again, no new look-up is needed.
+    If the port has refused the last connection, this first tries the addresses of the last look-up.
+    If they all refuse again, no new look-up is needed.
     """
     refused, key = attempt.shared.refused, (host, port)
     connection = None
@@ -66,9 +67,9 @@ def _connect_again(
 ) -> Stream | None:
     """Connect to one of the `recent` addresses of a host. Raises NotReady if they all refuse.
 
-    The name may have other addresses by now, and these may belong to another server. So before anybody uses the
-    connection, this looks up the name. It returns None if the name no longer has this address, or if the addresses
-    do not answer at once.
+    The name may have other addresses by now, and these may belong to another server. So before
+    anybody uses the connection, this looks up the name. It returns None if the name no longer has
+    this address, or if the addresses do not answer at once.
     """
     # Leave enough time for the look-up.
     trial = attempt.share(2)
@@ -128,7 +129,8 @@ def _race(
 ) -> tuple[socket.socket, str] | None:
     """Return the first connection that one of the addresses accepts, with the name of the peer.
 
-    Add the cause of each failure to `failures`, and the peers that do not answer before the deadline to `silent`.
+    Add the cause of each failure to `failures`, and the peers that do not answer before the
+    deadline to `silent`.
     """
     pending: dict[socket.socket, str] = {}
     untried = list(addresses)
@@ -167,8 +169,8 @@ def _race(
 def _outcome(sock: socket.socket) -> int:
     """Return the errno of a finished connection attempt, or 0 if it succeeded.
 
-    The kernel may give a socket the very port that it connects to. If nothing listens there, the socket
-    then connects to itself (RFC 9293 section 3.5), which counts as refused.
+    The kernel may give a socket the very port that it connects to. If nothing listens there, the
+    socket then connects to itself (RFC 9293 section 3.5), which counts as refused.
     """
     code = sockets.connect_error(sock)
     if code:
@@ -228,8 +230,8 @@ def _failure(peer: str, code: int) -> tuple[Cause, str]:
     cause, phrase = sockets.explain_errno(code)
     if code in (errno.ECONNRESET, errno.EPIPE):
         # The server accepted the connection, and reset it before we looked. (If it had refused the
-        # connection, the error would be ECONNREFUSED.) The error is EPIPE if the server first closed the
-        # connection properly.
+        # connection, the error would be ECONNREFUSED.) The error is EPIPE if the server first
+        # closed the connection properly.
         phrase = "accepted the connection, then reset it"
     return cause, f"{peer} {phrase}"
 

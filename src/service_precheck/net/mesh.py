@@ -1,11 +1,11 @@
 """Service meshes: find out whether a proxy in this pod intercepts our connections.
 
-Istio, Linkerd and other meshes redirect a pod's connections to a proxy in the same pod. The proxy accepts every
-connection, even to a port that is closed. While the proxy is not running, the pod's own kernel refuses every
-connection.
+Istio, Linkerd and other meshes redirect a pod's connections to a proxy in the same pod. The proxy
+accepts every connection, even to a port that is closed. While the proxy is not running, the pod's
+own kernel refuses every connection.
 
-The first sign is that `tcp_counters` change while we connect to another machine. There
-can be other reasons for such a change, so the other functions make sure. They need no privileges, and connect to
+The first sign is that `tcp_counters` change while we connect to another machine. There can be other
+reasons for such a change, so the other functions make sure. They need no privileges, and connect to
 no address but the target's.
 """
 
@@ -26,9 +26,11 @@ from . import sockets
 
 # If this machine refuses a connection several times in a row, this is not a coincidence.
 MIN_REFUSALS = 3
-# The kernel refuses a redirected connection at once. Do not wait longer than this many seconds for it.
+# The kernel refuses a redirected connection at once. Do not wait longer than this many seconds for
+# it.
 REFUSAL_SECONDS = 0.1
-# How /proc/net/tcp shows 127.0.0.1, also as an IPv6 address, and ::1. The order of the bytes depends on the CPU.
+# How /proc/net/tcp shows 127.0.0.1, also as an IPv6 address, and ::1. The order of the bytes
+# depends on the CPU.
 LOOPBACK = ("0100007F", "7F000001", f"{'0' * 24}01000000", f"{'0' * 31}1")
 
 
@@ -53,8 +55,8 @@ def tcp_counters() -> TcpCounters:
 def has_accepted(sock: socket.socket) -> bool:
     """Return True if a proxy on this machine has accepted a connection to another machine.
 
-    The kernel's table of connections then contains the proxy's end of the connection. This is the only kind of
-    row with a loopback address on one side and another address on the other.
+    The kernel's table of connections then contains the proxy's end of the connection. This is the
+    only kind of row with a loopback address on one side and another address on the other.
     """
     port = f":{sock.getsockname()[1]:04X}"
     for name in ("tcp", "tcp6"):
@@ -73,7 +75,8 @@ def has_accepted(sock: socket.socket) -> bool:
 def explain(error: NotReady, addresses: Iterable[str], port: int) -> NotReady:
     """Return an exception with the cause `mesh` if this machine refuses the connections.
 
-    `error` is the exception to return if another machine refuses them. The addresses must not be local.
+    `error` is the exception to return if another machine refuses them. The addresses must not be
+    local.
     """
     if not any(_refuses(address, port) for address in addresses):
         return error

@@ -69,10 +69,11 @@ def _connecting(sock: socket.socket, where: bytes | tuple[object, ...]) -> socke
 def keep_alive(sock: socket.socket, idle: int, interval: int, count: int) -> None:
     """Have the kernel close the connection to a peer that is gone.
 
-    After `idle` seconds of silence, the kernel sends a keep-alive probe every `interval` seconds. If the peer
-    answers none of `count` probes, it counts as gone.
+    After `idle` seconds of silence, the kernel sends a keep-alive probe every `interval` seconds.
+    If the peer answers none of `count` probes, it counts as gone.
 
-    See tcp(7). Unix sockets do not need this, because the kernel always reports when the peer is gone.
+    See tcp(7). Unix sockets do not need this, because the kernel always reports when the peer is
+    gone.
     """
     if sock.family == socket.AF_UNIX:
         return
@@ -85,7 +86,8 @@ def keep_alive(sock: socket.socket, idle: int, interval: int, count: int) -> Non
         ):
             sock.setsockopt(socket.IPPROTO_TCP, option, value)
     except OSError:
-        # On macOS, this means that the peer has closed the connection. The next read will report that.
+        # On macOS, this means that the peer has closed the connection. The next read will report
+        # that.
         return
 
 
@@ -115,7 +117,8 @@ def udp(address: str, port: int) -> socket.socket:
     sock = new_socket(AF_INET if len(where) == 2 else AF_INET6, socket.SOCK_DGRAM)
     try:
         if sys.platform != "darwin":
-            # Without this option, Linux does not report ICMP messages about unreachable hosts. macOS always does.
+            # Without this option, Linux does not report ICMP messages about unreachable hosts.
+            # macOS always does.
             if len(where) == 2:
                 sock.setsockopt(socket.IPPROTO_IP, _IP_RECVERR, 1)
             else:

@@ -1,8 +1,8 @@
 """One connection with one deadline: connect, read, write, start TLS.
 
-Every protocol uses a `Stream`. All calls block until they are done or the deadline passes, even if the
-peer sends a byte now and then. All reads are limited in size. This module turns errors of the operating
-system into causes, so that a probe contains only its protocol.
+Every protocol uses a `Stream`. All calls block until they are done or the deadline passes, even if
+the peer sends a byte now and then. All reads are limited in size. This module turns errors of the
+operating system into causes, so that a probe contains only its protocol.
 """
 
 from __future__ import annotations
@@ -25,11 +25,11 @@ if TYPE_CHECKING:
     from .tls import TlsClient
 
 
-# Watch a new connection for this many seconds, because a proxy without a backend soon closes it. Port forwards
-# and proxies in another zone need up to a tenth of a second for this.
+# Watch a new connection for this many seconds, because a proxy without a backend soon closes it.
+# Port forwards and proxies in another zone need up to a tenth of a second for this.
 SETTLE_SECONDS = 0.1
-# If earlier connections to the same target were closed, watch for this many times their longest lifetime, but
-# not longer than the second number.
+# If earlier connections to the same target were closed, watch for this many times their longest
+# lifetime, but not longer than the second number.
 LIFETIME_FACTOR = 4
 MAX_SETTLE_SECONDS = 1.0
 # A stream buffers at most this many bytes before the caller reads them.
@@ -46,11 +46,11 @@ CHUNK_BYTES = 16_384
 class Stream:
     """A connection. Use it in a `with` block, which closes it unless it was kept.
 
-    All methods that use the network raise NotReady. `peer` names the other end in messages. `deadline` is
-    the attempt's deadline, unless the probe shortens it. `received` is True once the peer has sent anything,
-    and `ended` is True once the peer has closed the connection. `session` describes the TLS session, and is
-    None without TLS. `obstacle` is the reason why the connection was kept. `opened` is the time at which the
-    peer accepted the connection.
+    All methods that use the network raise NotReady. `peer` names the other end in messages.
+    `deadline` is the attempt's deadline, unless the probe shortens it. `received` is True once the
+    peer has sent anything, and `ended` is True once the peer has closed the connection. `session`
+    describes the TLS session, and is None without TLS. `obstacle` is the reason why the connection
+    was kept. `opened` is the time at which the peer accepted the connection.
     """
 
     def __init__(
@@ -96,8 +96,8 @@ class Stream:
     def close_after_reply(self, attempt: Attempt, longest: float) -> None:
         """Wait until the peer replies on a kept connection or ends it, then close the connection.
 
-        If the peer stays silent until the deadline, keep the connection and raise its obstacle again. Close it
-        at once if it is `longest` seconds old.
+        If the peer stays silent until the deadline, keep the connection and raise its obstacle
+        again. Close it at once if it is `longest` seconds old.
         """
         with self.resume(attempt):
             if clock.monotonic() - self.opened >= longest:
@@ -145,8 +145,8 @@ class Stream:
     def read_until(self, mark: bytes, max_bytes: int = MAX_BUFFERED_BYTES, what: str = "") -> bytes:
         """Return everything up to and including `mark`. `what` describes this data in messages.
 
-        The cause is `protocol` if the first `max_bytes` bytes do not contain `mark`, and `closed-early` if the
-        connection ends first.
+        The cause is `protocol` if the first `max_bytes` bytes do not contain `mark`, and
+        `closed-early` if the connection ends first.
         """
         searched = 0
         while (at := self._buffer.find(mark, searched, max_bytes)) < 0:
@@ -162,8 +162,9 @@ class Stream:
     def check_stays_open(self, duration: float | None = None) -> None:
         """Check that a new connection stays open until it is `duration` seconds old.
 
-        The default is 100 ms, or longer if this target has closed connections before. The check ends as soon
-        as the peer sends something. It may exceed the attempt's time limit. Raises the same errors as `settle`.
+        The default is 100 ms, or longer if this target has closed connections before. The check
+        ends as soon as the peer sends something. It may exceed the attempt's time limit. Raises the
+        same errors as `settle`.
         """
         attempt = self.attempt
         if duration is None:
@@ -180,11 +181,17 @@ class Stream:
             attempt.lifetime = max(attempt.lifetime, clock.monotonic() - self.opened)
             on_purpose = "if the server closes idle connections on purpose"
             if self.is_intercepted():
-                hint = f"{on_purpose}, use a target with its protocol: a service mesh accepts connections to closed ports, too"
+                hint = (
+                    f"{on_purpose}, use a target with its protocol: a service mesh accepts "
+                    "connections to closed ports, too"
+                )
             elif duration > 0.01:
                 hint = f"{error.verdict.hint}; {on_purpose}, add #settle=10ms"
             else:
-                hint = f"{error.verdict.hint}; if the server closes each connection at once on purpose, run nc -z with exec://"
+                hint = (
+                    f"{error.verdict.hint}; if the server closes each connection at once on "
+                    "purpose, run nc -z with exec://"
+                )
             raise NotReady(error.verdict.replace(hint=hint)) from error
 
     def is_intercepted(self) -> bool:
@@ -209,9 +216,10 @@ class Stream:
     def settle(self, duration: float) -> None:
         """Raise `closed-early` if the peer ends the connection within `duration` seconds.
 
-        A proxy without a backend accepts connections, then closes them. With TLS, this method returns as
-        soon as the server has confirmed the handshake. If the server refuses the handshake, this method
-        raises NotReady with the server's alert. Data that arrives in the meantime stays in the buffer.
+        A proxy without a backend accepts connections, then closes them. With TLS, this method
+        returns as soon as the server has confirmed the handshake. If the server refuses the
+        handshake, this method raises NotReady with the server's alert. Data that arrives in the
+        meantime stays in the buffer.
         """
         if self._buffer:
             return
@@ -238,7 +246,8 @@ class Stream:
     def upgrade(self, settings: Settings, host: str) -> Session:
         """Start TLS and describe the session. Raises NotReady with a `tls-` cause.
 
-        Data that arrived before the handshake is not protected. In this case, the cause is `protocol`.
+        Data that arrived before the handshake is not protected. In this case, the cause is
+        `protocol`.
         """
         if self._buffer:
             raise blocked(
@@ -328,7 +337,8 @@ class Stream:
             except OSError as error:
                 raise self._failure(error) from error
             else:
-                # MySQL's greeting is a short packet with the number 0, the protocol version 10 and a server version.
+                # MySQL's greeting is a short packet with the number 0, the protocol version 10 and
+                # a server version.
                 if not self.received and data[1:5] == b"\0\0\0\n" and data[5:6].isdigit():
                     self.attempt.mysql_servers.append(self.peer)
                 self.received = self.received or bool(data)
@@ -344,8 +354,8 @@ class Stream:
     def _next_wakeup(self) -> float:
         """Return the time until which to wait for data.
 
-        A watch waits only until it must check again whether the gate still needs it. If the gate no longer
-        needs the watch, this method raises Cancelled.
+        A watch waits only until it must check again whether the gate still needs it. If the gate no
+        longer needs the watch, this method raises Cancelled.
         """
         if self.attempt.cancelled is None:
             return self.deadline
@@ -400,7 +410,8 @@ def _explained(error: NotReady, tls: TlsClient | None) -> NotReady:
 def mask_host(error: NotReady, host: str) -> NotReady:
     """Return an error about a host, without any secret that a server has put into the host's name.
 
-    A message may contain the name in lower case, or only some of its labels. So mask all of the text.
+    A message may contain the name in lower case, or only some of its labels. So mask all of the
+    text.
     """
     shown, lower = printable(host), host.lower()
     if shown == host and printable(lower) == lower:

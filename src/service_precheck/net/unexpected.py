@@ -11,8 +11,8 @@ from service_precheck.system import clock
 
 from .stream import Stream
 
-# An error message shows at most MAX_SHOWN_BYTES characters of the reply. The gate waits at most READ_TIMEOUT_SECONDS seconds for
-# these characters.
+# An error message shows at most MAX_SHOWN_BYTES characters of the reply. The gate waits at most
+# READ_TIMEOUT_SECONDS seconds for these characters.
 MAX_SHOWN_BYTES = 60
 READ_TIMEOUT_SECONDS = 0.2
 
@@ -20,8 +20,8 @@ READ_TIMEOUT_SECONDS = 0.2
 def explain(stream: Stream, start: bytes, name: str, tls: str = "") -> NotReady:
     """Return the exception for a reply that is not in the protocol `name`.
 
-    `start` is the part of the reply that was already read. `tls` is the hint to show if the server replied
-    in TLS.
+    `start` is the part of the reply that was already read. `tls` is the hint to show if the server
+    replied in TLS.
     """
     stream.deadline = min(stream.deadline, clock.monotonic() + READ_TIMEOUT_SECONDS)
     with suppress(NotReady):
@@ -31,7 +31,8 @@ def explain(stream: Stream, start: bytes, name: str, tls: str = "") -> NotReady:
             and (more := stream.read_some(MAX_SHOWN_BYTES))
         ):
             start += more
-    # TLS: an alert or a handshake message, then a version that begins with 3 (RFC 8446 section 5.1).
+    # TLS: an alert or a handshake message, then a version that begins with 3 (RFC 8446 section
+    # 5.1).
     if start[:2] in (b"\x15\x03", b"\x16\x03"):
         return blocked(Cause.PROTOCOL, f"{stream.peer} replied in TLS to a plain-text request", tls)
     # HTTP/2: a server begins with a SETTINGS frame (RFC 9113 section 4.1).

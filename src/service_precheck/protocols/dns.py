@@ -1,8 +1,8 @@
 """DNS: does a name have an address, or another record?
 
-A bare name, such as `redis`, is a `dns:` target, too. See RFC 1035, and RFC 2782 for SRV records. For most
-names in a cluster, an attempt sends only one query (see `net.dns.plan`). The DNS server usually answers it
-from its cache.
+A bare name, such as `redis`, is a `dns:` target, too. See RFC 1035, and RFC 2782 for SRV records.
+For most names in a cluster, an attempt sends only one query (see `net.dns.plan`). The DNS server
+usually answers it from its cache.
 """
 
 from __future__ import annotations
@@ -92,13 +92,15 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         if not values:
             raise blocked(
                 Cause.NO_ADDRESSES,
-                f"{found.name} has only the SRV target '.', which means that the service is not available",
+                f"{found.name} has only the SRV target '.', which means that the service is not "
+                "available",
             )
     minimum = int(target.number("min") or 1)
     if len(values) < minimum:
         raise blocked(
             Cause.TOO_FEW,
-            f"{found.name} has {len(values)} of {minimum} {_kind(record, minimum)}: {_listed(values)}",
+            f"{found.name} has {len(values)} of {minimum} {_kind(record, minimum)}: "
+            f"{_listed(values)}",
         )
     missing = _missing(target.texts("expect"), values, record)
     if any(":" in text for text in missing) and not record and ":" not in values[0]:
@@ -129,8 +131,8 @@ def _find(target: Target, attempt: Attempt, rtypes: tuple[int, ...]) -> Found:
 def _missing(expected: tuple[str, ...], values: list[str], record: str) -> list[str]:
     """Return the expected values that the name does not have.
 
-    Except in TXT records, upper and lower case count as equal, and a final dot is ignored. All spellings of
-    an IPv6 address count as equal.
+    Except in TXT records, upper and lower case count as equal, and a final dot is ignored. All
+    spellings of an IPv6 address count as equal.
     """
     if record == "TXT":
         return [text for text in expected if text not in values]
@@ -164,7 +166,9 @@ SCHEMES = (
         "name",
         probe,
         proves="the name resolves, with this machine's own DNS settings unless you set #server=",
-        not_proves="that a server is running there: a name can have addresses before its pods are ready",
+        not_proves=(
+            "that a server is running there: a name can have addresses before its pods are ready"
+        ),
         example="dns://zookeeper-headless.hdfs.svc#min=3",
         gone=(Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES, Cause.MISSING_OBJECT),
         objects=("expect",),

@@ -1,8 +1,8 @@
 """Commands: does a program exit with status 0?
 
-Each option `arg` is one argument. No shell is involved. The command inherits the gate's environment and
-working directory, but its standard input is empty. It runs in its own process group, which the gate kills
-at the end of the probe.
+Each option `arg` is one argument. No shell is involved. The command inherits the gate's environment
+and working directory, but its standard input is empty. It runs in its own process group, which the
+gate kills at the end of the probe.
 """
 
 from __future__ import annotations
@@ -25,8 +25,8 @@ from service_precheck.targets.values import TEXT
 MAX_LINE_CHARACTERS = 300
 # While a command runs, check at this interval, in seconds, whether anybody still needs its result.
 ABANDON_CHECK_SECONDS = 0.25
-# Shells and programs such as `timeout` use the statuses from here on if they could not run a command, or if a
-# time limit or a signal ended it.
+# Shells and programs such as `timeout` use the statuses from here on if they could not run a
+# command, or if a time limit or a signal ended it.
 MIN_UNFINISHED_STATUS = 124
 
 # Without a command, they exit with status 0.
@@ -98,7 +98,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         raise blocked(Cause.NO_REPLY, f"{path} was still running after {attempt.limit()}{output}")
     output = f": {line}" if line else ""
     if status is None:
-        # This can happen only in an application, if the command has no supervisor or somebody has killed it.
+        # This can happen only in an application, if the command has no supervisor or somebody has
+        # killed it.
         hint = "this program must not ignore SIGCHLD, nor wait for processes that it did not start"
         raise blocked(Cause.LOCAL, f"the exit status of {path} is unknown", hint)
     if status:

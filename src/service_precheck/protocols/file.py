@@ -1,7 +1,7 @@
 """Files: does a file exist, with the right age, size and content?
 
-The probe calls stat(2). It opens the file only to search for text or for values in JSON, and reads at most
-1 MiB. It follows symbolic links and never waits for a pipe.
+The probe calls stat(2). It opens the file only to search for text or for values in JSON, and reads
+at most 1 MiB. It follows symbolic links and never waits for a pipe.
 """
 
 from __future__ import annotations
@@ -37,8 +37,8 @@ _OPTIONS = (
     Option(
         "json",
         JSON,
-        "a field of the file's JSON and its value, such as status:UP or count:>0; without a value, the field "
-        "only has to exist",
+        "a field of the file's JSON and its value, such as status:UP or count:>0; "
+        "without a value, the field only has to exist",
         many=True,
     ),
     Option("absent", FLAG, "ready when the path does not exist", False),
@@ -124,7 +124,8 @@ def _contains(path: str, text: bytes) -> bool:
 def _compare(path: str, rules: tuple[str, ...]) -> list[str]:
     """Check and describe the expected values in a file's JSON. Raises NotReady.
 
-    Many files contain secrets. So the only part of the file that appears in a message is a value that is wrong.
+    Many files contain secrets. So the only part of the file that appears in a message is a value
+    that is wrong.
     """
     document = b"".join(_pieces(path, MAX_JSON_BYTES + 1))
     if len(document) > MAX_JSON_BYTES:

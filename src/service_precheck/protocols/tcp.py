@@ -1,7 +1,7 @@
 """TCP: does a port accept connections and, if required, send the expected text?
 
-See RFC 9293, and RFC 8305 for the order of addresses. The probe opens a connection, sends only the text in
-`send`, and closes the connection. This costs the server one connection.
+See RFC 9293, and RFC 8305 for the order of addresses. The probe opens a connection, sends only the
+text in `send`, and closes the connection. This costs the server one connection.
 """
 
 from __future__ import annotations
@@ -24,8 +24,9 @@ from service_precheck.targets.values import DURATION, FLAG, Kind, Wrong
 MAX_REPLY_BYTES = 4096
 # With `each`, wait this many seconds for IPv6 addresses after the IPv4 addresses have arrived.
 IPV6_WAIT_SECONDS = 0.5
-# The proxy of a service mesh accepts every connection. If the server's port is closed, the proxy closes the
-# connection within this many seconds, even if it retries. A server that sends something is ready at once.
+# The proxy of a service mesh accepts every connection. If the server's port is closed, the proxy
+# closes the connection within this many seconds, even if it retries. A server that sends something
+# is ready at once.
 MESH_SETTLE_SECONDS = 2.0
 
 _ESCAPES = {b"r": b"\r", b"n": b"\n", b"t": b"\t", b"0": b"\0", b"\\": b"\\"}
@@ -157,7 +158,9 @@ SCHEMES = (
         "host:port",
         probe,
         proves="the server accepts a connection and keeps it open",
-        not_proves="that the service works: many accept connections long before they can serve requests",
+        not_proves=(
+            "that the service works: many accept connections long before they can serve requests"
+        ),
         example="tcp://mysql-read.shop.svc:3306",
         options=_OPTIONS,
         attempt_timeout=3.0,

@@ -1,7 +1,7 @@
 """Unix sockets: does a server accept connections on the socket at a path?
 
-See unix(7). The probe opens a stream connection, and closes it without sending any data. This costs the
-server one connection.
+See unix(7). The probe opens a stream connection, and closes it without sending any data. This costs
+the server one connection.
 """
 
 from __future__ import annotations

@@ -4,7 +4,8 @@ The program starts without a shell. If its name contains no `/`, it is looked up
 It inherits the working directory, but has an empty standard input. It runs in
 its own process group, and `Command.end` kills the whole group.
 
-Inside an application, the child process is a supervisor, which does all this for us. See `supervisor`.
+Inside an application, the child process is a supervisor, which does all this for us. See
+`supervisor`.
 """
 
 from __future__ import annotations
@@ -46,8 +47,8 @@ SECRET_WORDS = ("PASS", "_PW", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "AUTH")
 def keep_variables(environment: Mapping[str, str]) -> None:
     """Mask the variables that contain secrets, because a program may print its environment.
 
-    Only their names show that they contain secrets. Paths of files are not masked. In the URLs that any
-    variable contains, the passwords are masked.
+    Only their names show that they contain secrets. Paths of files are not masked. In the URLs that
+    any variable contains, the passwords are masked.
     """
     for name, value in environment.items():
         # This must cover every name that is a secret in a target; see `targets.variables`.

@@ -48,7 +48,10 @@ def test_name_servers(text: str, expected: list[tuple[str, int]]) -> None:
 
 
 def test_the_last_search_or_domain_line_counts() -> None:
-    """A later `search` or `domain` line replaces an earlier one. Final dots and case do not matter."""
+    """A later `search` or `domain` line replaces an earlier one.
+
+    Final dots and case do not matter.
+    """
     assert parse_resolv_conf("search a b\ndomain C.example.\n").search == ("c.example",)
     assert parse_resolv_conf("domain c\nsearch a. B\n").search == ("a", "b")
     assert parse_resolv_conf("search . ok ä bad..label\n").search == ("ok",)
@@ -72,8 +75,8 @@ def test_environment_variables_override_the_file() -> None:
 
 
 def test_the_default_search_list_is_the_hosts_domain() -> None:
-    """If resolv.conf and the environment contain no search list, the resolver uses the domain of this
-    host's name."""
+    """If resolv.conf and the environment contain no search list, the resolver uses the domain of
+    this host's name."""
     assert parse_resolv_conf("", None, "", "web.corp.example").search == ("corp.example",)
     assert parse_resolv_conf("", None, "", "web").search == ()
     assert parse_resolv_conf("search a", None, "", "web.corp.example").search == ("a",)
@@ -109,8 +112,10 @@ def test_no_text_raises_an_error(
 
 
 def test_a_hosts_file() -> None:
-    """For each name in a hosts file, we read all addresses, in the order of the file. We ignore invalid
-    lines."""
+    """For each name in a hosts file, we read all addresses, in the order of the file.
+
+    We ignore invalid lines.
+    """
     hosts = parse_hosts(
         "10.0.0.1 db DB.Shop. # the database\nfd00::1 db\n10.0.0.1 db\n"
         "no-address x\n10.0.0.2\n#10.0.0.3 y\n"
@@ -124,7 +129,10 @@ def test_a_hosts_file() -> None:
 
 
 def test_changed_files_are_read_again(tmp_path: Path) -> None:
-    """A file is read again after somebody edits or replaces it. An unchanged file is read only once."""
+    """A file is read again after somebody edits or replaces it.
+
+    An unchanged file is read only once.
+    """
     resolv, hosts = tmp_path / "resolv.conf", tmp_path / "hosts"
     resolv.write_text("nameserver 192.0.2.1\n")
     files = Files(str(resolv), str(hosts))

@@ -1,4 +1,7 @@
-"""Tests for the number of DNS queries during a wait, and for the names in them. The clock is simulated."""
+"""Tests for the number of DNS queries during a wait, and for the names in them.
+
+The clock is simulated.
+"""
 
 from __future__ import annotations
 
@@ -14,8 +17,10 @@ SEARCH = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local", "corp.
 
 
 def missing(_name: str, _rtype: int, _now: float) -> Answer:
-    """Return a denial with a constant lifetime. Authoritative servers send such denials, and so does
-    CoreDNS without its cache."""
+    """Return a denial with a constant lifetime.
+
+    Authoritative servers send such denials, and so does CoreDNS without its cache.
+    """
     return denial(30)
 
 
@@ -30,9 +35,9 @@ def per_poll(result: Wait, zone: Zone) -> float:
 def test_a_missing_name_costs_one_or_two_queries_per_poll(
     monkeypatch: pytest.MonkeyPatch, name: str, limit: float, ttl: int | None, draw: float
 ) -> None:
-    """While a name does not exist, a poll sends one or two queries on average, even with four search
-    domains. All queries are for IPv4 addresses: a name that does not exist has no IPv6 addresses
-    either."""
+    """While a name does not exist, a poll sends one or two queries on average, even with four
+    search domains. All queries are for IPv4 addresses: a name that does not exist has no IPv6
+    addresses either."""
     clock = Clock(monkeypatch)
     zone = Zone(clock, lambda *_: denial(ttl))
     result = wait(clock, make_resolver(zone, *SEARCH), name, 60, draw=draw)
@@ -43,7 +48,8 @@ def test_a_missing_name_costs_one_or_two_queries_per_poll(
 
 @pytest.mark.parametrize("name", ["db", "db.shop", "db-0.db.shop", "db.eu.example.com", "db."])
 def test_there_is_a_pause_between_queries(monkeypatch: pytest.MonkeyPatch, name: str) -> None:
-    """Two queries for the same target are at least 25 ms apart, even when one poll tries all names."""
+    """Two queries for the same target are at least 25 ms apart, even when one poll tries all
+    names."""
     clock = Clock(monkeypatch)
     zone = Zone(clock, lambda *_: denial(None, message.NOERROR))
     wait(clock, make_resolver(zone, *SEARCH), name, 40)
@@ -52,8 +58,11 @@ def test_there_is_a_pause_between_queries(monkeypatch: pytest.MonkeyPatch, name:
 
 
 def test_only_some_polls_try_all_names(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The first poll tries every possible name. Later polls try the most likely name, and every fourth
-    poll also tries the name as written. After 30 s, a poll tries the other names again."""
+    """The first poll tries every possible name.
+
+    Later polls try the most likely name, and every fourth poll also tries the name as written.
+    After 30 s, a poll tries the other names again.
+    """
     clock = Clock(monkeypatch)
     zone = Zone(clock, lambda *_: denial(None))
     resolver = make_resolver(zone, *SEARCH)
@@ -104,8 +113,8 @@ def test_a_name_that_resolves_costs_one_query(monkeypatch: pytest.MonkeyPatch) -
 
 
 def test_the_loss_of_a_name_starts_a_sweep(monkeypatch: pytest.MonkeyPatch) -> None:
-    """If the full name that worked last time no longer exists, the resolver tries all other names in
-    the same poll."""
+    """If the full name that worked last time no longer exists, the resolver tries all other names
+    in the same poll."""
     clock = Clock(monkeypatch)
     real = "db.svc.cluster.local"
     zone = Zone(clock, lambda name, *_: found(name) if name == real else denial(None))
@@ -122,8 +131,11 @@ def test_the_loss_of_a_name_starts_a_sweep(monkeypatch: pytest.MonkeyPatch) -> N
 def test_an_external_name_is_found_while_other_denials_are_cached(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """A name with three labels probably belongs to the cluster. But while the denials of the cluster's
-    names are cached, every poll tries the name as written, not only every fourth one."""
+    """A name with three labels probably belongs to the cluster.
+
+    But while the denials of the cluster's names are cached, every poll tries the name as written,
+    not only every fourth one.
+    """
     clock = Clock(monkeypatch)
     ends = {"at": 1000.0}
 
@@ -156,8 +168,8 @@ def test_no_query_is_sent_while_all_denials_are_cached(monkeypatch: pytest.Monke
     result = wait(clock, make_resolver(zone, *SEARCH), "db-0.db.shop", 28)
     assert result.verdicts[-1].retry_after is not None
     assert result.verdicts[-1].retry_after > 20
-    # The first poll sends five queries. Later, the likely name and the name as written need two more
-    # queries each.
+    # The first poll sends five queries. Later, the likely name and the name as written need two
+    # more queries each.
     assert len(zone.queries) <= 9
 
 
@@ -197,8 +209,10 @@ def test_several_candidates_with_cached_denials(monkeypatch: pytest.MonkeyPatch,
 
 
 def test_no_query_is_sent_after_the_deadline(monkeypatch: pytest.MonkeyPatch) -> None:
-    """When the deadline passes during a poll, the resolver stops. It tries the remaining names in the
-    next poll."""
+    """When the deadline passes during a poll, the resolver stops.
+
+    It tries the remaining names in the next poll.
+    """
     clock = Clock(monkeypatch)
     zone = Zone(clock, lambda *_: denial(None))
     wait(clock, make_resolver(zone, *SEARCH), "db.shop", 0.001, limit=0.001)

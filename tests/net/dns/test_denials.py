@@ -1,5 +1,7 @@
-"""Tests for denials that a DNS server has cached. The resolver waits until they expire, but only if it
-is sure that there is a cache (fault 36e)."""
+"""Tests for denials that a DNS server has cached.
+
+The resolver waits until they expire, but only if it is sure that there is a cache (fault 36e).
+"""
 
 from __future__ import annotations
 
@@ -75,8 +77,10 @@ def test_no_query_is_sent_while_a_denial_is_cached(
 def test_no_denial_is_trusted_for_more_than_a_minute(
     monkeypatch: pytest.MonkeyPatch, style: str, ttl: int, phase: float, flushed: float
 ) -> None:
-    """Somebody may flush the cache before a long denial ends. The resolver then sees the name within a
-    minute."""
+    """Somebody may flush the cache before a long denial ends.
+
+    The resolver then sees the name within a minute.
+    """
     clock = Clock(monkeypatch)
     cache = Cache(style, ttl, phase, lambda now: now >= 1000 + flushed)
 
@@ -89,8 +93,8 @@ def test_no_denial_is_trusted_for_more_than_a_minute(
     result = poll(clock, zone, flushed + 100)
     assert result.found is not None
     assert clock.now - 1000 - flushed <= 60.2
-    # The resolver sends three queries to recognise the cache, then one per minute. It sends more near
-    # the end of the denial.
+    # The resolver sends three queries to recognise the cache, then one per minute. It sends more
+    # near the end of the denial.
     assert len([query for query in zone.queries if query.at < 1000 + ttl - 2]) <= 4 + flushed / 60
 
 
@@ -110,9 +114,11 @@ def test_several_caches_behind_one_address_are_recognised(
     ages: list[float],
     appears: float,
 ) -> None:
-    """If several caches answer queries in turn, the denial's lifetime jumps up and down. The resolver
-    then follows its normal schedule. It finds the name as soon as a query reaches a cache that has it
-    (fault 36e)."""
+    """If several caches answer queries in turn, the denial's lifetime jumps up and down.
+
+    The resolver then follows its normal schedule. It finds the name as soon as a query reaches a
+    cache that has it (fault 36e).
+    """
     clock = Clock(monkeypatch)
     caches = [Cache(style, ttl, phase, lambda now: now >= 1000 + appears) for _ in ages]
     for cache, age in zip(caches, ages, strict=True):
@@ -130,16 +136,16 @@ def test_several_caches_behind_one_address_are_recognised(
     result = poll(clock, zone, appears + 2 * ttl + 5)
     assert result.found is not None
     if max(first) - min(first) > 2.5:
-        # After three queries, the resolver knew that there were several caches. So no pause is longer
-        # than in its normal schedule.
+        # After three queries, the resolver knew that there were several caches. So no pause is
+        # longer than in its normal schedule.
         times = [query.at for query in zone.queries]
         assert all(b - a <= 1.1 for a, b in itertools.pairwise(times))
 
 
 @pytest.mark.parametrize("ttl", [3, 5, 30, 900])
 def test_a_constant_lifetime_is_not_a_cache(monkeypatch: pytest.MonkeyPatch, ttl: int) -> None:
-    """An authoritative server always sends the same lifetime, and so does CoreDNS without its cache.
-    After three queries, the resolver follows its normal schedule (fault 36e)."""
+    """An authoritative server always sends the same lifetime, and so does CoreDNS without its
+    cache. After three queries, the resolver follows its normal schedule (fault 36e)."""
     clock = Clock(monkeypatch)
     zone = Zone(clock, lambda name, _, now: found(name) if now >= 1020 else denial(ttl))
     result = poll(clock, zone, 60)
@@ -171,8 +177,8 @@ def test_denials_with_a_short_or_unknown_lifetime_are_ignored(
 def test_a_denial_that_ends_during_the_first_queries(
     monkeypatch: pytest.MonkeyPatch, style: str, ttl: int, phase: float, left: float, draw: float
 ) -> None:
-    """The cached denial may expire while the resolver is still finding out whether there is a cache.
-    The resolver then finds the name within 350 ms after the next denial ends."""
+    """The cached denial may expire while the resolver is still finding out whether there is a
+    cache. The resolver then finds the name within 350 ms after the next denial ends."""
     clock = Clock(monkeypatch)
     cache = Cache(style, ttl, phase, lambda now: now >= 1006)
     cache.fill(clock.now - ttl + min(left, ttl))
@@ -184,8 +190,10 @@ def test_a_denial_that_ends_during_the_first_queries(
 
 
 def test_an_answer_ends_the_denial(monkeypatch: pytest.MonkeyPatch) -> None:
-    """When a name resolves, the resolver forgets everything about its denial. If the name disappears
-    again, the resolver examines the new denial from the start."""
+    """When a name resolves, the resolver forgets everything about its denial.
+
+    If the name disappears again, the resolver examines the new denial from the start.
+    """
     clock = Clock(monkeypatch)
     cache = Cache("up", 30, 0.0, lambda _: False)
     exists = False
@@ -207,8 +215,10 @@ def test_an_answer_ends_the_denial(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.parametrize("style", Cache.STYLES)
 def test_two_targets_with_the_same_name_share_what_they_learn(style: str) -> None:
-    """If two targets have the same name, the resolver receives each denial twice, a moment apart. It
-    still recognises the cache."""
+    """If two targets have the same name, the resolver receives each denial twice, a moment apart.
+
+    It still recognises the cache.
+    """
     cache = Cache(style, 30, 0.4, lambda _: False)
     cache.fill(1000.0)
     denials = Denials()

@@ -87,7 +87,8 @@ def test_the_error_of_a_server_is_reported(
 
 
 def test_after_an_error_the_next_server_is_used(names: ScriptedDNS, second: ScriptedDNS) -> None:
-    """If the first DNS server returns an error, the second one gets the query at once (fault 25)."""
+    """If the first DNS server returns an error, the second one gets the query at once (fault
+    25)."""
     names.script(NAME, Reply("SERVFAIL"))
     second.add(NAME, "A", "192.0.2.1")
     assert addresses(ask(names.address, second.address)) == ("192.0.2.1",)
@@ -106,8 +107,8 @@ def test_a_denial_is_an_answer(names: ScriptedDNS, second: ScriptedDNS) -> None:
 
 
 def test_a_silent_server_does_not_delay_the_next(names: ScriptedDNS, second: ScriptedDNS) -> None:
-    """If a DNS server is silent, the next one soon gets the query. (glibc would wait for five seconds.)
-    For later queries, the resolver tries the silent server last (fault 36d)."""
+    """If a DNS server is silent, the next one soon gets the query. (glibc would wait for five
+    seconds.) For later queries, the resolver tries the silent server last (fault 36d)."""
     names.script(NAME, Reply(silent=True))
     second.add(NAME, "A", "192.0.2.1")
     state = Servers()
@@ -124,8 +125,10 @@ def test_a_silent_server_does_not_delay_the_next(names: ScriptedDNS, second: Scr
 
 
 def test_a_closed_port_does_not_delay_the_next_server(second: ScriptedDNS) -> None:
-    """If the port of a DNS server is closed, the kernel reports that. The next server gets the query at
-    once (fault 36d)."""
+    """If the port of a DNS server is closed, the kernel reports that.
+
+    The next server gets the query at once (fault 36d).
+    """
     second.add(NAME, "A", "192.0.2.1")
     assert addresses(ask(("127.0.0.1", free_port()), second.address)) == ("192.0.2.1",)
 
@@ -159,8 +162,10 @@ def test_a_late_answer_counts(names: ScriptedDNS) -> None:
 def test_a_server_needs_enough_time_to_count_as_silent(
     names: ScriptedDNS, second: ScriptedDNS
 ) -> None:
-    """A server that had only 50 ms to answer does not count as silent. The resolver still sends the next
-    query to this server first (fault 31)."""
+    """A server that had only 50 ms to answer does not count as silent.
+
+    The resolver still sends the next query to this server first (fault 31).
+    """
     names.script(NAME, Reply(silent=True), rdtype="AAAA")
     names.add(NAME, "A", "192.0.2.1")
     state = Servers()
@@ -219,8 +224,8 @@ def test_a_truncated_answer_is_fetched_over_tcp(names: ScriptedDNS) -> None:
 
 
 def test_tcp_fails_after_a_truncated_answer(names: ScriptedDNS) -> None:
-    """If a DNS server truncates its answer over UDP and then fails over TCP, the verdict mentions TCP
-    (fault 29)."""
+    """If a DNS server truncates its answer over UDP and then fails over TCP, the verdict mentions
+    TCP (fault 29)."""
     names.script(NAME, Reply(truncated=True, hang_up=True))
     verdict = failure(names.address).verdict
     assert verdict.cause == "resolver-failure"
@@ -251,8 +256,8 @@ def test_silence_over_tcp_ends_at_the_deadline(names: ScriptedDNS) -> None:
     ],
 )
 def test_a_firewall_blocks_only_tcp(world: World, fault: str, cause: str, problem: str) -> None:
-    """After a truncated answer, the resolver repeats its query over TCP. If a firewall blocks TCP, the
-    verdict says so (faults 6, 7, 29)."""
+    """After a truncated answer, the resolver repeats its query over TCP. If a firewall blocks TCP,
+    the verdict says so (faults 6, 7, 29)."""
     with ScriptedDNS(host="10.53.0.2", place=world) as server:
         server.script(NAME, Reply(truncated=True))
         if fault == "drop":
@@ -274,8 +279,8 @@ def test_this_machines_firewall_blocks_the_query(world: World) -> None:
 
 
 def test_a_server_without_edns(names: ScriptedDNS) -> None:
-    """After FORMERR, the resolver repeats the query without EDNS. Its later queries to this server omit
-    EDNS too (RFC 6891 section 7)."""
+    """After FORMERR, the resolver repeats the query without EDNS. Its later queries to this server
+    omit EDNS too (RFC 6891 section 7)."""
     names.script(
         NAME, Reply("FORMERR", edns=False), Reply(records=[("A", "192.0.2.1")], edns=False)
     )
@@ -305,8 +310,8 @@ def test_a_header_with_an_error_is_enough(names: ScriptedDNS) -> None:
 
 
 def test_tcp_only(names: ScriptedDNS) -> None:
-    """With `use-vc` in resolv.conf, the resolver uses only TCP. After FORMERR, it omits EDNS, as over
-    UDP."""
+    """With `use-vc` in resolv.conf, the resolver uses only TCP. After FORMERR, it omits EDNS, as
+    over UDP."""
     names.script(
         NAME, Reply("FORMERR", edns=False), Reply(records=[("A", "192.0.2.1")], edns=False)
     )
@@ -318,8 +323,8 @@ def test_tcp_only(names: ScriptedDNS) -> None:
 
 
 def test_tcp_only_with_a_silent_server(names: ScriptedDNS, enter: Enter) -> None:
-    """With `use-vc` in resolv.conf, the resolver leaves a silent server early enough to try the next
-    one (fault 36d)."""
+    """With `use-vc` in resolv.conf, the resolver leaves a silent server early enough to try the
+    next one (fault 36d)."""
     silent = enter(Listener(hang))
     names.add(NAME, "A", "192.0.2.1")
     assert addresses(ask((silent.host, silent.port), names.address, tcp=True)) == ("192.0.2.1",)
@@ -339,8 +344,8 @@ def test_a_server_with_an_ipv6_address(enter: Enter) -> None:
 
 
 def test_an_unreachable_server_is_reported(world: World) -> None:
-    """If there is no route to the DNS server, or if an ICMP message reports an error, the verdict says
-    so before the deadline (fault 6)."""
+    """If there is no route to the DNS server, or if an ICMP message reports an error, the verdict
+    says so before the deadline (fault 6)."""
     with ScriptedDNS(host="10.53.0.2", place=world) as server:
         world.reject("10.53.0.2", server.port, "host", protocol="udp")
         verdicts = [
@@ -362,8 +367,8 @@ def test_lost_packets(world: World) -> None:
                 pool.submit(world.inside, lambda: _outcome(server.address)) for _ in range(16)
             ]
             good = sum(not isinstance(result.result(), NotReady) for result in results)
-    # Half of all exchanges fail, and the resolver tries each query twice. So about 12 of 16 queries succeed,
-    # and almost never fewer than 5.
+    # Half of all exchanges fail, and the resolver tries each query twice. So about 12 of 16 queries
+    # succeed, and almost never fewer than 5.
     assert good >= 5
 
 
@@ -383,7 +388,10 @@ def test_a_missing_network_interface_is_local() -> None:
 
 
 def test_a_referral_is_not_a_denial(names: ScriptedDNS) -> None:
-    """A server without recursion may only list other servers. This proves nothing about the name."""
+    """A server without recursion may only list other servers.
+
+    This proves nothing about the name.
+    """
 
     def refer(wire: bytes, _: object) -> bytes:
         # Move the record from the answer section to the authority section.

@@ -1,4 +1,5 @@
-"""Tests for DNS messages: dnspython reads the messages that we write, and we read those that it writes."""
+"""Tests for DNS messages: dnspython reads the messages that we write, and we read those that it
+writes."""
 
 from __future__ import annotations
 
@@ -118,8 +119,8 @@ def as_oracle(data: dns.rdata.Rdata) -> str:
 def test_dnspython_reads_our_queries(
     ident: int, host: str, rtype: tuple[str, int], edns: bool, final_dot: bool
 ) -> None:
-    """In each of our queries, dnspython finds one question, the flag for recursion, and EDNS with our
-    packet size."""
+    """In each of our queries, dnspython finds one question, the flag for recursion, and EDNS with
+    our packet size."""
     query = dns.message.from_wire(
         encode_query(ident, host + "." * final_dot, rtype[1], edns), raise_on_truncation=True
     )
@@ -244,14 +245,15 @@ AFTER_QUESTION = len(with_question(b""))
     ],
 )
 def test_pointers_that_loop_or_leave_the_message_are_refused(name: bytes) -> None:
-    """We refuse a name whose pointers form a loop or leave the message, because decoding it might never
-    end (RFC 1035 section 4.1.4)."""
+    """We refuse a name whose pointers form a loop or leave the message, because decoding it might
+    never end (RFC 1035 section 4.1.4)."""
     with pytest.raises(BadMessage):
         decode(with_question(name + bytes(10)), 7, "x.example", message.A)
 
 
 def test_pointers_to_pointers_are_followed() -> None:
-    """A pointer may lead to another pointer, as long as each one leads further back in the message."""
+    """A pointer may lead to another pointer, as long as each one leads further back in the
+    message."""
     host = AFTER_QUESTION
     record = struct.pack("!HHIH", message.A, 1, 60, 4) + b"\x0a\0\0\1"
     first = b"\1a" + pointer(12) + record
@@ -319,8 +321,8 @@ def test_a_message_that_is_not_a_response_is_refused(wire: bytes, error: str) ->
 
 
 def test_an_error_response_may_omit_the_question() -> None:
-    """We accept an error without a question, because some servers send only a header with FORMERR or
-    REFUSED."""
+    """We accept an error without a question, because some servers send only a header with FORMERR
+    or REFUSED."""
     wire = struct.pack("!HHHHHH", 7, 0x8185, 0, 0, 0, 0)
     assert decode(wire, 7, "x.example", message.A).rcode == message.REFUSED
 
@@ -411,8 +413,10 @@ def made(*records: tuple[str, str, str]) -> Answer:
 
 
 def test_aliases_are_followed_in_any_order() -> None:
-    """The result contains the addresses, and the name to which the last alias leads. The order of the
-    records does not matter."""
+    """The result contains the addresses, and the name to which the last alias leads.
+
+    The order of the records does not matter.
+    """
     answer = made(
         ("z.example.", "A", "192.0.2.1"),
         ("y.example.", "CNAME", "z.example."),
@@ -439,8 +443,10 @@ def test_a_loop_of_aliases_ends() -> None:
     ("ttl", "minimum", "expected"), [(30, 5, 5), (5, 30, 5), (0, 30, 0), (2**31, 30, 0)]
 )
 def test_the_lifetime_of_a_denial(ttl: int, minimum: int, expected: int) -> None:
-    """A denial lasts as long as the smaller of the SOA's TTL and MINIMUM (RFC 2308 section 5). A TTL of
-    2^31 means 0."""
+    """A denial lasts as long as the smaller of the SOA's TTL and MINIMUM (RFC 2308 section 5).
+
+    A TTL of 2^31 means 0.
+    """
     soa = b"\0\0" + struct.pack("!IIIII", 1, 2, 3, 4, minimum)
     record = pointer(12) + struct.pack("!HHIH", message.SOA, 1, ttl, len(soa)) + soa
     answer = decode(with_question(record, (0, 1, 0), 0x8183), 7, "x.example", message.A)

@@ -45,8 +45,10 @@ def tried(name: str, config: Config, when: str) -> list[str]:
 def test_names_that_a_cluster_can_contain_are_tried_at_each_poll(
     name: str, likely: list[str], config: Config
 ) -> None:
-    """Each poll tries the one or two full names that can exist in a cluster. Only some polls try the
-    others. A name that ends in `.svc` gets only the cluster's domain."""
+    """Each poll tries the one or two full names that can exist in a cluster.
+
+    Only some polls try the others. A name that ends in `.svc` gets only the cluster's domain.
+    """
     assert tried(name, config, Frequency.EACH) == likely
     assert tried(name, config, Frequency.FOURTH) == ([] if name.endswith(".svc") else [name])
     others = 0 if name.endswith(".svc") else len(config.search) - len(likely)
@@ -86,7 +88,8 @@ def test_candidates_follow_the_order_of_the_c_library() -> None:
 
 
 def test_a_cluster_may_have_another_domain() -> None:
-    """The resolver finds the cluster's domain in the search list, even if it is not `cluster.local`."""
+    """The resolver finds the cluster's domain in the search list, even if it is not
+    `cluster.local`."""
     assert OTHER_ZONE.zone == "k8s.corp.example"
     assert tried("db-0.db.shop", OTHER_ZONE, Frequency.EACH) == [
         "db-0.db.shop.svc.k8s.corp.example"
@@ -114,8 +117,10 @@ def test_outside_a_cluster_every_name_is_tried_at_each_poll() -> None:
     ],
 )
 def test_a_name_with_svc_gets_only_a_clusters_domain(search: str, suffixes: list[str]) -> None:
-    """This is also true without a pod's search list. Then the name as written counts, too, because a tool
-    such as Telepresence may resolve it."""
+    """This is also true without a pod's search list.
+
+    Then the name as written counts, too, because a tool such as Telepresence may resolve it.
+    """
     config = Config(FOUR.servers, tuple(search.split()))
     assert planned("db.shop.svc", config) == [
         f"db.shop.svc{suffix} {Frequency.EACH}" for suffix in suffixes
@@ -123,8 +128,10 @@ def test_a_name_with_svc_gets_only_a_clusters_domain(search: str, suffixes: list
 
 
 def test_only_the_clusters_own_domain_is_free_of_wildcards() -> None:
-    """Names in the cluster's own domain need no check for wildcards. With the domain `cluster.local`,
-    this does not apply to `mycluster.local`."""
+    """Names in the cluster's own domain need no check for wildcards.
+
+    With the domain `cluster.local`, this does not apply to `mycluster.local`.
+    """
     config = parse_resolv_conf(POD.replace("corp.example", "mycluster.local"))
     trusted = {candidate.suffix: candidate.trusted for candidate in plan("db", config)}
     assert trusted == {
@@ -137,8 +144,10 @@ def test_only_the_clusters_own_domain_is_free_of_wildcards() -> None:
 
 
 def test_without_a_suitable_search_domain_the_name_as_written_is_tried() -> None:
-    """Each poll must try at least one name. If no search domain is suitable, the poll tries the name as
-    written."""
+    """Each poll must try at least one name.
+
+    If no search domain is suitable, the poll tries the name as written.
+    """
     config = Config(FOUR.servers, ("svc.cluster.local", "cluster.local"), ndots=5)
     assert tried("db", config, Frequency.EACH) == ["db"]
     assert tried("db", config, Frequency.FOURTH) == []
@@ -159,8 +168,8 @@ def test_without_a_suitable_search_domain_the_name_as_written_is_tried() -> None
     ],
 )
 def test_names_that_a_service_could_have(name: str, service: str) -> None:
-    """If a Service or a pod could have the name as written, the plan contains the spelling that means
-    nothing else."""
+    """If a Service or a pod could have the name as written, the plan contains the spelling that
+    means nothing else."""
     assert [candidate.service for candidate in plan(name, FOUR) if candidate.name == name] == [
         service
     ]
@@ -168,7 +177,8 @@ def test_names_that_a_service_could_have(name: str, service: str) -> None:
 
 
 def test_the_zone_need_not_be_in_the_search_list() -> None:
-    """If somebody has shortened the search list of a pod, the resolver still finds the cluster's domain."""
+    """If somebody has shortened the search list of a pod, the resolver still finds the cluster's
+    domain."""
     assert Config((), ("shop.svc.cluster.local", "svc.cluster.local")).zone == "cluster.local"
     assert Config((), ("svc.example.com", "example.org")).zone == ""
 
@@ -186,8 +196,10 @@ NAMES = st.lists(LABELS, min_size=1, max_size=12).map(".".join).filter(lambda na
 def test_every_plan_matches_the_c_library(
     name: str, final_dot: bool, search: tuple[str, ...], ndots: int
 ) -> None:
-    """The resolver tries the same names as the C library, in the same order. Each poll tries at least
-    one of them."""
+    """The resolver tries the same names as the C library, in the same order.
+
+    Each poll tries at least one of them.
+    """
     config = Config(FOUR.servers, search, ndots)
     candidates = plan(name + "." * final_dot, config)
     names = [candidate.name for candidate in candidates]

@@ -1,7 +1,8 @@
-"""Names of missing Services that somebody owns on the Internet, with the DNS server of real clusters.
+"""Names of missing Services that somebody owns on the Internet, with the DNS server of real
+clusters.
 
-The pod is in the namespace `shop`. The cluster also has the namespace `dev`. The scripted server `internet`
-answers all queries that CoreDNS forwards.
+The pod is in the namespace `shop`. The cluster also has the namespace `dev`. The scripted server
+`internet` answers all queries that CoreDNS forwards.
 """
 
 from __future__ import annotations
@@ -73,8 +74,10 @@ def wait_for(resolver: Resolver, name: str) -> tuple[str, ...]:
 def test_a_stranger_does_not_replace_a_missing_service(
     internet: ScriptedDNS, pod: Resolver, name: str, service: str
 ) -> None:
-    """If a Service does not exist, but somebody on the Internet owns its name, the gate waits. The hint
-    contains both full spellings (fault 36f)."""
+    """If a Service does not exist, but somebody on the Internet owns its name, the gate waits.
+
+    The hint contains both full spellings (fault 36f).
+    """
     internet.add(name, "A", STRANGER)
     for _ in range(6):
         seen = look_up(pod, name)
@@ -102,8 +105,8 @@ def test_the_service_is_found_as_soon_as_it_exists(
 def test_a_headless_service_without_ready_pods(
     internet: ScriptedDNS, cluster: ClusterDNS, pod: Resolver
 ) -> None:
-    """While a headless Service has no ready pod, a stranger with the pod's name does not replace it. A pod
-    with a public IPv6 address is ready, and gets the login."""
+    """While a headless Service has no ready pod, a stranger with the pod's name does not replace
+    it. A pod with a public IPv6 address is ready, and gets the login."""
     for name in ("mysql.dev", "mysql-0.mysql.dev"):
         internet.add(name, "A", STRANGER)
     cluster.create_service("mysql", "dev", clusterIP="None", clusterIPs=["None"])
@@ -119,7 +122,8 @@ def test_a_headless_service_without_ready_pods(
 def test_an_external_name_service(
     internet: ScriptedDNS, cluster: ClusterDNS, pod: Resolver
 ) -> None:
-    """An ExternalName Service leads to a managed database with a public address, which gets the login."""
+    """An ExternalName Service leads to a managed database with a public address, which gets the
+    login."""
     internet.add("db.example.com", "A", "198.51.100.7")
     cluster.create_service("db", "dev", type="ExternalName", externalName="db.example.com")
     for name in ("db.dev", "db.dev.svc"):
@@ -133,8 +137,10 @@ def test_an_external_name_service(
 def test_an_external_name_that_cannot_be_looked_up(
     internet: ScriptedDNS, cluster: ClusterDNS, pod: Resolver, rcode: str, cause: str, unknown: bool
 ) -> None:
-    """If DNS fails outside the cluster, CoreDNS returns an ExternalName Service without addresses. This does not
-    prove that the server is gone, so `not(...)` must not open."""
+    """If DNS fails outside the cluster, CoreDNS returns an ExternalName Service without addresses.
+
+    This does not prove that the server is gone, so `not(...)` must not open.
+    """
     internet.script("db.example.com", Reply(rcode))
     cluster.create_service("db", "dev", type="ExternalName", externalName="db.example.com")
     seen = look_up(pod, "db.dev.svc")
@@ -143,8 +149,10 @@ def test_an_external_name_that_cannot_be_looked_up(
 
 
 def test_public_names(internet: ScriptedDNS, pod: Resolver) -> None:
-    """A public name resolves as before. Only if a Service could have the name, a login needs the final
-    dot."""
+    """A public name resolves as before.
+
+    Only if a Service could have the name, a login needs the final dot.
+    """
     public = ("api.example.com", "db.example.com", "db-1.eu.example.com", "example.com")
     for name in public:
         internet.add(name, "A", STRANGER)
@@ -161,14 +169,17 @@ def test_public_names(internet: ScriptedDNS, pod: Resolver) -> None:
 
 
 def test_a_private_name_gets_the_login(internet: ScriptedDNS, pod: Resolver) -> None:
-    """A name of the company's own DNS leads to a private address, so a stranger cannot get the login."""
+    """A name of the company's own DNS leads to a private address, so a stranger cannot get the
+    login."""
     internet.add("db.corp", "A", "10.1.2.3")
     assert look_up(pod, "db.corp", login=True) == ("10.1.2.3",)
 
 
 def test_dns_that_does_not_know_namespaces(names: ScriptedDNS) -> None:
-    """Some DNS servers deny every namespace, even the pod's own. Then nothing proves that a name is not a
-    Service's, and the gate waits."""
+    """Some DNS servers deny every namespace, even the pod's own.
+
+    Then nothing proves that a name is not a Service's, and the gate waits.
+    """
     names.add("example.com", "A", STRANGER)
     names.add("www.example.com", "A", STRANGER)
     pod = Resolver(Set(*POD, servers=(names.address,)))
@@ -182,8 +193,11 @@ def test_dns_that_does_not_know_namespaces(names: ScriptedDNS) -> None:
 def test_a_dns_server_that_answers_for_every_name(
     internet: ScriptedDNS, pod: Resolver, address: str
 ) -> None:
-    """Some DNS servers have an address for every name, and some invent a new one each time. Their answers do
-    not count. If the same server knows the real address of a name, that one counts (fault 36g)."""
+    """Some DNS servers have an address for every name, and some invent a new one each time.
+
+    Their answers do not count. If the same server knows the real address of a name, that one counts
+    (fault 36g).
+    """
     replies = [Reply(records=[("A", address.format(i))]) for i in range(1, 200)]
     internet.script("*", *replies)
     for name in ("api.example.com", "db.prod.eu.example.com"):
@@ -200,8 +214,11 @@ def test_a_dns_server_that_answers_for_every_name(
 
 @pytest.mark.parametrize("reply", [Reply("SERVFAIL"), Reply(silent=True)])
 def test_a_public_name_while_dns_fails(internet: ScriptedDNS, pod: Resolver, reply: Reply) -> None:
-    """The cluster denies every public name. While DNS fails outside the cluster, this does not prove that the
-    server is gone, so `not(...)` must not open. For a Service, the cluster's denial is a proof."""
+    """The cluster denies every public name.
+
+    While DNS fails outside the cluster, this does not prove that the server is gone, so `not(...)`
+    must not open. For a Service, the cluster's denial is a proof.
+    """
     internet.script("*", reply)
     for name in ("api.example.com", "example.com"):
         for _ in range(5):
@@ -214,14 +231,17 @@ def test_a_public_name_while_dns_fails(internet: ScriptedDNS, pod: Resolver, rep
 
 
 def test_a_wildcard_in_a_public_domain_is_normal(internet: ScriptedDNS, pod: Resolver) -> None:
-    """Many platforms have a wildcard record for their applications. The names of these are ready."""
+    """Many platforms have a wildcard record for their applications.
+
+    The names of these are ready.
+    """
     internet.add("*.apps.example.com", "A", STRANGER)
     assert look_up(pod, "shop.apps.example.com") == (STRANGER,)
 
 
 def test_a_dns_server_that_tries_the_search_list(enter: Enter, internet: ScriptedDNS) -> None:
-    """With its plugin `autopath`, CoreDNS returns a stranger's address as an alias of a name in the cluster. The
-    same rules apply as without this plugin (fault 36f)."""
+    """With its plugin `autopath`, CoreDNS returns a stranger's address as an alias of a name in the
+    cluster. The same rules apply as without this plugin (fault 36f)."""
     cluster = enter(ClusterDNS(upstream=internet.address, autopath=True))
     pod = Resolver(Set(*POD, servers=(cluster.address,)))
     for name in ("mysql", "mysql.dev", "mysql-0.mysql.dev", "example.com", "db.example.com"):
@@ -252,8 +272,10 @@ def test_a_dns_server_that_tries_the_search_list(enter: Enter, internet: Scripte
     ],
 )
 def test_the_gate_never_connects_to_a_stranger(enter: Enter, target: str) -> None:
-    """The gate waits in a pod whose DNS server knows the name only outside the cluster. It sends nothing to
-    that server, and its log contains both full spellings (fault 36f)."""
+    """The gate waits in a pod whose DNS server knows the name only outside the cluster.
+
+    It sends nothing to that server, and its log contains both full spellings (fault 36f).
+    """
     world = enter(World("10.96.0.10", STRANGER))
     dns = enter(ScriptedDNS(host="10.96.0.10", port=53, place=world))
     for namespace in ("shop", "dev"):
@@ -273,8 +295,10 @@ def test_the_gate_never_connects_to_a_stranger(enter: Enter, target: str) -> Non
 def test_outside_a_cluster_names_count_as_written(
     names: ScriptedDNS, search: tuple[str, ...]
 ) -> None:
-    """In Compose and on a laptop, the search list is not that of a pod. Every name counts as written, and
-    gets the login."""
+    """In Compose and on a laptop, the search list is not that of a pod.
+
+    Every name counts as written, and gets the login.
+    """
     laptop = Resolver(Set(*search, servers=(names.address,)))
     for name in ("db", "mysql.dev", "mysql-0.mysql.dev"):
         names.add(name, "A", STRANGER)

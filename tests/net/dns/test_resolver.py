@@ -74,16 +74,16 @@ def verdict(
 def test_every_form_of_name_is_found_by_the_first_poll(
     names: ScriptedDNS, name: str, full: str
 ) -> None:
-    """The first poll finds any service, pod or external name, whether the target contains its short or
-    its full form."""
+    """The first poll finds any service, pod or external name, whether the target contains its short
+    or its full form."""
     names.add(full, "A", "10.0.0.9")
     found = find(pod(names), name)
     assert (found.name, found.values, found.via) == (full, ("10.0.0.9",), full)
 
 
 def test_a_name_that_does_not_exist(names: ScriptedDNS) -> None:
-    """If a name does not exist, the verdict contains the most likely full name, and the DNS server that
-    denied it (fault 26)."""
+    """If a name does not exist, the verdict contains the most likely full name, and the DNS server
+    that denied it (fault 26)."""
     seen = verdict(pod(names), "db-0.db.shop")
     assert seen.cause == "name-not-found"
     host, port = names.address
@@ -102,8 +102,10 @@ def test_a_name_without_addresses(names: ScriptedDNS) -> None:
 
 
 def test_a_blocked_name(names: ScriptedDNS) -> None:
-    """Some DNS servers block a name with an address that reaches the client itself. Such a name has no
-    address (fault 27)."""
+    """Some DNS servers block a name with an address that reaches the client itself.
+
+    Such a name has no address (fault 27).
+    """
     names.add("db.example", "A", "0.0.0.0")
     names.add("db.example", "AAAA", "::")
     assert verdict(pod(names), "db.example").cause == "no-addresses"
@@ -119,8 +121,10 @@ def test_a_server_that_fails(names: ScriptedDNS) -> None:
 
 
 def test_a_silent_server(names: ScriptedDNS) -> None:
-    """If a DNS server is silent, the verdict contains its address. The resolver tries no other names
-    (fault 28)."""
+    """If a DNS server is silent, the verdict contains its address.
+
+    The resolver tries no other names (fault 28).
+    """
     names.script("*", Reply(silent=True))
     begun = time.monotonic()
     seen = verdict(pod(names), "db.shop", within=0.5)
@@ -132,8 +136,8 @@ def test_a_silent_server(names: ScriptedDNS) -> None:
 
 
 def test_four_problems_have_four_causes(names: ScriptedDNS) -> None:
-    """Four different problems have four different causes, although glibc reports them all as one error
-    (faults 25 to 28)."""
+    """Four different problems have four different causes, although glibc reports them all as one
+    error (faults 25 to 28)."""
     names.add("bare.example", "TXT", '"text"')
     names.script("sick.example", Reply("SERVFAIL"))
     names.script("mute.example", Reply(silent=True))
@@ -146,7 +150,8 @@ def test_four_problems_have_four_causes(names: ScriptedDNS) -> None:
 
 
 def test_after_an_error_the_next_candidate_is_tried(names: ScriptedDNS) -> None:
-    """If the server fails for one name of the search list, the resolver tries the next one (fault 36c)."""
+    """If the server fails for one name of the search list, the resolver tries the next one (fault
+    36c)."""
     names.script("db.shop.shop.svc.cluster.local", Reply("SERVFAIL"))
     names.add("db.shop.svc.cluster.local", "A", "10.0.0.9")
     assert find(pod(names), "db.shop").values == ("10.0.0.9",)
@@ -163,7 +168,8 @@ def test_one_of_two_servers_is_silent(names: ScriptedDNS, enter: Enter) -> None:
     resolver = pod(names, good)
     begun = time.monotonic()
     assert find(resolver, "db.shop").values == ("10.0.0.9",)
-    # The silent server causes a delay of 250 ms. The limit is higher because the machine may be slow.
+    # The silent server causes a delay of 250 ms. The limit is higher because the machine may be
+    # slow.
     assert time.monotonic() - begun < 1.5
 
 
@@ -187,7 +193,8 @@ def test_a_loop_of_aliases(names: ScriptedDNS) -> None:
 
 
 def test_an_alias_of_a_missing_name(names: ScriptedDNS) -> None:
-    """If an alias leads to a name that does not exist, the verdict contains both names (fault 26)."""
+    """If an alias leads to a name that does not exist, the verdict contains both names (fault
+    26)."""
     names.script(
         "a.example", Reply("NXDOMAIN", records=[("a.example", "CNAME", "b.example")], soa=30)
     )
@@ -197,14 +204,16 @@ def test_an_alias_of_a_missing_name(names: ScriptedDNS) -> None:
 
 
 def test_an_alias_without_the_addresses_of_its_name(names: ScriptedDNS) -> None:
-    """If a DNS server returns only an alias, although the other name has addresses, nothing is proven."""
+    """If a DNS server returns only an alias, although the other name has addresses, nothing is
+    proven."""
     names.script("a.example", Reply(records=[("a.example", "CNAME", "b.example")]))
     names.add("b.example", "A", "192.0.2.1")
     assert verdict(pod(names), "a.example.").cause == "resolver-failure"
 
 
 def test_the_hosts_file_comes_first(names: ScriptedDNS, tmp_path: Path) -> None:
-    """If the hosts file contains an address of the right type, the resolver sends no query (fault 33)."""
+    """If the hosts file contains an address of the right type, the resolver sends no query (fault
+    33)."""
     hosts = tmp_path / "hosts"
     hosts.write_text("10.9.0.1 db db.shop\n")
     resolver = pod(names, hosts=hosts)
@@ -227,8 +236,8 @@ def test_a_name_with_only_ipv6_addresses(names: ScriptedDNS) -> None:
 
 
 def test_ipv6_and_ipv4_addresses_take_turns(names: ScriptedDNS, world: World) -> None:
-    """The resolver sorts a name's addresses for connecting: IPv6 and IPv4 addresses alternate (RFC 8305
-    section 4)."""
+    """The resolver sorts a name's addresses for connecting: IPv6 and IPv4 addresses alternate (RFC
+    8305 section 4)."""
     names.add("db.example", "A", "192.0.2.1", "192.0.2.2", "192.0.2.3")
     names.add("db.example", "AAAA", "fd00::1")
     with ScriptedDNS(host="10.53.0.2", place=world) as inside:
@@ -244,8 +253,8 @@ def test_ipv6_and_ipv4_addresses_take_turns(names: ScriptedDNS, world: World) ->
 
 
 def test_without_ipv6_on_this_machine_aaaa_is_not_needed(names: ScriptedDNS) -> None:
-    """If this machine has no IPv6 address except `::1` and link-local ones, the resolver sends no query
-    for AAAA."""
+    """If this machine has no IPv6 address except `::1` and link-local ones, the resolver sends no
+    query for AAAA."""
     with (
         World("10.53.0.2", "fe80::1") as world,
         ScriptedDNS(host="10.53.0.2", place=world) as inside,
@@ -257,8 +266,10 @@ def test_without_ipv6_on_this_machine_aaaa_is_not_needed(names: ScriptedDNS) -> 
 
 
 def test_queries_for_aaaa_are_dropped(world: World) -> None:
-    """If a server ignores queries for AAAA, the IPv4 addresses arrive without delay. The server does
-    not count as silent (fault 31)."""
+    """If a server ignores queries for AAAA, the IPv4 addresses arrive without delay.
+
+    The server does not count as silent (fault 31).
+    """
     with (
         ScriptedDNS(host="10.53.0.2", place=world) as inside,
         ScriptedDNS(host="10.53.0.2", place=world) as other,
@@ -276,7 +287,10 @@ def test_queries_for_aaaa_are_dropped(world: World) -> None:
 
 
 class Slow:
-    """Simulated DNS servers. They answer the first query when another thread waits for the resolver."""
+    """Simulated DNS servers.
+
+    They answer the first query when another thread waits for the resolver.
+    """
 
     def __init__(self, answer: message.Answer | NotReady) -> None:
         self.answer = answer
@@ -358,8 +372,10 @@ def _find_twice(resolver: Resolver) -> list[object]:
 
 
 def test_a_look_up_that_gets_no_answer_delays_no_other(monkeypatch: pytest.MonkeyPatch) -> None:
-    """If a DNS server is silent for one thread, another thread soon sends its own query. It does not wait
-    for the first thread's time limit (fault 28)."""
+    """If a DNS server is silent for one thread, another thread soon sends its own query.
+
+    It does not wait for the first thread's time limit (fault 28).
+    """
     servers = Slow(simulated.found("db"))
     resolver = pod()
     resolver._servers = servers  # type: ignore[assignment]
@@ -380,7 +396,8 @@ def test_a_look_up_that_gets_no_answer_delays_no_other(monkeypatch: pytest.Monke
 
 
 def test_a_short_time_limit_counts_for_one_target(monkeypatch: pytest.MonkeyPatch) -> None:
-    """If a target's time limit ends its look-up early, this says nothing about the other targets."""
+    """If a target's time limit ends its look-up early, this says nothing about the other
+    targets."""
     clock = simulated.Clock(monkeypatch)
     full = "db.cluster.local"
 
@@ -422,8 +439,10 @@ def test_a_wildcard_in_a_search_domain_does_not_count(names: ScriptedDNS) -> Non
 
 
 def test_a_real_name_next_to_a_wildcard_counts(names: ScriptedDNS) -> None:
-    """A name with its own records is ready, even if its domain has a wildcard. Wildcards do not apply
-    below a name that exists (RFC 4592)."""
+    """A name with its own records is ready, even if its domain has a wildcard.
+
+    Wildcards do not apply below a name that exists (RFC 4592).
+    """
     names.add("*.corp.example", "A", "203.0.113.1")
     names.script("*.shop.corp.example", Reply("NXDOMAIN", soa=30))
     names.script("db.shop.corp.example", Reply(records=[("A", "192.0.2.1")]))
@@ -432,8 +451,8 @@ def test_a_real_name_next_to_a_wildcard_counts(names: ScriptedDNS) -> None:
 
 
 def test_a_wildcard_alias_with_rotating_addresses(names: ScriptedDNS) -> None:
-    """Two names match the same wildcard if they are aliases of the same name, even if their addresses
-    differ."""
+    """Two names match the same wildcard if they are aliases of the same name, even if their
+    addresses differ."""
     turns = [Reply(records=[("lb.example", "A", f"203.0.113.{i}")]) for i in (1, 2)]
     for name, reply in zip(("db.corp.example", "*.corp.example"), turns, strict=True):
         alias = (name, "CNAME", "lb.example") if name[0] != "*" else ("CNAME", "lb.example")
@@ -442,16 +461,18 @@ def test_a_wildcard_alias_with_rotating_addresses(names: ScriptedDNS) -> None:
 
 
 def test_a_name_that_is_too_long_for_the_wildcard_check(names: ScriptedDNS) -> None:
-    """To find out whether a domain has a wildcard, the resolver looks up a random name in it. If that
-    name would be too long, the resolver accepts the real name without this check."""
+    """To find out whether a domain has a wildcard, the resolver looks up a random name in it.
+
+    If that name would be too long, the resolver accepts the real name without this check.
+    """
     domain = ".".join(["x" * 59] * 4)
     names.add(f"db.{domain}", "A", "192.0.2.1")
     assert find(pod(names, search=(domain,)), "db").values == ("192.0.2.1",)
 
 
 def test_a_wildcard_stays_the_cause_between_sweeps(names: ScriptedDNS) -> None:
-    """While a name exists only because of a wildcard, each poll reports the cause `wildcard`, although
-    only some polls try all names."""
+    """While a name exists only because of a wildcard, each poll reports the cause `wildcard`,
+    although only some polls try all names."""
     names.add("*.corp.example", "A", "203.0.113.1")
     resolver = pod(names, search=(*POD, "corp.example"))
     assert [verdict(resolver, "db.shop").cause for _ in range(3)] == ["wildcard"] * 3
@@ -459,8 +480,10 @@ def test_a_wildcard_stays_the_cause_between_sweeps(names: ScriptedDNS) -> None:
 
 @pytest.mark.parametrize("reply", [Reply("SERVFAIL"), Reply(silent=True)])
 def test_a_failed_wildcard_check_proves_nothing(names: ScriptedDNS, reply: Reply) -> None:
-    """To find out whether a domain has a wildcard, the resolver looks up a random name in it. If that
-    query fails, the name counts only with a final dot."""
+    """To find out whether a domain has a wildcard, the resolver looks up a random name in it.
+
+    If that query fails, the name counts only with a final dot.
+    """
     names.script("*.corp.example", reply)
     names.script("db.corp.example", Reply(records=[("A", "192.0.2.1")]))
     for search in (("corp.example",), (*POD, "corp.example")):
@@ -472,16 +495,20 @@ def test_a_failed_wildcard_check_proves_nothing(names: ScriptedDNS, reply: Reply
 
 
 def test_the_clusters_own_domain_needs_no_wildcard_check(names: ScriptedDNS) -> None:
-    """In the cluster's own domain, the resolver finds a service with a single query. It does not check
-    for a wildcard there."""
+    """In the cluster's own domain, the resolver finds a service with a single query.
+
+    It does not check for a wildcard there.
+    """
     names.add("db.shop.svc.cluster.local", "A", "10.0.0.9")
     find(pod(names), "db")
     assert names.count() == 1
 
 
 def test_another_server(names: ScriptedDNS, enter: Enter) -> None:
-    """If the target names a DNS server, only this server gets a query. The resolver tries only the name
-    as written, and ignores the hosts file and the search list."""
+    """If the target names a DNS server, only this server gets a query.
+
+    The resolver tries only the name as written, and ignores the hosts file and the search list.
+    """
     other = enter(ScriptedDNS())
     other.add("db.shop", "A", "192.0.2.1")
     found = pod(names).find("db.shop", BOTH, clock.monotonic() + 5, server=other.address)
@@ -517,8 +544,8 @@ def test_a_closed_port(names: ScriptedDNS) -> None:
 
 
 def test_the_pace_of_queries_on_a_real_clock(names: ScriptedDNS) -> None:
-    """If a name does not exist, the resolver waits longer before its second and third queries, to see
-    whether the denial's lifetime counts down. Any two queries are at least 25 ms apart."""
+    """If a name does not exist, the resolver waits longer before its second and third queries, to
+    see whether the denial's lifetime counts down. Any two queries are at least 25 ms apart."""
     resolver = pod(names, search=())
     until = time.monotonic() + 1.6
     while time.monotonic() < until:
@@ -533,21 +560,24 @@ def test_the_pace_of_queries_on_a_real_clock(names: ScriptedDNS) -> None:
 
 @pytest.mark.parametrize("name", ["db.shop.svc", "10-0-0-9.shop.pod.cluster.local"])
 def test_a_name_of_the_cluster_never_counts_outside(names: ScriptedDNS, name: str) -> None:
-    """A name that ends in `.svc` or in the cluster's domain gets no suffix from outside the cluster."""
+    """A name that ends in `.svc` or in the cluster's domain gets no suffix from outside the
+    cluster."""
     names.add(f"{name}.corp.example", "A", "203.0.113.1")
     seen = verdict(pod(names, search=(*POD, "corp.example")), name)
     assert (seen.cause, seen.inconclusive, names.count()) == ("name-not-found", False, 1)
 
 
 def test_a_wildcard_with_changing_addresses(names: ScriptedDNS) -> None:
-    """If random names get different addresses, a name's own address does not prove that it exists."""
+    """If random names get different addresses, a name's own address does not prove that it
+    exists."""
     turns = [Reply(records=[("A", f"203.0.113.{i}")]) for i in range(1, 9)]
     names.script("*.corp.example", *turns)
     assert verdict(pod(names, search=("corp.example",)), "db").cause == "wildcard"
 
 
 def test_a_failure_in_the_cluster_does_not_lead_outside(names: ScriptedDNS) -> None:
-    """While DNS fails for a Service, a server with the same name in the node's domain does not replace it."""
+    """While DNS fails for a Service, a server with the same name in the node's domain does not
+    replace it."""
     names.script("*.local", Reply("SERVFAIL"))
     names.add("db.corp.example", "A", "203.0.113.1")
     assert verdict(pod(names, search=(*POD, "corp.example")), "db").cause == "resolver-failure"
@@ -555,7 +585,10 @@ def test_a_failure_in_the_cluster_does_not_lead_outside(names: ScriptedDNS) -> N
 
 @pytest.mark.parametrize("reply", [Reply("SERVFAIL"), Reply(silent=True), Reply("NXDOMAIN")])
 def test_a_short_name_may_exist_in_the_nodes_domain(names: ScriptedDNS, reply: Reply) -> None:
-    """`db.corp.example` would make `db` ready. So while DNS fails for it, no poll proves that `db` is gone."""
+    """`db.corp.example` would make `db` ready.
+
+    So while DNS fails for it, no poll proves that `db` is gone.
+    """
     names.script("db.corp.example", reply)
     resolver = pod(names, search=(*POD, "corp.example"))
     seen = [verdict(resolver, "db") for _ in range(5)]

@@ -68,8 +68,10 @@ def test_all_types_of_records(enter: Enter, kind: type[Authoritative]) -> None:
 
 @pytest.mark.parametrize("kind", SERVERS)
 def test_missing_names_and_names_without_addresses(enter: Enter, kind: type[Authoritative]) -> None:
-    """A missing name and a name without addresses have different causes. Each denial has an SOA record
-    with its lifetime."""
+    """A missing name and a name without addresses have different causes.
+
+    Each denial has an SOA record with its lifetime.
+    """
     server = enter(kind(negative_ttl=17))
     server.add("bare.example", "TXT", '"text"')
     resolver = resolver_for(server)
@@ -103,8 +105,10 @@ def test_a_wildcard_in_a_search_domain(enter: Enter, kind: type[Authoritative]) 
 
 
 def test_a_server_that_refuses_the_query(enter: Enter) -> None:
-    """A DNS server refuses queries for a domain that it neither serves nor forwards. The verdict says
-    so (fault 25)."""
+    """A DNS server refuses queries for a domain that it neither serves nor forwards.
+
+    The verdict says so (fault 25).
+    """
     server = enter(Bind())
     seen = verdict(resolver_for(server), "www.other.test.")
     assert seen.cause == "resolver-failure"
@@ -113,8 +117,10 @@ def test_a_server_that_refuses_the_query(enter: Enter) -> None:
 
 @pytest.mark.parametrize("kind", SERVERS)
 def test_a_loop_of_aliases(enter: Enter, kind: type[Authoritative]) -> None:
-    """For aliases that form a loop, some DNS servers report an error, and others return the loop. In
-    both cases, the name is not ready (fault 30)."""
+    """For aliases that form a loop, some DNS servers report an error, and others return the loop.
+
+    In both cases, the name is not ready (fault 30).
+    """
     server = enter(kind())
     server.add("a.example", "CNAME", "b.example.")
     server.add("b.example", "CNAME", "a.example.")
@@ -192,8 +198,11 @@ class Waited:
 def test_no_query_is_sent_while_a_real_cache_has_a_denial(
     enter: Enter, cached: Callable[[Enter], tuple[Authoritative, NameServer]]
 ) -> None:
-    """After three queries, the resolver knows that the denial comes from a cache. It sends the next
-    queries in the last two seconds of the denial, and finds the name when the denial ends (fault 36e)."""
+    """After three queries, the resolver knows that the denial comes from a cache.
+
+    It sends the next queries in the last two seconds of the denial, and finds the name when the
+    denial ends (fault 36e).
+    """
     authority, cache = cached(enter)
     wait = Waited(
         resolver_for(cache),
@@ -203,18 +212,20 @@ def test_no_query_is_sent_while_a_real_cache_has_a_denial(
     assert wait.learnt == 3
     assert wait.slept > TTL - 1.1 - 2.2
     assert wait.asleep == 0
-    # The resolver knows only to within two seconds when the denial ends. During these seconds, it sends
-    # ten queries per second.
+    # The resolver knows only to within two seconds when the denial ends. During these seconds, it
+    # sends ten queries per second.
     assert wait.asked <= 3 + 25
-    # The denial ends at most TTL seconds after the wait began. The limit is higher because the machine may
-    # be slow.
+    # The denial ends at most TTL seconds after the wait began. The limit is higher because the
+    # machine may be slow.
     assert wait.waited < TTL + 1.2 + 2
 
 
 @pytest.mark.parametrize("kind", [CoreDNS, Knot])
 def test_an_authoritative_server_is_not_a_cache(enter: Enter, kind: type[Authoritative]) -> None:
-    """An authoritative server always sends the same lifetime. So the resolver keeps sending queries,
-    and finds a new name at once (fault 36e)."""
+    """An authoritative server always sends the same lifetime.
+
+    So the resolver keeps sending queries, and finds a new name at once (fault 36e).
+    """
     server = enter(kind(negative_ttl=30))
     resolver = resolver_for(server)
     pauses = []

@@ -1,7 +1,7 @@
 """Read `/etc/resolv.conf` and `/etc/hosts` as glibc does (resolv.conf(5), hosts(5)).
 
-Both files are read again when they change. If resolv.conf is missing or lists no server, the resolver uses
-127.0.0.1, and error messages say so.
+Both files are read again when they change. If resolv.conf is missing or lists no server, the
+resolver uses 127.0.0.1, and error messages say so.
 """
 
 from __future__ import annotations
@@ -98,9 +98,10 @@ def parse_resolv_conf(
 ) -> Config:
     """Parse resolv.conf(5). Never raises: unknown lines are ignored.
 
-    Only the last `search` or `domain` line and the first three servers are used. The environment variables
-    LOCALDOMAIN and RES_OPTIONS override the file. If there is no search list, the domain of `hostname` takes
-    its place. `timeout` is ignored, because `exchange` does not wait for silent servers.
+    Only the last `search` or `domain` line and the first three servers are used. The environment
+    variables LOCALDOMAIN and RES_OPTIONS override the file. If there is no search list, the domain
+    of `hostname` takes its place. `timeout` is ignored, because `exchange` does not wait for silent
+    servers.
     """
     servers: list[tuple[str, int]] = []
     domain = hostname.partition(".")[2]

@@ -1,31 +1,32 @@
 """Find out when a cached denial expires, so that no query is sent in vain (RFC 2308 section 5).
 
-A denial is a reply which says that a name or a record does not exist. Its SOA record contains the remaining
-lifetime in whole seconds. Three queries within about a second show whether that lifetime counts down. If it
-does, a cache keeps the denial. No query can get a new answer before the last second of the lifetime. From
-then on, the resolver sends a query every 100 ms.
+A denial is a reply which says that a name or a record does not exist. Its SOA record contains the
+remaining lifetime in whole seconds. Three queries within about a second show whether that lifetime
+counts down. If it does, a cache keeps the denial. No query can get a new answer before the last
+second of the lifetime. From then on, the resolver sends a query every 100 ms.
 """
 
 from __future__ import annotations
 
 from . import message
 
-# If a denial has a shorter lifetime than this (in seconds), do not wait for its end, but follow the normal
-# schedule.
+# If a denial has a shorter lifetime than this (in seconds), do not wait for its end, but follow the
+# normal schedule.
 SHORT_DENIAL_SECONDS = 3
-# The pauses between the three queries that show whether a lifetime counts down. They add up to more than a
-# second, because lifetimes are whole seconds.
+# The pauses between the three queries that show whether a lifetime counts down. They add up to more
+# than a second, because lifetimes are whole seconds.
 LEARNING_PAUSES_SECONDS = (0.3, 0.75)
 # Caches round lifetimes up or down, so we know the end of a denial only to the second.
 ROUNDING_SECONDS = 1.0
 SLACK_SECONDS = 0.1
-# Send the next query EARLY_SECONDS seconds before a denial should end, and then one every NEAR_EXPIRY_SECONDS seconds. Some
-# caches count whole seconds of the clock. If we saw the denial begin, we know its end more precisely, and
-# EARLY_WHEN_SEEN_SECONDS is enough.
+# Send the next query EARLY_SECONDS seconds before a denial should end, and then one every
+# NEAR_EXPIRY_SECONDS seconds. Some caches count whole seconds of the clock. If we saw the denial
+# begin, we know its end more precisely, and EARLY_WHEN_SEEN_SECONDS is enough.
 EARLY_SECONDS = 1.0
 EARLY_WHEN_SEEN_SECONDS = 0.5
 NEAR_EXPIRY_SECONDS = 0.1
-# Never wait longer than this many seconds for a denial to expire, because somebody may flush the cache.
+# Never wait longer than this many seconds for a denial to expire, because somebody may flush the
+# cache.
 MAX_WAIT_SECONDS = 60.0
 
 
@@ -35,8 +36,8 @@ class Denials:
     def __init__(self) -> None:
         self._seen: list[tuple[float, int]] = []
         self._last_query = 0.0
-        # Each reply gives an estimate of when the current denial ends. `_end` is the first estimate, and
-        # `_latest` is the one furthest in the future.
+        # Each reply gives an estimate of when the current denial ends. `_end` is the first
+        # estimate, and `_latest` is the one furthest in the future.
         self._end = 0.0
         self._latest = 0.0
         self._full = 0
@@ -115,8 +116,9 @@ class Denials:
                 else EARLY_SECONDS,
             )
         else:
-            # A single cache keeps a denial until its end, and only then stores a new one with the full
-            # lifetime. This denial does not fit, so there are several caches behind one address.
+            # A single cache keeps a denial until its end, and only then stores a new one with the
+            # full lifetime. This denial does not fit, so there are several caches behind one
+            # address.
             self._unpredictable = True
 
     def _wait_for_end(self, now: float, early: float) -> None:

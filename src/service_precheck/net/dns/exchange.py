@@ -1,9 +1,10 @@
 """Send one query to the DNS servers and return the first valid answer.
 
-Queries use UDP, and TCP if the answer is truncated (RFC 1035 section 4.2, RFC 7766). EDNS is left out for
-servers that do not support it (RFC 6891 section 7). Each query has a random id and a random source port;
-packets that do not match are ignored (RFC 5452). glibc waits five seconds for a silent server before it tries
-the next one. We wait 250 ms, and for the next 30 s we prefer the other servers.
+Queries use UDP, and TCP if the answer is truncated (RFC 1035 section 4.2, RFC 7766). EDNS is left
+out for servers that do not support it (RFC 6891 section 7). Each query has a random id and a random
+source port; packets that do not match are ignored (RFC 5452). glibc waits five seconds for a silent
+server before it tries the next one. We wait 250 ms, and for the next 30 s we prefer the other
+servers.
 """
 
 from __future__ import annotations
@@ -63,9 +64,9 @@ class Servers:
     ) -> message.Answer:
         """Return the answer to one query. NXDOMAIN and an answer without records are answers too.
 
-        `rounds` is the number of queries to each silent server; `tcp` disables UDP. Raises NotReady:
-        `resolver-failure` if a server reported an error and no other one answered, `resolver-timeout` if
-        none answered by the deadline, and `local` if no query could be sent.
+        `rounds` is the number of queries to each silent server; `tcp` disables UDP. Raises
+        NotReady: `resolver-failure` if a server reported an error and no other one answered,
+        `resolver-timeout` if none answered by the deadline, and `local` if no query could be sent.
         """
         now = clock.monotonic()
         order = sorted(servers, key=lambda server: self._silent_until.get(server, 0.0) > now)

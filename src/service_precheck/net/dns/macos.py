@@ -1,7 +1,8 @@
 """Names that DNS servers do not know, but macOS does.
 
-On macOS, `/etc/resolv.conf` lists only the main DNS servers. The system also knows the servers of a VPN, the files in
-`/etc/resolver`, and the `.local` names of other machines in the same network (RFC 6762).
+On macOS, `/etc/resolv.conf` lists only the main DNS servers. The system also knows the servers of a
+VPN, the files in `/etc/resolver`, and the `.local` names of other machines in the same network (RFC
+6762).
 """
 
 from __future__ import annotations

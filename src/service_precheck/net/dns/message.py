@@ -1,8 +1,8 @@
 """DNS messages on the wire: encode a query, decode an answer.
 
-RFC 1035 section 4 (messages, compression), RFC 2782 (SRV), RFC 3596 (AAAA), RFC 6891 (EDNS). An attacker may
-send answers, so the decoder checks every length and limits every loop. If it cannot decode a message, it
-raises `BadMessage` and nothing else.
+RFC 1035 section 4 (messages, compression), RFC 2782 (SRV), RFC 3596 (AAAA), RFC 6891 (EDNS). An
+attacker may send answers, so the decoder checks every length and limits every loop. If it cannot
+decode a message, it raises `BadMessage` and nothing else.
 """
 
 from __future__ import annotations
@@ -22,7 +22,8 @@ MAX_UDP_BYTES = 1232
 MAX_RECORDS = 4096
 # A name has at most this many labels, so it needs no more pointers.
 MAX_POINTERS = 127
-# DNS servers block a name with one of these addresses. A connection to them would reach this machine.
+# DNS servers block a name with one of these addresses. A connection to them would reach this
+# machine.
 BLOCKED_ADDRESSES = ("0.0.0.0", "::")
 
 # The id, the flags, and the numbers of questions, answers, authorities and additional records.
@@ -125,8 +126,8 @@ def encode_query(ident: int, name: str, rtype: int, edns: bool = True) -> bytes:
 def decode(wire: bytes, ident: int, name: str, rtype: int) -> Answer:
     """Decode the answer to the query `ident` for `name` and `rtype`.
 
-    Raises BadMessage if it is not a response, has another id or question (RFC 5452 section 9.1), or cannot
-    be decoded.
+    Raises BadMessage if it is not a response, has another id or question (RFC 5452 section 9.1), or
+    cannot be decoded.
     """
     try:
         return _decode(wire, ident, name.rstrip(".").lower(), rtype)
@@ -219,9 +220,9 @@ def _name_to(wire: bytes, at: int, end: int) -> str:
 def _name(wire: bytes, at: int) -> tuple[str, int]:
     """Return the name at an offset, and the offset after it.
 
-    Each compression pointer must point before the start of the previous part, so that pointers cannot form a
-    loop. A message can still contain thousands of pointers in a row, and thousands of names that begin
-    there. So the decoder follows at most `MAX_POINTERS` pointers for each name.
+    Each compression pointer must point before the start of the previous part, so that pointers
+    cannot form a loop. A message can still contain thousands of pointers in a row, and thousands of
+    names that begin there. So the decoder follows at most `MAX_POINTERS` pointers for each name.
     """
     labels: list[str] = []
     after = -1

@@ -1,12 +1,12 @@
 """The names that a target can refer to, in the resolver's order, and how often to try each.
 
-The search list turns one name into many candidates. In a cluster, most of them cannot exist: `a.b.c` is a pod
-of a headless service or an external name, but never `a.b.c.NAMESPACE.svc.DOMAIN`. The resolver tries such
-names only at the start and then every 30 s, in case the cluster is unusual. This is called a sweep.
-`precheck explain` prints the same plan.
+The search list turns one name into many candidates. In a cluster, most of them cannot exist:
+`a.b.c` is a pod of a headless service or an external name, but never `a.b.c.NAMESPACE.svc.DOMAIN`.
+The resolver tries such names only at the start and then every 30 s, in case the cluster is unusual.
+This is called a sweep. `precheck explain` prints the same plan.
 
-If the cluster does not know a name, its DNS server looks the name up on the Internet. Somebody may own
-`mysql.dev` there, so the answer for a name as written may be about a stranger's server.
+If the cluster does not know a name, its DNS server looks the name up on the Internet. Somebody may
+own `mysql.dev` there, so the answer for a name as written may be about a stranger's server.
 """
 
 from __future__ import annotations
@@ -29,10 +29,10 @@ class Frequency(StrEnum):
 class Candidate:
     """A fully qualified name that a target can refer to.
 
-    `suffix` comes from the search list, and is empty for the name as written. `trusted` is True if no other
-    name can get the same answer by accident: the name is in the cluster's own domain, or the operator wrote it
-    in full. `service` is set only for a name as written that a Service or a pod could have, too. It contains
-    the spelling that means nothing else, such as `mysql.shop.svc`.
+    `suffix` comes from the search list, and is empty for the name as written. `trusted` is True if
+    no other name can get the same answer by accident: the name is in the cluster's own domain, or
+    the operator wrote it in full. `service` is set only for a name as written that a Service or a
+    pod could have, too. It contains the spelling that means nothing else, such as `mysql.shop.svc`.
     """
 
     name: str

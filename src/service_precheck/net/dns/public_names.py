@@ -42,8 +42,9 @@ _PRIVATE_NETWORKS = tuple(
 def is_outside(service: str, config: Config, ask: Ask) -> bool:
     """Return True if a name cannot be that of `service`, because its namespace does not exist.
 
-    DNS has no records for a namespace, but denies only those that do not exist. If it also denies the pod's own
-    namespace, it does not know the cluster's namespaces, and the denial proves nothing.
+    DNS has no records for a namespace, but denies only those that do not exist. If it also denies
+    the pod's own namespace, it does not know the cluster's namespaces, and the denial proves
+    nothing.
     """
     namespace = service.split(".")[-2]
     if namespace == config.namespace:
@@ -64,12 +65,14 @@ def has_namespace(namespace: str, config: Config, ask: Ask) -> bool | None:
 def refuse_wildcard(candidate: Candidate, rtype: int, found: Values, ask: Ask) -> None:
     """Raise `wildcard` if a random name gets the same answer as the candidate.
 
-    For a name that was completed with a search domain, up to three random names are next to it. If their answers
-    differ, the wildcard's addresses change. If DNS fails for one of them, this raises `resolver-failure`.
+    For a name that was completed with a search domain, up to three random names are next to it. If
+    their answers differ, the wildcard's addresses change. If DNS fails for one of them, this raises
+    `resolver-failure`.
 
-    For a name as written, a wildcard in somebody's own domain is normal. So there are two random names, under
-    unrelated top-level domains. If they get different answers, the DNS server invents an address for each name.
-    DNS may fail for them, because many clusters cannot reach the Internet.
+    For a name as written, a wildcard in somebody's own domain is normal. So there are two random
+    names, under unrelated top-level domains. If they get different answers, the DNS server invents
+    an address for each name. DNS may fail for them, because many clusters cannot reach the
+    Internet.
     """
     domains = (candidate.name.partition(".")[2],) * 3 if candidate.suffix else ("com", "org")
     advice = f"if this server exists, write {candidate.name}. with a final dot"
@@ -114,7 +117,8 @@ def ambiguous(name: str, service: str, addresses: tuple[str, ...], result: str =
     return blocked(
         Cause.AMBIGUOUS_NAME,
         f"{name} exists only outside the cluster ({addresses[0]}){result}",
-        f"write {service} for the one in the cluster, or {name}. with a final dot for the one outside",
+        f"write {service} for the one in the cluster, or {name}. with a final dot for the one "
+        "outside",
     )
 
 

@@ -1,15 +1,15 @@
 """Resolve names with as few queries as possible.
 
-Between polls, the resolver remembers how often it looked up a name, and when a cached denial expires
-(RFC 2308). All targets of a gate share what it learns:
+Between polls, the resolver remembers how often it looked up a name, and when a cached denial
+expires (RFC 2308). All targets of a gate share what it learns:
 
-- If several threads look up the same name at the same time, only one of them sends queries. If that takes long,
-  the others no longer wait for it.
-- If a look-up fails, for example because the name does not exist, this counts for the other targets, too. Each
-  target uses such a failure only once. Its next look-up is due as if it had sent the query itself, so it finds a
-  new name as quickly.
-- `recent` returns the addresses of the last look-up, for at most a second. They may belong to another server in
-  the meantime, so they never prove that a target is ready (see `net.connect`).
+- If several threads look up the same name at the same time, only one of them sends queries. If that
+  takes long, the others no longer wait for it.
+- If a look-up fails, for example because the name does not exist, this counts for the other
+  targets, too. Each target uses such a failure only once. Its next look-up is due as if it had sent
+  the query itself, so it finds a new name as quickly.
+- `recent` returns the addresses of the last look-up, for at most a second. They may belong to
+  another server in the meantime, so they never prove that a target is ready (see `net.connect`).
 """
 
 from __future__ import annotations
@@ -36,7 +36,8 @@ from .plan import Candidate, Frequency, plan
 
 # The shortest pause between two queries for one name, in seconds.
 QUERY_SPACING_SECONDS = 0.025
-# The time limit for an unlikely candidate, in seconds. It keeps such a candidate from delaying the others.
+# The time limit for an unlikely candidate, in seconds. It keeps such a candidate from delaying the
+# others.
 SIDE_QUERY_SECONDS = 1.0
 # The pause between two sweeps over unlikely names, in seconds.
 SWEEP_INTERVAL_SECONDS = 30.0
@@ -50,10 +51,10 @@ MAX_LISTED_NAMES = 64
 class Found:
     """The result of a look-up.
 
-    `name` is the candidate that answered, `via` the end of its CNAME chain, and `source` names the origin of
-    values that are not from DNS, such as "/etc/hosts". `service` is set if the name is outside the cluster, but a Service could have it, too
-    (see `plan.Candidate`). `at` is the time at which the answer arrived, and `ttl` the shortest lifetime of its
-    records, in seconds.
+    `name` is the candidate that answered, `via` the end of its CNAME chain, and `source` names the
+    origin of values that are not from DNS, such as "/etc/hosts". `service` is set if the name is
+    outside the cluster, but a Service could have it, too (see `plan.Candidate`). `at` is the time
+    at which the answer arrived, and `ttl` the shortest lifetime of its records, in seconds.
     """
 
     name: str
@@ -94,7 +95,8 @@ class _Name:
         self.doubt: tuple[str, NotReady] | None = None
         # The candidates that did not exist at their last look-up.
         self.missing: set[str] = set()
-        # The last values that did not come from a wildcard, and the time until which this is certain enough.
+        # The last values that did not come from a wildcard, and the time until which this is
+        # certain enough.
         self.genuine: tuple[set[str], float] = (set(), 0.0)
         self.denials: dict[tuple[str, int], Denials] = {}
 
@@ -125,12 +127,12 @@ class Resolver:
     ) -> Found:
         """Look up `name` and return its values from the first candidate that has any.
 
-        If a candidate has values of several `rtypes`, only those of the first type are returned. With
-        `server`, only that server gets a query, and only for the name as written. `wildcard` accepts answers
-        from a wildcard in the search list. `listed` means that a server listed the name, and not the
-        operator. If another target's look-up has failed after the `monotonic()` time `since`, this counts, too.
-        Raises NotReady: `name-not-found`, `no-addresses`, `wildcard`, `ambiguous-name`, `resolver-failure`,
-        `resolver-timeout` or `local`.
+        If a candidate has values of several `rtypes`, only those of the first type are returned.
+        With `server`, only that server gets a query, and only for the name as written. `wildcard`
+        accepts answers from a wildcard in the search list. `listed` means that a server listed the
+        name, and not the operator. If another target's look-up has failed after the `monotonic()`
+        time `since`, this counts, too. Raises NotReady: `name-not-found`, `no-addresses`,
+        `wildcard`, `ambiguous-name`, `resolver-failure`, `resolver-timeout` or `local`.
         """
         if server is None:
             known = _of_types(rtypes, self.files.addresses(name))
@@ -171,11 +173,12 @@ class Resolver:
     ) -> tuple[str, ...]:
         """Return all addresses of a name, IPv6 and IPv4 in turn (RFC 8305 section 4).
 
-        `listed`, `since` and the errors are as in `find`. Returns an IP address unchanged. If the name has IPv4
-        addresses, waits at most `hold` seconds for IPv6 addresses (RFC 8305 section 3).
+        `listed`, `since` and the errors are as in `find`. Returns an IP address unchanged. If the
+        name has IPv4 addresses, waits at most `hold` seconds for IPv6 addresses (RFC 8305 section
+        3).
 
-        If `sends_login()` is True, this raises `ambiguous-name` for a public address that may not be the
-        server's: a stranger could own the name.
+        If `sends_login()` is True, this raises `ambiguous-name` for a public address that may not
+        be the server's: a stranger could own the name.
         """
         if is_address(name):
             return (name,)
@@ -227,7 +230,8 @@ class _Poll:
         likely = [candidate for candidate in self.candidates if candidate.when is Frequency.EACH]
         due: Iterable[Candidate] = self._due()
         while True:
-            # Wait until no other thread looks up this name, but not for long: its query may be lost.
+            # Wait until no other thread looks up this name, but not for long: its query may be
+            # lost.
             left = min(HEDGE_SECONDS, self.deadline - clock.monotonic())
             locked = memory.lock.acquire(timeout=max(0.0, left))
             try:
@@ -247,7 +251,8 @@ class _Poll:
                 if not now < soon <= now + NEAR_EXPIRY_SECONDS or soon >= self.deadline:
                     verdict = self._summary(found).verdict.replace(inconclusive=self._may_exist())
                     if now < self.deadline:
-                        # This target's time limit did not end the look-up, so the result counts for others, too.
+                        # This target's time limit did not end the look-up, so the result counts for
+                        # others, too.
                         memory.result = now, verdict
                     raise NotReady(verdict)
             finally:
@@ -289,8 +294,8 @@ class _Poll:
                         self.memory.doubt = None
                     if cause in (Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES) or not candidate.suffix:
                         self.denied.add(candidate.name)
-                # A server that fails for one name may still answer for the next one, but a silent server
-                # stays silent.
+                # A server that fails for one name may still answer for the next one, but a silent
+                # server stays silent.
                 if cause == Cause.RESOLVER_TIMEOUT:
                     break
                 if (
@@ -309,8 +314,8 @@ class _Poll:
     def _is_doubtful(self, candidate: Candidate, cause: Cause | None) -> bool:
         """Return True if a candidate may exist, although `cause` prevents that it counts.
 
-        If DNS fails for a name outside the cluster, the cluster's denials of that name prove nothing. But if
-        the namespace exists, the name can only be that of a Service.
+        If DNS fails for a name outside the cluster, the cluster's denials of that name prove
+        nothing. But if the namespace exists, the name can only be that of a Service.
         """
         if candidate.suffix or cause in (Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES):
             return False
@@ -324,8 +329,9 @@ class _Poll:
     def _due(self) -> Iterator[Candidate]:
         """Yield the candidates to try now.
 
-        The candidate that answered last comes first. If it no longer exists, all others follow. Usually
-        the order is: names that the cluster can contain, the name as written, then the rest.
+        The candidate that answered last comes first. If it no longer exists, all others follow.
+        Usually the order is: names that the cluster can contain, the name as written, then the
+        rest.
         """
         candidates, memory = self.candidates, self.memory
         now = clock.monotonic()
@@ -336,7 +342,8 @@ class _Poll:
         fourth = lost or memory.polls % 4 == 0
         memory.polls += 1
         likely = [candidate for candidate in candidates if candidate.when is Frequency.EACH]
-        # If all likely names have cached denials, this poll skips them and queries the name as written.
+        # If all likely names have cached denials, this poll skips them and queries the name as
+        # written.
         fourth = fourth or all(self._useful(candidate) > now for candidate in likely)
         for candidate in likely:
             if candidate not in known:
@@ -395,8 +402,8 @@ class _Poll:
                 self._check(owner, rtype, values, via)
             ttl = min(record.ttl for record in answer.answers)
             return Found(owner.name, values, via, service=owner.service, at=now, ttl=ttl)
-        # If CoreDNS fails to look up the name of an ExternalName Service, it returns only the alias. So look up
-        # that name, which raises NotReady if DNS fails.
+        # If CoreDNS fails to look up the name of an ExternalName Service, it returns only the
+        # alias. So look up that name, which raises NotReady if DNS fails.
         if (
             via != candidate.name
             and answer.denial_ttl() is None
@@ -411,8 +418,9 @@ class _Poll:
     def _owner(self, candidate: Candidate, answer: message.Answer) -> Candidate:
         """Return the candidate that has the values in an answer.
 
-        With its plugin `autopath`, CoreDNS itself tries the rest of the search list. It then answers that the
-        first candidate is an alias of another one, which can be outside the cluster.
+        With its plugin `autopath`, CoreDNS itself tries the rest of the search list. It then
+        answers that the first candidate is an alias of another one, which can be outside the
+        cluster.
         """
         alias = answer.alias(candidate.name)
         return next((other for other in self.candidates if other.name == alias), candidate)
@@ -474,8 +482,9 @@ class _Poll:
     def _summary(self, obstacles: list[tuple[Candidate, NotReady]]) -> NotReady:
         """Return the most useful of the `obstacles`, or a summary if no candidate exists.
 
-        Problems with a name that exists come first, then a server that failed for a likely candidate. "No
-        such name" is reported only if all candidates are denied, and there is no doubt about any of them.
+        Problems with a name that exists come first, then a server that failed for a likely
+        candidate. "No such name" is reported only if all candidates are denied, and there is no
+        doubt about any of them.
         """
         rank = (
             Cause.WILDCARD,
@@ -524,8 +533,9 @@ def _alternate(first: tuple[str, ...], second: tuple[str, ...]) -> tuple[str, ..
 def _has_ipv6() -> bool:
     """Return True if this machine has an IPv6 address with which it can reach others.
 
-    Linux gives every network interface a link-local address, even in a cluster without IPv6. DNS has no addresses
-    that this one can reach. The scope is 10 for `::1`, and 20 for link-local addresses.
+    Linux gives every network interface a link-local address, even in a cluster without IPv6. DNS
+    has no addresses that this one can reach. The scope is 10 for `::1`, and 20 for link-local
+    addresses.
     """
     if sys.platform == "darwin":
         try:
