@@ -74,7 +74,8 @@ import sys; sys.path.insert(0, {str(SOURCE)!r})
 import pkgutil, service_precheck
 for room in ("kubernetes", "protocols", "stack", "targets"):
     name = f"service_precheck.{{room}}"
-    for module in pkgutil.walk_packages([f"{{service_precheck.__path__[0]}}/{{room}}"], f"{{name}}."):
+    folder = f"{{service_precheck.__path__[0]}}/{{room}}"
+    for module in pkgutil.walk_packages([folder], f"{{name}}."):
         __import__(module.name)
 """
     done = run(command=[*TOOLBOX[:-1], script])

@@ -13,7 +13,6 @@ from random import Random
 import pytest
 
 from service_precheck.core.verdict import Verdict
-from service_precheck.system import threads
 from tests.bed.facts import Lie
 from tests.bed.memory import CLOSE, NEXT_CONNECTION, NEXT_REPLY
 from tests.bed.recording import Recording, all_recordings
@@ -34,8 +33,8 @@ RECORDED = [one for one in all_recordings() if not one.name.endswith("-tls")]
 
 @pytest.fixture
 def run() -> Iterator[Run]:
-    """Return a function that runs another function in a thread whose stack is as small as in the gate."""
-    before = threading.stack_size(threads.STACK)
+    """Return a function that runs another function in a thread with a small stack."""
+    before = threading.stack_size(256 << 10)
 
     def run(function: Callable[[], object]) -> None:
         errors: list[BaseException] = []

@@ -85,8 +85,9 @@ def explain(error: NotReady, addresses: Iterable[str], port: int) -> NotReady:
         error.verdict.replace(
             cause=Cause.MESH,
             seen=f"{error.verdict.seen}, because {why}",
-            hint="if a service mesh uses this proxy, make it a native sidecar, or exclude the port with an "
-            f'annotation: traffic.sidecar.istio.io/excludeOutboundPorts: "{port}" for Istio, or '
+            hint="if a service mesh uses this proxy, make it a native sidecar, "
+            "or exclude the port with an annotation: "
+            f'traffic.sidecar.istio.io/excludeOutboundPorts: "{port}" for Istio, or '
             f'config.linkerd.io/skip-outbound-ports: "{port}" for Linkerd',
         )
     )
