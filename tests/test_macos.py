@@ -6,7 +6,6 @@ lacks.
 
 from __future__ import annotations
 
-import _ssl
 import base64
 import errno
 import os
@@ -186,8 +185,8 @@ def test_python_without_root_certificates_uses_those_of_macos(
     monkeypatch: pytest.MonkeyPatch, authority: Authority, enter: Enter, ask: Ask
 ) -> None:
     """Python from python.org has no root certificates, but macOS has a file with them."""
-    paths = ("NO_FILE", "/missing", "NO_FOLDER", "/missing")
-    monkeypatch.setattr(_ssl, "get_default_verify_paths", lambda: paths)
+    paths = ssl.get_default_verify_paths()._replace(cafile="", capath="")
+    monkeypatch.setattr(ssl, "get_default_verify_paths", lambda: paths)
     monkeypatch.setattr(tls, "_MAC_ROOTS", str(authority.file))
     target = f"tls://localhost:{enter(Server(hang, tls=TLS(authority.issue()))).port}"
     monkeypatch.setattr(sys, "platform", "linux")

@@ -30,14 +30,13 @@ from service_precheck.net import sockets
 from service_precheck.net.addresses import endpoint
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.stream import Stream
-from service_precheck.net.tls import Session
+from service_precheck.net.tls_settings import Session, Settings
 from service_precheck.system import clock, polling
 from tests.bed.asking import verdict_on
 from tests.bed.recording import Recording, shown, steady_random
 
 if TYPE_CHECKING:
     from service_precheck.core.verdict import Verdict
-    from service_precheck.net.tls import Settings
     from service_precheck.targets.target import Target
     from tests.bed.tls import Authority
 

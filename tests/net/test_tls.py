@@ -14,7 +14,8 @@ import pytest
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Shared
-from service_precheck.net.tls import Contexts, Settings
+from service_precheck.net.tls import Contexts
+from service_precheck.net.tls_settings import Settings
 from tests.bed.asking import probe
 from tests.bed.fixtures import Enter
 from tests.bed.pages import ScriptedHTTP, page

@@ -6,12 +6,12 @@ import contextlib
 import socket
 import ssl
 import struct
-import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from cryptography.hazmat.primitives import serialization
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from service_precheck.core.errors import OperatorError
@@ -169,8 +169,8 @@ def test_fault_14_the_server_requires_a_client_certificate(
     mine = authority.client()
     if behaviour is echo:
         assert ask(f"{target}#cert={mine.chain}#key={mine.key}").ready
-    wrong = enter(Authority()).client()
-    verdict = ask(f"{target}#cert={wrong.chain}#key={wrong.key}")
+    untrusted = enter(Authority()).client()
+    verdict = ask(f"{target}#cert={untrusted.chain}#key={untrusted.key}")
     assert verdict.cause == "tls-client-cert"
     assert verdict.seen == f"{server.address} refused the client certificate: unknown ca"
 
@@ -255,8 +255,11 @@ def test_an_unusable_file_is_local(
     """
     mine, other = authority.client(), authority.client()
     locked = folder / "locked.key"
-    command = ["openssl", "pkey", "-aes128", "-passout", "pass:x", "-in", str(mine.key)]
-    subprocess.run([*command, "-out", str(locked)], check=True)
+    key = serialization.load_pem_private_key(mine.key.read_bytes(), None)
+    encryption = serialization.BestAvailableEncryption(b"x")
+    locked.write_bytes(
+        key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, encryption)
+    )
     server = enter(Server(echo, tls=TLS(authority.issue())))
     for options, problem in (
         ("#ca=/nowhere/ca.pem", "/nowhere/ca.pem cannot be read: No such file or directory"),
@@ -449,6 +452,7 @@ def test_nginx(enter: Enter, authority: Authority, ask: Ask) -> None:
         (f"#server-name={'x' * 300}", "#server-name="),
         ("#server-name=%C3%A4", "#server-name="),
         (f"#alpn={'x' * 256}", "255 bytes"),
+        ("#alpn=%C3%A4", "#alpn="),
         ("#min-days=x", "is not a whole number"),
     ],
 )

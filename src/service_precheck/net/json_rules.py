@@ -1,4 +1,4 @@
-"""Check one value in a JSON document: `db[0].status:UP`, `count:>0`, or `version` for a value that exists.
+"""Check one value in a JSON document: `db[0].status:UP`, `count:>0`, or only `version`.
 
 Paths and comparisons may also be written as in jq, JSONPath and kubectl.
 """
@@ -124,7 +124,7 @@ class Rule:
 
 
 def values(document: bytes, texts: tuple[str, ...]) -> list[tuple[Rule, str | None, bool | None]]:
-    """Return the rule for each text, the value that it finds in a JSON document, and whether it accepts the value.
+    """Return each rule, the value that it finds in a document, and whether it accepts the value.
 
     A missing value is None. The last item is None if the document neither meets nor refutes the rule.
     Raises ValueError if the document is not JSON.
@@ -152,7 +152,7 @@ def values(document: bytes, texts: tuple[str, ...]) -> list[tuple[Rule, str | No
 
 
 def shown(value: object) -> str:
-    """Return a value in the form in which users write it: a string has no quotes, and None is `null`."""
+    """Return a value as users write it: a string has no quotes, and None is `null`."""
     if isinstance(value, str):
         return value
     if isinstance(value, bool) or value is None:

@@ -424,6 +424,6 @@ def _unusable(error: Exception, paths: list[str], hint: str = "") -> NotReady:
 
 
 def _reason(error: Exception) -> str:
-    """Convert a reason like "SSLV3_ALERT_BAD_CERTIFICATE" or "[SSL] PEM lib (_ssl.c:1)" to plain words."""
+    """Return OpenSSL's reason for an error in plain words, such as "pem lib"."""
     reason = getattr(error, "reason", None) or str(error).rpartition("] ")[2].partition(" (")[0]
     return reason.replace("_", " ").lower()

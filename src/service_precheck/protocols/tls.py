@@ -23,7 +23,7 @@ CERTIFICATE_REFUSAL_WAIT_SECONDS = 1.0
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Return ready if the handshake succeeds and the certificate is valid for at least `min-days`."""
+    """Return ready if the handshake succeeds, and the certificate is valid for long enough."""
     assert target.port is not None
     try_tls_files(target, attempt)
     with connect(target.host, target.port, attempt) as connection:

@@ -121,7 +121,7 @@ def test_missing_permission(options: str, right: str, ask: Ask) -> None:
     with ExitStack() as stack:
         refusal = status(7, "etcdserver: permission denied")
         both = [stack.enter_context(Server(Scripted(refusal))) for _ in range(2)]
-        verdict = ask(f"etcd://{','.join(one.address for one in both)}{options}")
+        verdict = ask(f"etcd://{','.join(member.address for member in both)}{options}")
     assert verdict.cause == "forbidden"
     assert right in verdict.hint
     assert ("#member needs" in verdict.hint) == (options == "#member")
@@ -253,8 +253,8 @@ def test_servers_without_a_cluster(first: Scripted, ask: Ask) -> None:
 
     A server without a cluster is therefore `unsupported`.
     """
-    with Server(first) as one, Server(without_cluster()) as other:
-        verdict = ask(f"etcd://{one.address},{other.address}#member")
+    with Server(first) as first_server, Server(without_cluster()) as other:
+        verdict = ask(f"etcd://{first_server.address},{other.address}#member")
     assert verdict.cause == "unsupported"
     assert verdict.seen.endswith(" does not report which cluster it belongs to")
     assert verdict.hint == "remove #member if one serving host is enough"

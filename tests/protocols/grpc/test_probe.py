@@ -261,8 +261,8 @@ def test_messages(fields: list[tuple[int, int | str]]) -> None:
     )
     message = Message(raw, "peer")
     for field in {field for field, _ in fields}:
-        numbers = [value for one, value in fields if one == field and isinstance(value, int)]
-        texts = [value for one, value in fields if one == field and isinstance(value, str)]
+        numbers = [value for key, value in fields if key == field and isinstance(value, int)]
+        texts = [value for key, value in fields if key == field and isinstance(value, str)]
         assert message.number(field) == (numbers or [0])[-1]
         assert message.texts(field) == texts
         assert message.text(field) == (texts or [""])[-1]
@@ -276,7 +276,7 @@ def test_messages_within_messages() -> None:
     raw = b"\x0a" + bytes((len(inner),)) + inner + b"\x19" + bytes(8) + b"\x25" + bytes(4)
     message = Message(raw + raw, "peer")
     assert message.message(1).number(2) == 300
-    assert [each.number(2) for each in message.messages(1)] == [300, 300]
+    assert [nested.number(2) for nested in message.messages(1)] == [300, 300]
     assert message.message(7).number(2) == 0
 
 

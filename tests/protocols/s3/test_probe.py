@@ -80,7 +80,10 @@ def test_two_requests(pages: ScriptedHTTP, ask: Ask) -> None:
     pages.on("*", page(200, b"", S3), page(200, b"", S3, ("Server", "MinIO")), page(200))
     assert ask(f"s3://{KEYS}{pages.address}/uploads").ready
     assert ask(f"s3://{KEYS}{pages.address}/uploads").ready
-    sent = [(one.method, one.target, bool(one.header("Authorization"))) for one in pages.requests]
+    sent = [
+        (request.method, request.target, bool(request.header("Authorization")))
+        for request in pages.requests
+    ]
     bucket = ("HEAD", "/uploads", True)
     assert sent == [bucket, bucket, ("GET", "/minio/health/cluster", False)]
 
@@ -92,19 +95,19 @@ def test_two_requests(pages: ScriptedHTTP, ask: Ask) -> None:
 def test_the_region(host: str, region: str, pages: ScriptedHTTP, names: ScriptedDNS) -> None:
     """The first signature is for the region in the host's name. After an error, the server's region counts."""
     names.add(host or "store.example", "A", "127.0.0.1")
-    wrong = error(400, "AuthorizationHeaderMalformed", more="<Region>eu-west-1</Region>")
-    pages.on("*", page(400), wrong, page(200, b"", S3))
+    refusal = error(400, "AuthorizationHeaderMalformed", more="<Region>eu-west-1</Region>")
+    pages.on("*", page(400), refusal, page(200, b"", S3))
     shared = Shared(Resolver(Set(servers=(names.address,))))
     assert probe(f"s3://{KEYS}{host or 'store.example'}.:{pages.port}/uploads", shared).ready
-    scopes = [(one.header("Authorization") or "").split("/")[2] for one in pages.requests]
+    scopes = [(request.header("Authorization") or "").split("/")[2] for request in pages.requests]
     assert scopes == [region, region, "eu-west-1"]
 
 
 @pytest.mark.parametrize("region", ["", "eu\r\nX-Evil: 1", "é", "x" * 100])
 def test_an_invalid_region(region: str, pages: ScriptedHTTP, ask: Ask) -> None:
     """A text that cannot be a region never gets into a header."""
-    wrong = error(400, "AuthorizationHeaderMalformed", more=f"<Region>{region}</Region>")
-    pages.on("*", wrong)
+    refusal = error(400, "AuthorizationHeaderMalformed", more=f"<Region>{region}</Region>")
+    pages.on("*", refusal)
     assert ask(f"s3://{KEYS}{pages.address}/uploads").cause == "unexpected-status"
     assert len(pages.requests) == 2
 

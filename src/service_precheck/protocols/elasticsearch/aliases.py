@@ -13,7 +13,7 @@ from .client import MAX_STATE_BYTES, Client, Json, nested, quoted
 
 
 def write_indexes(client: Client, name: str, indexes: Json) -> list[str]:
-    """Return the write index among the indexes of `name`, or all of them if the gate cannot identify it.
+    """Return the write index among the indexes of `name`, or all of them if it is unknown.
 
     Raises ServerError, and NotReady (`read-only`) if an alias has no write index.
     """
@@ -39,7 +39,7 @@ def write_indexes(client: Client, name: str, indexes: Json) -> list[str]:
 
 
 def _newest_of_stream(name: str, indexes: Json) -> list[str]:
-    """Return the newest index of the data stream `name`, or an empty list if there is no such data stream.
+    """Return a list with the newest index of the data stream `name`, if this stream exists.
 
     The server names these indexes `.ds-NAME-GENERATION` or `.ds-NAME-YYYY.MM.DD-GENERATION`.
     """

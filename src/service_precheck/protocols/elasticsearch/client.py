@@ -123,7 +123,7 @@ def _parse(body: bytes) -> Json | None:
 
 
 def nested(value: object, *names: str) -> Json:
-    """Return the object at the path `names` in a JSON value, or an empty object if there is none."""
+    """Return the object at the path `names` in a JSON value, or else an empty object."""
     for name in names:
         value = value.get(name) if isinstance(value, dict) else None
     return value if isinstance(value, dict) else {}

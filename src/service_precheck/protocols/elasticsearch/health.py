@@ -51,7 +51,7 @@ def note_reads(state: Json) -> str:
 
 
 def check_writes(spec: Spec, state: Json, name: str, written: list[str], peer: str) -> str:
-    """Look for blocks on the cluster, and on the indexes in `written`, which receive the writes to `name`.
+    """Look for blocks on the cluster, and on the indexes that receive the writes to `name`.
 
     Return a note for the ready verdict, which may be empty. Raises NotReady if the target requires writes.
     """

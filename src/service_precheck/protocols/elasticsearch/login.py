@@ -1,4 +1,4 @@
-"""Log in to Elasticsearch or OpenSearch with the header `Authorization`: Basic, ApiKey or Bearer."""
+"""Log in with the header `Authorization`: Basic, ApiKey or Bearer."""
 
 from __future__ import annotations
 

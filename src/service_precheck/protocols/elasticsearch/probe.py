@@ -1,4 +1,4 @@
-"""Elasticsearch and OpenSearch: does the cluster have a master, active shards and the required indexes?
+"""Elasticsearch and OpenSearch: check the master, the shards and the indexes of a cluster.
 
 See "Cluster health" and "Cluster state" in the Elasticsearch Guide, and the same pages in the OpenSearch
 documentation. The probe speaks HTTP/1.1 (RFC 9112), and opens a new connection for each of these requests:
@@ -37,7 +37,7 @@ _FIELDS = "blocks.global,metadata.indices.*.state,metadata.indices.*.settings.in
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Return ready if the cluster has a master, and the shards, nodes and indexes that the target requires."""
+    """Return ready if the cluster has a master, and the required shards, nodes and indexes."""
     try_tls_files(target, attempt, "http/1.1")
     spec = Spec.from_target(target)
     login = read_login(target)

@@ -1,4 +1,4 @@
-"""etcd: check that a cluster serves a linearizable read, which more than half of its members must agree on.
+"""etcd: check that a cluster serves a linearizable read, which needs a majority of its members.
 
 The probe uses the v3 API over gRPC. If the target has a login, an attempt starts with Authenticate. It then
 sends Range, a linearizable read that counts one key and returns no value, and Status. The read takes one
@@ -200,7 +200,7 @@ def _read(spec: Spec, client: Client, attempt: Attempt) -> str:
 
 
 def _version_and_alarms(spec: Spec, client: Client, attempt: Attempt) -> tuple[str, str]:
-    """Return the version of etcd and the names of its active alarms, as far as the member reports them."""
+    """Return the version of etcd and its active alarms, as far as the member reports them."""
     try:
         status = client.status()
         version, alarms = status.version, status.alarms
@@ -211,7 +211,7 @@ def _version_and_alarms(spec: Spec, client: Client, attempt: Attempt) -> tuple[s
 
 
 def _hint(target: Target) -> str:
-    """Return the hint for a server that closes the connection, is silent or speaks another protocol."""
+    """Return the hint for a server that does not reply in HTTP/2."""
     silent = "a member accepts connections but does not reply until a majority of its cluster runs"
     if not wants_tls(target):
         return f"{silent}; if it requires TLS, add #tls"

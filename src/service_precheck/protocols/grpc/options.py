@@ -113,7 +113,7 @@ def metadata(target: Target) -> Metadata:
 
 
 def _keep_decoded_secret(value: str) -> None:
-    """Mask the bytes that a server decodes from a value in base64: as text, with escapes, and in hex."""
+    """Mask the bytes that a server decodes from base64: as text, with escapes, and in hex."""
     try:
         # In gRPC, the padding is optional.
         raw = base64.b64decode(f"{value}==")

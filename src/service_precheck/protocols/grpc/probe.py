@@ -76,7 +76,7 @@ def check_health(
 
 
 def _hint(target: Target) -> str:
-    """Return the hint for a server that closes the connection at once or speaks another protocol."""
+    """Return the hint for a server that does not reply in HTTP/2."""
     if wants_tls(target):
         return ""
     remedy = "use grpcs://" if target.scheme.option("tls") is None else "add #tls"

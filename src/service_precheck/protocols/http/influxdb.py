@@ -36,7 +36,7 @@ _REDIRECT = "use the address of InfluxDB itself; if the redirect leads to https:
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Return ready if InfluxDB has started, reports no problem, and has the database in the target's path.
+    """Return ready if InfluxDB has started, reports no problem, and has the target's database.
 
     Raises NotReady.
     """

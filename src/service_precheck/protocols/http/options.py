@@ -65,7 +65,7 @@ def _read_status(text: str) -> tuple[int, int]:
 
 
 def _write_status(value: object) -> str:
-    """Return a range of statuses in the form that targets use, such as `200`, `2xx` or `300-399`."""
+    """Return a range of statuses as targets write it, such as `200`, `2xx` or `300-399`."""
     assert isinstance(value, tuple)
     low, high = value
     if low == high:

@@ -97,5 +97,5 @@ def _unexpected(response: Response, page: bytes | bytearray, seen: str) -> NotRe
 
 
 def _unreadable(seen: str, hint: str) -> NotReady:
-    """Return the exception for a page whose content is unknown, so that it does not prove anything."""
+    """Return the exception for a page whose content is unknown, which proves nothing."""
     return NotReady(Verdict(Cause.UNEXPECTED_BODY, seen, hint, inconclusive=True))

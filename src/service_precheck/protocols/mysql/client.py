@@ -16,9 +16,10 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.net import unexpected
 from service_precheck.net.stream import Stream
+from service_precheck.net.tls_settings import Session, Settings
 
 if TYPE_CHECKING:
-    from service_precheck.net.tls import Session, Settings, TlsClient
+    from service_precheck.net.tls import TlsClient
 
 # Capability flags.
 LONG_PASSWORD = 0x1

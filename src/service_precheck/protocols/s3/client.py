@@ -94,7 +94,7 @@ def is_s3(response: Response) -> bool:
 
 
 def is_region(text: str) -> bool:
-    """Return True if a text from the server can be the name of a region, and is safe in a header."""
+    """Return True if a text can be the name of a region, and is safe in a header."""
     return text.isascii() and text.replace("-", "").isalnum() and len(text) < 64
 
 
@@ -104,7 +104,7 @@ def quoted(text: str, safe: str = "/") -> str:
 
 
 def field(body: bytes, name: str) -> str:
-    """Return the text of the first element with this name in an XML document, or "" if there is none."""
+    """Return the text of the first XML element with this name, or "" if there is none."""
     _, start, rest = body.partition(b"<%b>" % name.encode())
     text, end, _ = rest.partition(b"</%b>" % name.encode())
     return text.decode("utf-8", "replace") if start and end else ""

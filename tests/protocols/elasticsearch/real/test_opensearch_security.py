@@ -293,7 +293,7 @@ def test_failed_logins(login: str, line: str, client: Client, ask: Ask) -> None:
         assert not ask(client.target(login, "#index=orders")).ready
     added = client.node.log_since(log)
     assert len(added) == 200
-    assert all(line in each for each in added)
+    assert all(line in entry for entry in added)
     assert ask(client.target()).ready
     assert client.status(f"app:{PASSWORD}@", "/_cluster/health") == 200
 

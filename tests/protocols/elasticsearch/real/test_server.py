@@ -396,16 +396,16 @@ def test_two_nodes(ask: Ask) -> None:
         "cluster.fault_detection.follower_check.interval=200ms",
         "discovery.initial_state_timeout=5s",
     )
-    one = OpenSearch(*both, f"transport.port={first}")
-    two = OpenSearch(*both, f"transport.port={second}", "node.name=two", "node.roles=data")
-    with one as node:
+    first_node = OpenSearch(*both, f"transport.port={first}")
+    second_node = OpenSearch(*both, f"transport.port={second}", "node.name=two", "node.roles=data")
+    with first_node as node:
         node.request("PUT", document(node, "orders"), {"state": "new"})
         pair = target(node, "#status=green#nodes=2")
         assert ask(pair).cause == "not-ready"
-        with two, Gate(pair) as gate:
+        with second_node, Gate(pair) as gate:
             assert gate.wait().status == 0
             assert node.health() == "green"
-            two.kill()
+            second_node.kill()
             node.daemon.wait_until(lambda: node.health() != "green")
             assert ask(pair).cause == "not-ready"
         assert ask(target(node, "#nodes=2")).cause == "too-few"

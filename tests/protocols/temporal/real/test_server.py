@@ -72,7 +72,7 @@ def test_a_new_namespace(name: str, server: Temporal, ask: Ask) -> None:
     server.wait_until(lambda: ask(target).ready)
     # The fields are the namespace, the workflow's ID, its type, its task queue and the request's ID.
     fields = ((1, name), (2, "one"), (3, "\n\1t"), (4, "\n\1q"), (10, "request"))
-    server.call("StartWorkflowExecution", b"".join(protobuf.text(*one) for one in fields))
+    server.call("StartWorkflowExecution", b"".join(protobuf.text(*field) for field in fields))
 
 
 def test_a_deleted_namespace(server: Temporal, gate: Callable[..., Gate]) -> None:
