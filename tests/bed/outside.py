@@ -1,11 +1,13 @@
 """Find text from outside that enters a message without `printable`.
 
-`printable` masks secrets, and escapes commands for terminals and CI systems. Most tests would pass without it,
-because their servers are friendly. So the fixture `outside` marks everything that a connection or a command
-returns. The mark survives decoding, slicing and splitting. If an f-string inserts marked text into a message, the
-test fails. The fixture applies to all tests below a `conftest.py` that imports it.
+`printable` masks secrets, and escapes commands for terminals and CI systems. Most tests would pass
+without it, because their servers are friendly. So the fixture `outside` marks everything that a
+connection or a command returns. The mark survives decoding, slicing and splitting. If an f-string
+inserts marked text into a message, the test fails. The fixture applies to all tests below a
+`conftest.py` that imports it.
 
-h11, h2, json and urllib return new objects without the mark, so the fixture also marks their results.
+h11, h2, json and urllib return new objects without the mark, so the fixture also marks their
+results.
 """
 
 from __future__ import annotations
@@ -28,7 +30,8 @@ from service_precheck.net.stream import Stream
 from service_precheck.protocols.http import probe as http_probe
 from service_precheck.system.command import Command
 
-# Private characters around marked text that an f-string has inserted. Some probes percent-encode them.
+# Private characters around marked text that an f-string has inserted. Some probes percent-encode
+# them.
 START, END = "\ue0f0", "\ue0f1"
 MAX_MARKED_BYTES = 65_536
 MARKS = (START, END, quote(START), quote(END))
@@ -147,7 +150,10 @@ def _checked(original: Callable[..., None]) -> Callable[..., None]:
 
 
 def _written(original: Callable[..., None]) -> Callable[..., None]:
-    """Remove the marks from data that a probe sends. A request may contain text from an earlier reply."""
+    """Remove the marks from data that a probe sends.
+
+    A request may contain text from an earlier reply.
+    """
 
     def write(self: Stream, data: bytes) -> None:
         text = unmarked(data.decode("utf-8", "surrogateescape"))
@@ -191,8 +197,8 @@ def outside() -> Iterator[None]:
             (Verdict, "__init__", _checked),
         ):
             patch.setattr(owner, name, change(getattr(owner, name)))
-        # An address cannot contain a secret, even if a server has named it. If the look-up fails, `connect`
-        # itself masks the name.
+        # An address cannot contain a secret, even if a server has named it. If the look-up fails,
+        # `connect` itself masks the name.
         addresses = Attempt.addresses
         patch.setattr(
             Attempt,

@@ -90,7 +90,8 @@ def test_responses_of_a_server(
     interim: int,
     sizes: list[int],
 ) -> None:
-    """We read every response that h11 writes as a server, however the network splits it into packets."""
+    """We read every response that h11 writes as a server, however the network splits it into
+    packets."""
     server = h11.Connection(h11.SERVER)
     version = b"1.0" if framing == "close" else b"1.1"
     server.receive_data(b"%b / HTTP/%b\r\nHost: x\r\n\r\n" % (method.encode(), version))
@@ -133,8 +134,10 @@ def test_responses_of_a_server(
     sizes=st.lists(st.integers(1, 9), max_size=9),
 )
 def test_any_bytes(raw: bytes, sizes: list[int]) -> None:
-    """Random bytes lead to a valid response, or to the cause `protocol` or `closed-early`. They never
-    raise another exception."""
+    """Random bytes lead to a valid response, or to the cause `protocol` or `closed-early`.
+
+    They never raise another exception.
+    """
     try:
         read(cut(raw, sizes))
     except NotReady as error:
@@ -171,8 +174,10 @@ def test_any_bytes(raw: bytes, sizes: list[int]) -> None:
     ],
 )
 def test_invalid_responses_are_protocol(raw: bytes) -> None:
-    """If the length of a response is ambiguous, the cause is `protocol`. The same applies to data that
-    is not HTTP."""
+    """If the length of a response is ambiguous, the cause is `protocol`.
+
+    The same applies to data that is not HTTP.
+    """
     assert cause(raw) == "protocol"
 
 
@@ -255,16 +260,18 @@ def test_errors_of_h11_contain_no_secret(secret: str) -> None:
 
 
 def test_lines_may_end_in_a_bare_line_feed() -> None:
-    """We accept lines that end without a carriage return, because some simple servers send them (RFC
-    9112 section 2.2)."""
+    """We accept lines that end without a carriage return, because some simple servers send them
+    (RFC 9112 section 2.2)."""
     head, body = read([b"HTTP/1.0 200 OK\nA: b\n\nhello"])
     assert (head.status, head.headers, body) == (200, [("a", "b")], b"hello")
 
 
 @given(name=st.text(max_size=5), value=st.text(max_size=10))
 def test_check_header(name: str, value: str) -> None:
-    """We refuse any header that could break the request. The error message does not show the header's
-    value."""
+    """We refuse any header that could break the request.
+
+    The error message does not show the header's value.
+    """
     # None of our error messages contains these characters by chance.
     value = f"q7Z{value}"
     mistake = http1.check_header(name, value)
@@ -276,8 +283,10 @@ def test_check_header(name: str, value: str) -> None:
 
 
 def test_retry_after() -> None:
-    """Retry-After may be a number of seconds or a date. Other values are ignored (fault 67). Only for the status
-    429 can the pause be long."""
+    """Retry-After may be a number of seconds or a date.
+
+    Other values are ignored (fault 67). Only for the status 429 can the pause be long.
+    """
 
     def after(text: str, status: int = 429) -> float | None:
         return read([f"HTTP/1.1 {status}\r\nRetry-After: {text}\r\n\r\n".encode()])[0].retry_after()
@@ -356,8 +365,10 @@ def test_a_reference_cannot_break_the_next_request() -> None:
 
 
 def test_references_with_and_without_a_port() -> None:
-    """A redirect may lead to an IPv6 address, or to a URL with its scheme's default port. It may also
-    consist of only a fragment."""
+    """A redirect may lead to an IPv6 address, or to a URL with its scheme's default port.
+
+    It may also consist of only a fragment.
+    """
     here = Location("http", "x", 80, "/a?b")
     assert location.follow(here, "http://[::1]/") == Location("http", "::1", 80, "/")
     assert location.follow(here, "HTTPS://[::1]:81?q") == Location("https", "::1", 81, "/?q")
@@ -366,8 +377,10 @@ def test_references_with_and_without_a_port() -> None:
 
 
 def test_location_in_requests() -> None:
-    """The Host header contains the port unless it is the default one. An IPv6 address is in brackets,
-    without its zone."""
+    """The Host header contains the port unless it is the default one.
+
+    An IPv6 address is in brackets, without its zone.
+    """
     assert Location("http", "x", 80, "/").authority == "x"
     assert Location("https", "x", 80, "/").authority == "x:80"
     assert Location("http", "fe80::1%eth0", 81, "/").authority == "[fe80::1]:81"

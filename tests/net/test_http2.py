@@ -99,8 +99,10 @@ def test_pieces_and_padding(pieces: int, pad: int | None) -> None:
 
 
 def test_flow_control() -> None:
-    """Six responses together are larger than the connection's initial window. We enlarge the window in
-    time."""
+    """Six responses together are larger than the connection's initial window.
+
+    We enlarge the window in time.
+    """
     scripted = Scripted(reply(b"x" * 30_000, pieces=3, pad=100))
     responses = ask(scripted, *[b""] * 6)
     assert [len(response.body) for response in responses] == [30_005] * 6
@@ -175,7 +177,8 @@ def test_request_after_a_canceled_one() -> None:
 
 
 def test_headers_stay_out_of_the_log(caplog: pytest.LogCaptureFixture) -> None:
-    """An application that logs everything gets the records of its own hpack, but not our headers."""
+    """An application that logs everything gets the records of its own hpack, but not our
+    headers."""
     stream = ScriptedStream([GREETING + frame(HEAD, END_HEADERS | END_STREAM, 1, OK_HEADERS)])
     with caplog.at_level(logging.DEBUG):
         Connection(stream, HINT).request(HEADERS, [("token", "s3cret")], b"")
@@ -216,8 +219,10 @@ def test_a_server_that_allows_no_streams() -> None:
     ],
 )
 def test_aborted_requests(code: int, cause: str) -> None:
-    """The cause depends on the error code in a RST_STREAM or GOAWAY frame. The verdict shows the code's
-    name."""
+    """The cause depends on the error code in a RST_STREAM or GOAWAY frame.
+
+    The verdict shows the code's name.
+    """
     number = code.to_bytes(4, "big")
     name = {7: "REFUSED_STREAM", 99: "error 99"}.get(code, "")
     for refusal in (frame(RESET, 0, 1, number), frame(GOAWAY, 0, 0, bytes(4) + number)):
@@ -273,8 +278,8 @@ def test_another_protocol(said: bytes, words: str) -> None:
 
 @pytest.mark.parametrize("said", [b"", b"\0\0", b"\0\0\0\4\0\0\0\0"])
 def test_closed_before_the_preface(said: bytes) -> None:
-    """If the server closes the connection before its first frame is complete, a hint says that it may
-    require TLS."""
+    """If the server closes the connection before its first frame is complete, a hint says that it
+    may require TLS."""
     verdict = refused(say(said, close))
     assert verdict.cause == "closed-early"
     assert verdict.hint == HINT
@@ -283,8 +288,8 @@ def test_closed_before_the_preface(said: bytes) -> None:
 
 
 def test_silence() -> None:
-    """If the server is silent, the cause is `no-reply`, whether or not the server has sent its first
-    frame."""
+    """If the server is silent, the cause is `no-reply`, whether or not the server has sent its
+    first frame."""
     assert refused(hang, timeout=0.2).cause == "no-reply"
     verdict = refused(Scripted(silence), timeout=0.2)
     assert verdict.cause == "no-reply"
@@ -330,7 +335,8 @@ def test_silence() -> None:
     ],
 )
 def test_protocol_violations(frames: list[bytes], words: str) -> None:
-    """If the server breaks a rule of HTTP/2, or exceeds one of our limits, the cause is `protocol`."""
+    """If the server breaks a rule of HTTP/2, or exceeds one of our limits, the cause is
+    `protocol`."""
     verdict = refused(after(*frames))
     assert verdict.cause == "protocol", verdict
     assert words in verdict.seen
@@ -349,7 +355,8 @@ def test_protocol_violations(frames: list[bytes], words: str) -> None:
     ids=["ping", "settings", "data", "window", "unknown", "reset"],
 )
 def test_floods(flood: bytes) -> None:
-    """We refuse an endless series of small frames long before the deadline, with the cause `protocol`."""
+    """We refuse an endless series of small frames long before the deadline, with the cause
+    `protocol`."""
 
     def endless(session: Session) -> None:
         session.raw(frame(HEAD, END_HEADERS, 1, OK_HEADERS))

@@ -149,7 +149,10 @@ def test_paths(path: str, found: str | None) -> None:
     ],
 )
 def test_comparisons(text: str, accepted: bool | None) -> None:
-    """Numbers are compared as numbers, and everything else as text. A missing value is never accepted."""
+    """Numbers are compared as numbers, and everything else as text.
+
+    A missing value is never accepted.
+    """
     assert accepts(text) == accepted
 
 

@@ -24,8 +24,10 @@ from tests.bed.tls import TLS, Authority
 
 
 def test_forty_handshakes_at_once(enter: Enter, authority: Authority) -> None:
-    """Forty handshakes share one context. Half of the servers require a client certificate, and each verdict
-    belongs to its own connection (fault 14).
+    """Forty handshakes share one context.
+
+    Half of the servers require a client certificate, and each verdict belongs to its own connection
+    (fault 14).
     """
     shared = Shared()
     certificate = authority.issue()
@@ -52,8 +54,9 @@ def test_forty_handshakes_at_once(enter: Enter, authority: Authority) -> None:
 
 
 def test_a_context_is_shared_until_a_file_changes(authority: Authority, tmp_path: Path) -> None:
-    """Equal settings share a context. If a file changes, even to an unusable one, the next connection
-    notices it.
+    """Equal settings share a context.
+
+    If a file changes, even to an unusable one, the next connection notices it.
     """
     trusted, cert, key = tmp_path / "ca", tmp_path / "cert", tmp_path / "key"
     mine = authority.client()
@@ -91,7 +94,8 @@ def test_a_folder_is_read_for_each_connection(
 
 
 def test_contexts_do_not_pile_up(authority: Authority, tmp_path: Path) -> None:
-    """A gate with many different certificates keeps only a few in memory, and none after its end."""
+    """A gate with many different certificates keeps only a few in memory, and none after its
+    end."""
     contexts = Contexts()
     gc.collect()
     for n in range(20):
@@ -105,7 +109,8 @@ def test_contexts_do_not_pile_up(authority: Authority, tmp_path: Path) -> None:
 
 
 def test_older_ciphers(enter: Enter, authority: Authority) -> None:
-    """Python's own list lacks ciphers of TLS 1.2 that older load balancers use, and that curl accepts."""
+    """Python's own list lacks ciphers of TLS 1.2 that older load balancers use, and that curl
+    accepts."""
     older = TLS(authority.issue(), maximum=ssl.TLSVersion.TLSv1_2, ciphers="ECDHE+AES128+SHA")
     server = enter(Server(echo, tls=older))
     assert probe(f"tls://{server.address}#ca={authority.file}", Shared()).ready

@@ -61,7 +61,8 @@ def test_a_trusted_certificate_is_ready(
 def test_the_certificate_must_contain_the_address(
     enter: Enter, authority: Authority, ask: Ask
 ) -> None:
-    """If the target contains an IP address instead of a name, the certificate must contain that address.
+    """If the target contains an IP address instead of a name, the certificate must contain that
+    address.
 
     The gate then sends no server name.
     """
@@ -121,9 +122,8 @@ def test_fault_13_an_unknown_authority(enter: Enter, authority: Authority, ask: 
 def test_system_certificates_come_from_the_usual_places(
     enter: Enter, authority: Authority, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The environment variables SSL_CERT_FILE and SSL_CERT_DIR have the same effect as in any program that
-    uses OpenSSL.
-    """
+    """The environment variables SSL_CERT_FILE and SSL_CERT_DIR have the same effect as in any
+    program that uses OpenSSL."""
     server = enter(Server(echo, tls=TLS(authority.issue())))
     target = f"tls://localhost:{server.port}"
     monkeypatch.setenv("SSL_CERT_FILE", str(authority.file))
@@ -196,7 +196,8 @@ def test_a_late_refusal_of_the_client(authority: Authority, ask: Ask) -> None:
 def test_a_refusal_of_the_client_without_an_alert(
     version: ssl.TLSVersion, linger: bytes, authority: Authority, ask: Ask
 ) -> None:
-    """If a server asks for a client certificate and then closes or resets the connection, the verdict says so."""
+    """If a server asks for a client certificate and then closes or resets the connection, the
+    verdict says so."""
     issued = authority.issue()
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(issued.chain, issued.key)
@@ -287,7 +288,8 @@ def test_an_unusable_file_is_local(
     ],
 )
 def test_fault_15_plain_text(behaviour: Behaviour, sent: str, enter: Enter, ask: Ask) -> None:
-    """If a server replies in plain text, the verdict quotes the reply, with control characters escaped."""
+    """If a server replies in plain text, the verdict quotes the reply, with control characters
+    escaped."""
     server = enter(Server(behaviour))
     verdict = ask(f"tls://localhost:{server.port}")
     assert verdict.cause == "tls-plaintext"
@@ -325,7 +327,10 @@ def test_min_days_requires_a_remaining_validity(
 
 
 def test_insecure_accepts_any_certificate(enter: Enter, authority: Authority, ask: Ask) -> None:
-    """`insecure` accepts any certificate, and the verdict reports that. `min-days` still applies."""
+    """`insecure` accepts any certificate, and the verdict reports that.
+
+    `min-days` still applies.
+    """
     server = enter(Server(echo, tls=TLS(authority.issue("other.example", days=-3))))
     target = f"tls://localhost:{server.port}#insecure"
     verdict = ask(target)
@@ -342,8 +347,8 @@ def test_the_server_must_support_a_protocol_in_alpn(
 ) -> None:
     """The server must support one of the protocols in `alpn`.
 
-    The verdict contains the protocol that the server selected. If the server selected none, the verdict lists
-    the protocols that the gate offered.
+    The verdict contains the protocol that the server selected. If the server selected none, the
+    verdict lists the protocols that the gate offered.
     """
     server = enter(Server(echo, tls=TLS(authority.issue(), alpn=("h2", "http/1.1"))))
     target = f"tls://localhost:{server.port}#ca={authority.file}"
@@ -389,7 +394,8 @@ def test_an_old_tls_version_is_unsupported(enter: Enter, ask: Ask) -> None:
 
 
 def test_an_unknown_server_name_is_reported(enter: Enter, ask: Ask) -> None:
-    """If the server does not know the name that the gate sends, it ends the handshake with an alert.
+    """If the server does not know the name that the gate sends, it ends the handshake with an
+    alert.
 
     The verdict reports that.
     """
@@ -437,7 +443,10 @@ def test_a_server_that_closes_after_the_handshake_is_ready(
 
 
 def test_nginx(enter: Enter, authority: Authority, ask: Ask) -> None:
-    """The TLS port of a real nginx is ready. On its port without TLS, the cause is `tls-plaintext`."""
+    """The TLS port of a real nginx is ready.
+
+    On its port without TLS, the cause is `tls-plaintext`.
+    """
     nginx = enter(Nginx("location / { return 200; }", certificate=authority.issue()))
     assert ask(f"tls://localhost:{nginx.https_port}#ca={authority.file}").ready
     assert ask(f"tls://localhost:{nginx.port}").cause == "tls-plaintext"

@@ -5,13 +5,16 @@ The protocols of Kafka and Cassandra use these fields.
 
 from __future__ import annotations
 
-# The most elements of an array, such as the partitions of a Kafka topic. An element can take up a hundred times as
-# much memory as it has bytes.
+# The most elements of an array, such as the partitions of a Kafka topic. An element can take up a
+# hundred times as much memory as it has bytes.
 MAX_ELEMENTS = 40_000
 
 
 class Reader:
-    """Reads the values of a message, one after the other. Raises ValueError if the message is invalid."""
+    """Reads the values of a message, one after the other.
+
+    Raises ValueError if the message is invalid.
+    """
 
     def __init__(self, data: bytes) -> None:
         self._data = data

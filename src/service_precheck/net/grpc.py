@@ -1,7 +1,8 @@
 """A gRPC client, which makes one unary call at a time on a connection.
 
-See "gRPC over HTTP/2" (grpc/grpc, doc/PROTOCOL-HTTP2.md). doc/statuscodes.md defines the meaning of each
-gRPC status. doc/http-grpc-status-mapping.md defines which gRPC status an HTTP status stands for.
+See "gRPC over HTTP/2" (grpc/grpc, doc/PROTOCOL-HTTP2.md). doc/statuscodes.md defines the meaning of
+each gRPC status. doc/http-grpc-status-mapping.md defines which gRPC status an HTTP status stands
+for.
 
 This module handles messages as bytes. `protobuf` encodes and decodes them.
 """
@@ -57,8 +58,8 @@ _CAUSES = {
     Status.UNAUTHENTICATED: Cause.AUTH_REQUIRED,
 }
 _BEHIND_PROXY = "a proxy replied; check the service behind it"
-# Some HTTP errors come without a gRPC status. For each of them, this table contains the gRPC status that it
-# corresponds to, and a hint. An HTTP status that is missing here has the cause `protocol`.
+# Some HTTP errors come without a gRPC status. For each of them, this table contains the gRPC status
+# that it corresponds to, and a hint. An HTTP status that is missing here has the cause `protocol`.
 _HTTP_ERRORS = {
     401: (Status.UNAUTHENTICATED, ""),
     403: (Status.PERMISSION_DENIED, ""),
@@ -73,7 +74,10 @@ MAX_SHOWN_CHARACTERS = 300
 
 
 class StatusError(NotReady):
-    """Raised if a call fails. `code` is the number of its gRPC status, and `message` the server's text."""
+    """Raised if a call fails.
+
+    `code` is the number of its gRPC status, and `message` the server's text.
+    """
 
     def __init__(self, verdict: Verdict, code: int, message: str) -> None:
         super().__init__(verdict)
@@ -84,8 +88,8 @@ class StatusError(NotReady):
 class Client:
     """Makes calls on a connection. The constructor and all methods may raise NotReady.
 
-    `authority` is the server's name in requests (default: `host` and `port`). `hint` is the advice to show
-    if the server closes the connection at once or speaks another protocol.
+    `authority` is the server's name in requests (default: `host` and `port`). `hint` is the advice
+    to show if the server closes the connection at once or speaks another protocol.
     """
 
     def __init__(
@@ -114,8 +118,8 @@ class Client:
     ) -> bytes:
         """Call the method at `path` (`/package.Service/Method`) and return its reply.
 
-        The time limit is the attempt's deadline, or `within` seconds if that is sooner. The request tells
-        the server this limit. After a StatusError or a timeout, you can make further calls.
+        The time limit is the attempt's deadline, or `within` seconds if that is sooner. The request
+        tells the server this limit. After a StatusError or a timeout, you can make further calls.
         """
         stream = self._stream
         deadline = stream.attempt.deadline
@@ -147,7 +151,10 @@ class Client:
         self._connection.goodbye()
 
     def _message(self, response: http2.Response) -> bytes:
-        """Return the message in a response. Raises NotReady if the call failed or the response is invalid."""
+        """Return the message in a response.
+
+        Raises NotReady if the call failed or the response is invalid.
+        """
         status = response.fields.get("grpc-status", "")
         content_type = response.fields.get("content-type", "")
         if response.status != 200 and not status:

@@ -219,7 +219,8 @@ class _Exchange:
     def __init__(self, stream: Stream) -> None:
         self._stream = stream
         self._h11 = h11.Connection(h11.CLIENT, max_incomplete_event_size=2 * MAX_HEAD_BYTES)
-        # The bytes that have arrived since the start of the response, or the last piece of its body.
+        # The bytes that have arrived since the start of the response, or the last piece of its
+        # body.
         self._head_bytes = 0
 
     @property

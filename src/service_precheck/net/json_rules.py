@@ -13,22 +13,26 @@ from . import json
 _QUOTES = ("'", '"')
 # Longer signs come first, because the first one that matches counts.
 _SIGNS = ("==", "!=", "<=", ">=", "=", "!", "<", ">")
-# Operators of other languages, which can be in a text only if it has quotes. Base64 may end with `==`.
+# Operators of other languages, which can be in a text only if it has quotes. Base64 may end with
+# `==`.
 _OPERATORS = ("&&", " ==", " !=")
 _END_OF_NAME = re.compile(r"(?<!\\)\.|[\[:=!<>]")
-# Characters that other tools use for wildcards, filters, pipes and sums. In quotes, they are part of a name.
+# Characters that other tools use for wildcards, filters, pipes and sums. In quotes, they are part
+# of a name.
 _SPECIAL = "|*+%?(){},'\" "
-# A parsed document can take up 40 times as much memory as its text. So only one thread at a time parses one.
+# A parsed document can take up 40 times as much memory as its text. So only one thread at a time
+# parses one.
 _parsing = threading.Lock()
 
 
 class Rule:
     """The expected value at one place of a JSON document.
 
-    `path` is the text that leads to the value, and `steps` contains its names and indexes. `sign` is `=`, `!=`,
-    `<`, `<=`, `>` or `>=`, or empty if the value only has to exist. `texts` contains the alternatives to compare
-    the value with. For `<` and `>`, this is one number. `numbers` contains the alternatives that are numbers
-    without quotes. `counts` is True if the path ends with jq's `| length`.
+    `path` is the text that leads to the value, and `steps` contains its names and indexes. `sign`
+    is `=`, `!=`, `<`, `<=`, `>` or `>=`, or empty if the value only has to exist. `texts` contains
+    the alternatives to compare the value with. For `<` and `>`, this is one number. `numbers`
+    contains the alternatives that are numbers without quotes. `counts` is True if the path ends
+    with jq's `| length`.
     """
 
     def __init__(self, text: str) -> None:
@@ -67,7 +71,8 @@ class Rule:
     def look(self, value: object) -> object:
         """Return the value at the path in a JSON document.
 
-        Raises KeyError or IndexError if it is missing, and LookupError if the path does not fit a value's type.
+        Raises KeyError or IndexError if it is missing, and LookupError if the path does not fit a
+        value's type.
         """
         for step in self.steps:
             if isinstance(value, list) and str(step).isdecimal():
@@ -101,7 +106,8 @@ class Rule:
                 return is_equal
             # Null differs from every text, so this shows nothing about the state.
             return None if value is None and not is_equal else not is_equal
-        # Some servers return numbers as texts. Two texts such as 1.9 and 1.10 may be versions, not numbers.
+        # Some servers return numbers as texts. Two texts such as 1.9 and 1.10 may be versions, not
+        # numbers.
         is_whole = isinstance(value, str) and value.removeprefix("-").isdecimal()
         number = _number(str(value)) if is_whole else value
         limit = _number(self.texts[0])
@@ -126,8 +132,8 @@ class Rule:
 def values(document: bytes, texts: tuple[str, ...]) -> list[tuple[Rule, str | None, bool | None]]:
     """Return each rule, the value that it finds in a document, and whether it accepts the value.
 
-    A missing value is None. The last item is None if the document neither meets nor refutes the rule.
-    Raises ValueError if the document is not JSON.
+    A missing value is None. The last item is None if the document neither meets nor refutes the
+    rule. Raises ValueError if the document is not JSON.
     """
     rules = [Rule(text) for text in texts]
     found: list[tuple[Rule, str | None, bool | None]] = []
@@ -201,7 +207,10 @@ def _read_path(text: str) -> tuple[tuple[str | int, ...], str]:
 
 
 def _read_name(text: str) -> tuple[str, str]:
-    """Return the name at the start of a text, and the text after it. A dot after a backslash belongs to the name."""
+    """Return the name at the start of a text, and the text after it.
+
+    A dot after a backslash belongs to the name.
+    """
     if text.startswith(_QUOTES):
         name, quote, rest = text[1:].partition(text[0])
         if not quote:
@@ -220,7 +229,10 @@ def _read_name(text: str) -> tuple[str, str]:
 
 
 def _read_texts(text: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """Return the texts between the `|` in a text, and those without quotes. In quotes, all characters are literal."""
+    """Return the texts between the `|` in a text, and those without quotes.
+
+    In quotes, all characters are literal.
+    """
     texts, bare = [], []
     while True:
         if text.startswith(_QUOTES):
@@ -232,7 +244,8 @@ def _read_texts(text: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
         else:
             literal, more, text = text.partition("|")
             literal = literal.rstrip()
-            # As a text, such an operator would differ from every value. A rule with `!` would then always be met.
+            # As a text, such an operator would differ from every value. A rule with `!` would then
+            # always be met.
             if literal.startswith(tuple("=~!(")) or any(map(literal.__contains__, _OPERATORS)):
                 advice = "write A|B for A or B, !A|B for neither, or put the text in quotes"
                 raise ValueError(
@@ -246,7 +259,10 @@ def _read_texts(text: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
 
 
 def _is_constant(texts: tuple[str, ...], bare: tuple[str, ...]) -> bool:
-    """Return True for one number, word or text in quotes. In jq, anything else would be an expression."""
+    """Return True for one number, word or text in quotes.
+
+    In jq, anything else would be an expression.
+    """
     text = texts[0]
     if len(texts) > 1 or "\\" in text:
         return False

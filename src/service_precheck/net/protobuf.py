@@ -1,7 +1,7 @@
 """The wire format of Protocol Buffers, as far as a few known messages need it.
 
-See "Encoding" on protobuf.dev. This module works without a schema: callers name fields by their numbers, and
-other fields are ignored.
+See "Encoding" on protobuf.dev. This module works without a schema: callers name fields by their
+numbers, and other fields are ignored.
 """
 
 from __future__ import annotations

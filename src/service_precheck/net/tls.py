@@ -44,7 +44,8 @@ _MAC_ROOTS = "/etc/ssl/cert.pem"
 # without this list, so that the system's policy applies.
 _HAS_PYTHON_CIPHERS = sysconfig.get_config_var("PY_SSL_DEFAULT_CIPHERS") == 1
 
-# Alerts of a server that requires a client certificate and got none, or a bad one (RFC 8446 section 6.2).
+# Alerts of a server that requires a client certificate and got none, or a bad one (RFC 8446 section
+# 6.2).
 _CLIENT_CERTIFICATE_ALERTS = (
     "access denied",
     "bad certificate",
@@ -119,7 +120,10 @@ class TlsClient:
         return self._outgoing.read()
 
     def shake_hands(self) -> bool:
-        """Continue the handshake with the bytes received so far. Return True when it is complete."""
+        """Continue the handshake with the bytes received so far.
+
+        Return True when it is complete.
+        """
         try:
             self._ssl_object.do_handshake()
         except ssl.SSLWantReadError:
@@ -130,7 +134,10 @@ class TlsClient:
         return True
 
     def session(self) -> Session:
-        """Describe the session after the handshake. Raises NotReady if it does not meet the settings."""
+        """Describe the session after the handshake.
+
+        Raises NotReady if it does not meet the settings.
+        """
         chosen = self._ssl_object.selected_alpn_protocol() or ""
         offered = self._settings.alpn
         if offered and chosen not in offered and not self._settings.alpn_optional:
@@ -167,8 +174,9 @@ class TlsClient:
     def silent_refusal(self) -> NotReady | None:
         """Explain the end of the connection if the client certificate is the likely reason.
 
-        Some servers, such as those of gRPC, send no alert when they refuse a client. But a server that
-        only offers a login with a certificate may close for another reason. So the cause is `closed-early`.
+        Some servers, such as those of gRPC, send no alert when they refuse a client. But a server
+        that only offers a login with a certificate may close for another reason. So the cause is
+        `closed-early`.
         """
         if self.confirmed or not self._ssl_object.certificate_requested:
             return None
@@ -286,7 +294,10 @@ class TlsClient:
             requires_san = code == _ADDRESS_MISMATCH or not self._settings.common_name
             if requires_san and self._lacks_alternative_names():
                 seen = f"the certificate of {peer} has no subject alternative names (SAN)"
-                hint = f"issue a certificate with the SAN {printable(self._name)}; the common name does not count"
+                hint = (
+                    f"issue a certificate with the SAN {printable(self._name)}; "
+                    "the common name does not count"
+                )
                 return blocked(Cause.TLS_NAME, seen, hint)
             hint = "use a name from the certificate as the host, or add #server-name=NAME"
             return blocked(
@@ -303,11 +314,11 @@ class TlsClient:
 class Contexts:
     """The certificates that one gate has read, as OpenSSL's contexts.
 
-    A file with all public root certificates costs 1 MiB of memory and 40 ms of CPU time. So all connections
-    with equal settings share a context, until one of its files changes.
+    A file with all public root certificates costs 1 MiB of memory and 40 ms of CPU time. So all
+    connections with equal settings share a context, until one of its files changes.
 
-    If the root certificates are in a folder, each connection gets a new context. OpenSSL reads only the
-    certificates that it needs from a folder, but would never notice that they have changed.
+    If the root certificates are in a folder, each connection gets a new context. OpenSSL reads only
+    the certificates that it needs from a folder, but would never notice that they have changed.
     """
 
     def __init__(self) -> None:

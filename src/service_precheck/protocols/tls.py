@@ -1,8 +1,8 @@
 """TLS: does a port complete a TLS handshake with a trusted certificate?
 
-See RFC 5246 and RFC 8446, and RFC 6125 for the names in certificates. The probe completes the handshake,
-and closes the connection without sending any data. The handshake costs the server about a millisecond of
-CPU time.
+See RFC 5246 and RFC 8446, and RFC 6125 for the names in certificates. The probe completes the
+handshake, and closes the connection without sending any data. The handshake costs the server about
+a millisecond of CPU time.
 """
 
 from __future__ import annotations
@@ -14,11 +14,12 @@ from service_precheck.system import clock
 from service_precheck.targets.security import TLS_OPTIONS, tls_settings, try_tls_files
 from service_precheck.targets.target import Scheme, Target
 
-# Wait up to this many seconds after the handshake, or longer if the server is slow. In TLS 1.3, a server can
-# refuse the client certificate after the client has finished the handshake. Most servers confirm the
-# handshake at once, which ends the wait.
+# Wait up to this many seconds after the handshake, or longer if the server is slow. In TLS 1.3, a
+# server can refuse the client certificate after the client has finished the handshake. Most servers
+# confirm the handshake at once, which ends the wait.
 REFUSAL_WAIT_SECONDS = 0.1
-# The same for a server that asked for a client certificate. It may ask another service before it decides.
+# The same for a server that asked for a client certificate. It may ask another service before it
+# decides.
 CERTIFICATE_REFUSAL_WAIT_SECONDS = 1.0
 
 

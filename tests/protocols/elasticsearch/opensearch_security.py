@@ -4,8 +4,9 @@
         node.add("app", "tannenwald-17", cluster=["cluster_monitor"])
         node.limit(type="ip", allowed_tries=5)  # limit failed logins; `node.limit()` removes the limit
 
-Users log in with a password, with a token from `node.token(user)`, or with a client certificate whose common
-name is the user. `node.request` logs in with the administrator's certificate, so it always works.
+Users log in with a password, with a token from `node.token(user)`, or with a client certificate
+whose common name is the user. `node.request` logs in with the administrator's certificate, so it
+always works.
 """
 
 from __future__ import annotations
@@ -44,7 +45,8 @@ class SecuredOpenSearch(OpenSearch):
     """An OpenSearch node with the Security plugin. Its certificates come from `authority`."""
 
     plugins = ("org.opensearch.security.OpenSearchSecurityPlugin",)
-    # The plugin selects its own network transports, so the node does not need the usual settings for them.
+    # The plugin selects its own network transports, so the node does not need the usual settings
+    # for them.
     own = ()
 
     def __init__(self, authority: Authority) -> None:
@@ -83,8 +85,8 @@ class SecuredOpenSearch(OpenSearch):
             "plugins.security.unsupported.restapi.allow_securityconfig_modification": True,
             "plugins.security.ssl.transport.enforce_hostname_verification": False,
             "plugins.security.authcz.admin_dn": [certificate_of_admin.subject.rfc4514_string()],
-            # The lowest number of rounds that the plugin allows. With the default, each check of a password
-            # takes 0.2 s.
+            # The lowest number of rounds that the plugin allows. With the default, each check of a
+            # password takes 0.2 s.
             "plugins.security.password.hashing.bcrypt.rounds": 4,
         }
         for layer in ("http", "transport"):
@@ -96,13 +98,15 @@ class SecuredOpenSearch(OpenSearch):
     def _connection(self) -> http.client.HTTPConnection:
         context = ssl.create_default_context(cafile=str(self._authority.file))
         context.load_cert_chain(self._administrator.chain, self._administrator.key)
-        # OpenSearch may block the address from which the tests log in. This connection uses another address.
+        # OpenSearch may block the address from which the tests log in. This connection uses another
+        # address.
         return http.client.HTTPSConnection(
             "127.0.0.1", self.port, timeout=30, context=context, source_address=("127.0.0.9", 0)
         )
 
     def health(self) -> str:
-        """Return the cluster's status, or an empty text until the plugin has loaded its configuration."""
+        """Return the cluster's status, or an empty text until the plugin has loaded its
+        configuration."""
         with contextlib.suppress(OSError, http.client.HTTPException):
             state = self.request("GET", "/_plugins/_security/health")[1]
             return super().health() if state["status"] == "UP" else ""
@@ -130,14 +134,20 @@ class SecuredOpenSearch(OpenSearch):
         self._put(f"/rolesmapping/{user}", {"users": [user]})
 
     def token(self, user: str, key: bytes = KEY) -> str:
-        """Return a token (JWT) for a user. The node accepts it only if it is signed with the default key."""
+        """Return a token (JWT) for a user.
+
+        The node accepts it only if it is signed with the default key.
+        """
         parts = ({"alg": "HS256", "typ": "JWT"}, {"sub": user})
         signed = b".".join(_in_url(json.dumps(part).encode()) for part in parts)
         signature = hmac.digest(key, signed, "sha256")
         return b".".join((signed, _in_url(signature))).decode()
 
     def limit(self, **listener: object) -> None:
-        """Block users or addresses after too many failed logins. Without arguments, remove this limit."""
+        """Block users or addresses after too many failed logins.
+
+        Without arguments, remove this limit.
+        """
         value = {"tests": listener} if listener else {}
         path = "/config/dynamic/auth_failure_listeners"
         change = {"op": "replace", "path": path, "value": value}

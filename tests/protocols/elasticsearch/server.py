@@ -4,9 +4,9 @@
         node.request("PUT", "/orders", {"settings": {"number_of_replicas": 1}})     # status and reply
         node.place, node.log, node.version
 
-`stop()` shuts the node down, and `kill()` sends SIGKILL. `start()` starts it again and waits for it, and
-`launch()` does not wait. Settings such as `"node.name=two"` override the defaults. With `awaited=False`, the
-`with` block does not wait for the start.
+`stop()` shuts the node down, and `kill()` sends SIGKILL. `start()` starts it again and waits for
+it, and `launch()` does not wait. Settings such as `"node.name=two"` override the defaults. With
+`awaited=False`, the `with` block does not wait for the start.
 """
 
 from __future__ import annotations
@@ -38,7 +38,8 @@ if TYPE_CHECKING:
 JAVA = ("-Xms128m", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xshare:auto")
 # Servers normally log at the level INFO. Without a configuration, log4j would log only errors.
 LOG = "-Dlog4j2.level=INFO"
-# These components log messages about memory, disks and delays, which differ from machine to machine.
+# These components log messages about memory, disks and delays, which differ from machine to
+# machine.
 MACHINE = ("JvmGcMonitorService", "DiskThresholdMonitor", "ThreadPool")
 
 
@@ -90,8 +91,8 @@ class Node:
         settings = [
             *("cluster.name=bed", "node.name=one", "network.host=127.0.0.1"),
             *(f"http.port={self.port}", f"{self.transport_setting}={self.transport_port}"),
-            # One test blocks writes in the same way as a server whose disk is full. By default, the server
-            # removes such a block after 30 s.
+            # One test blocks writes in the same way as a server whose disk is full. By default, the
+            # server removes such a block after 30 s.
             *("cluster.info.update.interval=1h", "discovery.type=single-node"),
             f"path.repo={self.folder}/snapshots",
             *(*own, *self._settings),
@@ -174,7 +175,10 @@ class Node:
 
 
 class Elasticsearch5(Node):
-    """Elasticsearch 5.6, started from its archive. It refuses to run as root, so it runs as `nobody`."""
+    """Elasticsearch 5.6, started from its archive.
+
+    It refuses to run as root, so it runs as `nobody`.
+    """
 
     product = "Elasticsearch"
     transport_setting = "transport.tcp.port"

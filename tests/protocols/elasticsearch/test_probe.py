@@ -1,4 +1,5 @@
-"""Tests of the Elasticsearch probe with scripted servers: logins, rare errors and invalid replies."""
+"""Tests of the Elasticsearch probe with scripted servers: logins, rare errors and invalid
+replies."""
 
 from __future__ import annotations
 
@@ -131,16 +132,22 @@ def test_invalid_token(tmp_path: Path, pages: ScriptedHTTP, ask: Ask) -> None:
     [
         (exception("security_exception", "missing authentication credentials", 401),
          "auth-required", "missing authentication credentials"),
-        (exception("security_exception", "action [cluster:monitor/health] is unauthorized for user", 403),
+        (exception("security_exception", (
+            "action [cluster:monitor/health] is unauthorized for user"
+        ), 403),
          "forbidden", "[cluster:monitor/health] is unauthorized"),
         (exception("circuit_breaking_exception", "Data too large", 429), "overloaded", "Data too l"),
         (exception("master_not_discovered_exception", None, 503), "no-leader", "master_not_disc"),
         (exception("cluster_manager_not_discovered_exception", None, 503), "no-leader", "cluster_m"),
-        (exception("cluster_block_exception", "blocked by: [SERVICE_UNAVAILABLE/1/state not recovered / initialized];", 503),
+        (exception("cluster_block_exception", (
+            "blocked by: [SERVICE_UNAVAILABLE/1/state not recovered / initialized];"
+        ), 503),
          "starting", "state not recovered"),
         (page(503, b"OpenSearch Security not initialized."), "starting", "Security not initialized"),
         (reply({"error": "overwhelmed", "status": 500}, 500), "not-ready", "overwhelmed"),
-        (page(502, b"<html>no</html>"), "not-ready", "returned 502 Bad Gateway for /_cluster/health"),
+        (page(502, b"<html>no</html>"), "not-ready", (
+            "returned 502 Bad Gateway for /_cluster/health"
+        )),
         (page(404, b"<html>no</html>"), "protocol", "not a reply of Elasticsearch"),
         (page(200, b"<html>hello</html>"), "protocol", "not a reply of Elasticsearch"),
         (page(200, b"[1]"), "protocol", "not a reply of Elasticsearch"),
@@ -172,18 +179,20 @@ def test_errors(response: bytes, cause: str, words: str, ask: Ask) -> None:
 def test_hints(
     login: str, response: bytes, cause: str, hint: str, pages: ScriptedHTTP, ask: Ask
 ) -> None:
-    """Hints about logins and permissions use the terms of the product: Elasticsearch or OpenSearch."""
+    """Hints about logins and permissions use the terms of the product: Elasticsearch or
+    OpenSearch."""
     pages.on("*", response)
     verdict = ask(f"elasticsearch://{login}127.0.0.1:{pages.port}")
     assert (verdict.cause, hint in verdict.hint) == (cause, True), verdict.hint
     assert bool(hint) == bool(verdict.hint)
-    # OpenSearch counts a request without a login as a failed login, so the gate waits longer before the next
-    # attempt.
+    # OpenSearch counts a request without a login as a failed login, so the gate waits longer before
+    # the next attempt.
     assert verdict.retry_after == (30 if cause == "auth-required" else None)
 
 
 def test_retry_after(pages: ScriptedHTTP, ask: Ask) -> None:
-    """The gate waits as long as the header Retry-After requires, but only a few seconds after the status 503."""
+    """The gate waits as long as the header Retry-After requires, but only a few seconds after the
+    status 503."""
     pages.on("*", later(7), later(7000, 503))
     text = f"elasticsearch://127.0.0.1:{pages.port}"
     assert ask(text).retry_after == 7
@@ -258,7 +267,8 @@ def test_index_deleted_between_requests(pages: ScriptedHTTP, ask: Ask) -> None:
 def test_primaries_of_yellow_indexes(
     indexes: int, active: int, cause: str | None, pages: ScriptedHTTP, ask: Ask
 ) -> None:
-    """If the status is yellow, the indexes must still exist, and each of their primary shards must be active."""
+    """If the status is yellow, the indexes must still exist, and each of their primary shards must
+    be active."""
     indices = {f"logs-2026.11.23-{number:06}": {"number_of_shards": 2} for number in range(indexes)}
     state = {"metadata": {"indices": {"logs-1": {"state": "open"}}}}
     counts = {"status": "yellow", "active_primary_shards": active, "indices": indices}
@@ -278,7 +288,10 @@ def test_primaries_of_yellow_indexes(
 def test_data_streams(
     name: str, marks: dict[str, object], cause: str | None, pages: ScriptedHTTP, ask: Ask
 ) -> None:
-    """Only the newest index of a data stream must accept writes. If the gate cannot identify it, all must."""
+    """Only the newest index of a data stream must accept writes.
+
+    If the gate cannot identify it, all must.
+    """
     old = {"state": "open", "settings": {"index": {"blocks": {"write": "true"}}}}
     indices = {
         ".ds-logs-2026.01.02-1000000": {"state": "open"},
@@ -398,7 +411,8 @@ def test_any_reply(value: dict[str, object], spec: Spec) -> None:
 
 
 def test_an_index_as_the_path(pages: ScriptedHTTP, ask: Ask) -> None:
-    """If the server rejects a request below the target's path, the hint names the option for an index."""
+    """If the server rejects a request below the target's path, the hint names the option for an
+    index."""
     pages.on("*", exception("illegal_argument_exception", "unrecognized parameter: [timeout]", 400))
     verdict = ask(f"elasticsearch://127.0.0.1:{pages.port}/orders")
     assert "#index=NAME" in verdict.hint

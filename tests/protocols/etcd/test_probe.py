@@ -41,9 +41,8 @@ NO_LEADER = reply(HEADER + protobuf.text(2, "3.5.0") + protobuf.text(8, "etcdser
 
 
 def test_requests(ask: Ask) -> None:
-    """The probe sends a login, then a read that works only with a leader, and then a request for the
-    member's status.
-    """
+    """The probe sends a login, then a read that works only with a leader, and then a request for
+    the member's status."""
     scripted = Scripted(reply(HEADER + protobuf.text(2, "token-1")), READ, STATUS)
     with Server(scripted) as server:
         verdict = ask(f"etcd://app:s3cret@{server.address}#key=/config", 2)
@@ -52,16 +51,16 @@ def test_requests(ask: Ask) -> None:
     assert login.header(":path") == "/etcdserverpb.Auth/Authenticate"
     assert login.body[5:] == b"\n\3app\x12\6s3cret"
     assert read.header(":path") == "/etcdserverpb.KV/Range"
-    # This RangeRequest has the fields key (1) and count_only (9). It lacks `serializable`, so etcd needs a
-    # majority to reply.
+    # This RangeRequest has the fields key (1) and count_only (9). It lacks `serializable`, so etcd
+    # needs a majority to reply.
     assert read.body[5:] == b"\n\7/config\x48\1"
     assert state.header(":path") == "/etcdserverpb.Maintenance/Status"
     for request in (read, state):
         assert request.header("token") == "token-1"
     for request in (login, read):
         assert request.header("hasleader") == "true"
-        # A request may take half of the remaining time. If it fails, the probe uses the other half to find
-        # out why.
+        # A request may take half of the remaining time. If it fails, the probe uses the other half
+        # to find out why.
         assert 300 < int(request.header("grpc-timeout")[:-1]) <= 1000
     assert "hasleader" not in dict(state.headers)
 
@@ -101,8 +100,10 @@ def test_errors(code: int, message: str, cause: str, ask: Ask) -> None:
     ],
 )
 def test_refusal_by_a_proxy(refusal: Reply, ask: Ask) -> None:
-    """etcd refuses a read only after a majority has agreed on it. A proxy may refuse it although no member runs,
-    so the target is not ready."""
+    """etcd refuses a read only after a majority has agreed on it.
+
+    A proxy may refuse it although no member runs, so the target is not ready.
+    """
     with Server(Scripted(refusal)) as server:
         verdict = ask(f"etcd://{server.address}")
     assert verdict.cause in ("auth-required", "forbidden")
@@ -149,7 +150,10 @@ def test_read_without_a_reply(read: object, then: object, cause: str, words: str
 
 
 def test_cause_of_several_hosts(ask: Ask) -> None:
-    """If no host works, the verdict names all hosts. Its cause is that of the most informative failure."""
+    """If no host works, the verdict names all hosts.
+
+    Its cause is that of the most informative failure.
+    """
     with (
         Server(hang, opened=False) as gone,
         Server(close) as empty,
@@ -162,7 +166,8 @@ def test_cause_of_several_hosts(ask: Ask) -> None:
 
 
 def test_silent_host(ask: Ask) -> None:
-    """A host that does not reply uses only its share of the time, so the probe still checks the next host."""
+    """A host that does not reply uses only its share of the time, so the probe still checks the
+    next host."""
     with Server(hang) as silent, Server(Scripted(READ, STATUS)) as serving:
         verdict = ask(f"etcd://{silent.address},{serving.address}", 1)
     assert verdict.ready
@@ -171,7 +176,8 @@ def test_silent_host(ask: Ask) -> None:
 
 @pytest.mark.parametrize("options", ["", "#insecure"], ids=["plain", "tls"])
 def test_hint_for_a_silent_member(options: str, ask: Ask) -> None:
-    """If a member does not reply, the hint explains that it may be waiting for a majority of its cluster."""
+    """If a member does not reply, the hint explains that it may be waiting for a majority of its
+    cluster."""
     with Server(hang) as server:
         verdict = ask(f"etcd://{server.address}{options}", 0.3)
     assert verdict.cause == "no-reply"
@@ -192,7 +198,10 @@ def test_errors_of_the_cluster(ask: Ask) -> None:
 
 
 def test_alarm_of_an_unknown_kind(ask: Ask) -> None:
-    """The verdict names each kind of alarm only once. This includes kinds that the probe does not know."""
+    """The verdict names each kind of alarm only once.
+
+    This includes kinds that the probe does not know.
+    """
     errors = "memberID:161 alarm:NEWKIND memberID:162 alarm:NEWKIND  memberID:162 alarm:CORRUPT"
     state = reply(HEADER + protobuf.text(2, "9") + protobuf.text(8, errors))
     with Server(Scripted(READ, state)) as server:
@@ -239,7 +248,10 @@ def without_cluster() -> Scripted:
 
 @pytest.mark.parametrize("options", ["", "#key=/registry/health", "#alarms", "#member"])
 def test_server_without_a_cluster(options: str, ask: Ask) -> None:
-    """A server that has etcd's API but no cluster can be ready. It must be the target's only host."""
+    """A server that has etcd's API but no cluster can be ready.
+
+    It must be the target's only host.
+    """
     with Server(without_cluster()) as server:
         verdict = ask(f"etcd://{server.address}{options}")
     assert verdict.ready, verdict.seen
@@ -283,7 +295,8 @@ def test_mistakes(text: str, words: str) -> None:
 def test_hosts() -> None:
     """In a target with several hosts, each may have its own port.
 
-    In `etcd:` targets, the option `key` is the name of a key in etcd. In other schemes, it is a file for TLS.
+    In `etcd:` targets, the option `key` is the name of a key in etcd. In other schemes, it is a
+    file for TLS.
     """
     leaf = grammar.parse("etcd://etcd-0.etcd,etcd-1.etcd:12379,[::1]/#key=/config/app")
     assert isinstance(leaf, Target)

@@ -4,8 +4,8 @@
     with Server(scripted) as server: ...
     scripted.requests[0].headers                                 # the request, as h2 decoded it
 
-The server repeats the last reply for all further requests. A reply is a function that takes the `Session`.
-With `Session.raw`, it can send any bytes, even those that h2 would refuse to send.
+The server repeats the last reply for all further requests. A reply is a function that takes the
+`Session`. With `Session.raw`, it can send any bytes, even those that h2 would refuse to send.
 """
 
 from __future__ import annotations
@@ -39,7 +39,10 @@ class Request:
 
 
 class Session:
-    """A connection. `h2` is its server side, and `number` is the stream number of the last request."""
+    """A connection.
+
+    `h2` is its server side, and `number` is the stream number of the last request.
+    """
 
     def __init__(self, connection: Connection, settings: dict[SettingCodes, int]) -> None:
         self._connection = connection

@@ -5,8 +5,9 @@
         server.health("shop.Cart")              # the state that grpcio's own client sees
 
 `GrpcServer(health=False)` has no health service. With `certificate=`, the server uses TLS. With
-`demand=authority`, it also requires a client certificate that this authority has issued. With `token=`, it
-requires `authorization: Bearer TOKEN`. The token `guest` belongs to a user without permissions.
+`demand=authority`, it also requires a client certificate that this authority has issued. With
+`token=`, it requires `authorization: Bearer TOKEN`. The token `guest` belongs to a user without
+permissions.
 """
 
 from __future__ import annotations

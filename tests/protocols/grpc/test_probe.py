@@ -1,4 +1,5 @@
-"""Tests of `grpc:` with a scripted server: requests, statuses, proxies, invalid replies, and mistakes.
+"""Tests of `grpc:` with a scripted server: requests, statuses, proxies, invalid replies, and
+mistakes.
 
 The folder `real` has the tests with a real server.
 """
@@ -50,7 +51,10 @@ def test_request(ask: Ask) -> None:
 
 
 def test_metadata_and_authority(ask: Ask) -> None:
-    """The probe sends `metadata` as written. `authority` replaces the server's name in the request."""
+    """The probe sends `metadata` as written.
+
+    `authority` replaces the server's name in the request.
+    """
     scripted = Scripted(SERVING)
     with Server(scripted) as server:
         given = "#authority=cart.internal:443#metadata=x-one: two three#metadata=x-bin:AAE="
@@ -82,7 +86,10 @@ def test_metadata_and_authority(ask: Ask) -> None:
     ],
 )
 def test_statuses(code: int, cause: str, name: str, ask: Ask) -> None:
-    """Each gRPC status leads to the right cause. The verdict shows its name and the server's message."""
+    """Each gRPC status leads to the right cause.
+
+    The verdict shows its name and the server's message.
+    """
     message = "no healthy upstream, 100%25 gr%C3%BCndlich"
     with Server(Scripted(status(code, message))) as server:
         verdict = ask(f"grpc://{server.address}")
@@ -92,9 +99,8 @@ def test_statuses(code: int, cause: str, name: str, ask: Ask) -> None:
 
 
 def test_status_after_a_message(ask: Ask) -> None:
-    """If a reply ends with an error status, the target is not ready, even if the reply also contains a good
-    message.
-    """
+    """If a reply ends with an error status, the target is not ready, even if the reply also
+    contains a good message."""
     trailers = (("grpc-status", "14"), ("grpc-message", "gone"))
     with Server(Scripted(reply(protobuf.number(1, 1), trailers=trailers))) as server:
         verdict = ask(f"grpc://{server.address}")
@@ -105,8 +111,8 @@ def test_status_after_a_message(ask: Ask) -> None:
 def test_refused_login(ask: Ask) -> None:
     """If the server refuses the login, the cause depends on the target.
 
-    It is `auth-refused` if the target has metadata, and `auth-required` if it has none. The server may
-    refuse with the gRPC status UNAUTHENTICATED, and a proxy with the HTTP status 401.
+    It is `auth-refused` if the target has metadata, and `auth-required` if it has none. The server
+    may refuse with the gRPC status UNAUTHENTICATED, and a proxy with the HTTP status 401.
     """
     for refusal in (status(16), only((":status", "401"))):
         with Server(Scripted(refusal)) as server:
@@ -282,7 +288,8 @@ def test_messages_within_messages() -> None:
 
 @given(st.binary(max_size=60))
 def test_any_bytes(raw: bytes) -> None:
-    """Whatever bytes the protobuf decoder gets, it returns fields or reports the cause `protocol`."""
+    """Whatever bytes the protobuf decoder gets, it returns fields or reports the cause
+    `protocol`."""
     try:
         number, cause = Message(raw, "peer").number(1), "protocol"
     except NotReady as error:

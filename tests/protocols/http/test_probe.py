@@ -40,7 +40,10 @@ from tests.bed.webservers import Asgi, Health, Nginx
 
 
 def another_origin(enter: Enter) -> ScriptedHTTP:
-    """Return a second server, to which pages can redirect. It returns the status 200 for every page."""
+    """Return a second server, to which pages can redirect.
+
+    It returns the status 200 for every page.
+    """
     other = enter(ScriptedHTTP())
     other.on("*", page())
     return other
@@ -147,7 +150,8 @@ def test_header_file_is_read_each_time(pages: ScriptedHTTP, ask: Ask, tmp_path: 
 def test_user_and_password(
     pages: ScriptedHTTP, ask: Ask, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The password for Basic authentication comes from the URL, a file or an environment variable."""
+    """The password for Basic authentication comes from the URL, a file or an environment
+    variable."""
     pages.on("*", page())
     (tmp_path / "password").write_text("pä ss:wörd\n")
     monkeypatch.setenv("DB_PASSWORD", "pä ss:wörd")
@@ -179,7 +183,8 @@ def test_token_file(pages: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
 def test_unusable_secrets(
     pages: ScriptedHTTP, ask: Ask, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """If a secret is missing, empty or invalid, the cause is `local`, and the probe sends no request."""
+    """If a secret is missing, empty or invalid, the cause is `local`, and the probe sends no
+    request."""
     monkeypatch.delenv("NOT_SET", raising=False)
     monkeypatch.setenv("BYTES", os.fsdecode(b"\xff\xfe"))
     (tmp_path / "empty").write_text("\n")
@@ -210,7 +215,10 @@ def test_unusable_secrets(
 
 
 def test_unix_socket(enter: Enter, folder: Path, ask: Ask) -> None:
-    """With a Unix socket, the Host header contains the target's host. Redirects use the same socket."""
+    """With a Unix socket, the Host header contains the target's host.
+
+    Redirects use the same socket.
+    """
     pages = enter(ScriptedHTTP(path=folder / "s"))
     pages.on("/a", redirect("/b"))
     pages.on("/b", page())
@@ -306,9 +314,8 @@ def test_first_line_of_an_error_page(pages: ScriptedHTTP, ask: Ask) -> None:
 
 
 def test_a_hanging_page_does_not_hide_its_status(pages: ScriptedHTTP, ask: Ask) -> None:
-    """If a server sends the headers of a page but not the rest, the verdict reports the status long before
-    the deadline.
-    """
+    """If a server sends the headers of a page but not the rest, the verdict reports the status long
+    before the deadline."""
     pages.on("/", [head(500, ("Content-Length", "10")), b"half", HOLD])
     verdict = ask(f"{pages.url}/", timeout=60)
     assert verdict.cause == "unexpected-status"
@@ -316,7 +323,8 @@ def test_a_hanging_page_does_not_hide_its_status(pages: ScriptedHTTP, ask: Ask) 
 
 
 def test_503_is_not_ready(enter: Enter, ask: Ask) -> None:
-    """If an application's health page returns 503, the target is `not-ready` until the page returns 200."""
+    """If an application's health page returns 503, the target is `not-ready` until the page returns
+    200."""
     health = Health()
     server = enter(Asgi(health))
     verdict = ask(server.url)
@@ -345,8 +353,9 @@ def test_502_and_504_come_from_a_proxy(enter: Enter, ask: Ask) -> None:
 
 
 def test_fault_24_retry_after(pages: ScriptedHTTP, ask: Ask) -> None:
-    """If a reply has the status 429, the gate waits as long as its Retry-After header requires, but at most five
-    minutes. After the status 503, it waits at most three seconds, because the page may soon be back (fault 24).
+    """If a reply has the status 429, the gate waits as long as its Retry-After header requires, but
+    at most five minutes. After the status 503, it waits at most three seconds, because the page may
+    soon be back (fault 24).
 
     The header may contain seconds or a date.
     """
@@ -392,7 +401,10 @@ def test_a_redirect_that_is_not_ascii(raw: bytes, path: str, pages: ScriptedHTTP
 def test_redirects_within_the_origin_are_followed(
     location: str, pages: ScriptedHTTP, ask: Ask
 ) -> None:
-    """The probe follows a redirect to the same scheme, host and port. It sends all headers again."""
+    """The probe follows a redirect to the same scheme, host and port.
+
+    It sends all headers again.
+    """
     pages.on("/a", redirect(location.format(port=pages.port)))
     pages.on("/a?x=1", page())
     pages.on("/b", page())
@@ -404,8 +416,8 @@ def test_redirects_within_the_origin_are_followed(
 def test_redirects_change_the_method_as_browsers_do(pages: ScriptedHTTP, ask: Ask) -> None:
     """After a redirect, the probe chooses the method as browsers do (RFC 9110 section 15.4).
 
-    It uses GET after 303, and also after 301 or 302 if the method was POST. It keeps the method after 307
-    and 308.
+    It uses GET after 303, and also after 301 or 302 if the method was POST. It keeps the method
+    after 307 and 308.
     """
     pages.on("/b", page())
     for status, method, then in (
@@ -487,7 +499,8 @@ def test_redirects_any_forwards_no_credential(
 def test_redirects_any_keeps_the_client_certificate(
     enter: Enter, authority: Authority, ask: Ask
 ) -> None:
-    """With `redirects=any`, `server-name` and the client certificate apply only to the first server."""
+    """With `redirects=any`, `server-name` and the client certificate apply only to the first
+    server."""
     mine = authority.client()
     other_tls = TLS(authority.issue(), demand=authority)
     other = enter(ScriptedHTTP(tls=other_tls))
@@ -579,8 +592,8 @@ def test_ten_redirects_are_followed(pages: ScriptedHTTP, ask: Ask) -> None:
 
 
 def test_invalid_redirects(pages: ScriptedHTTP, ask: Ask) -> None:
-    """If a page redirects to a URL that is not HTTP, the cause is `redirect`, and the verdict does not show
-    the URL.
+    """If a page redirects to a URL that is not HTTP, the cause is `redirect`, and the verdict does
+    not show the URL.
 
     If a redirect has no Location header, the verdict reports the status.
     """
@@ -623,7 +636,9 @@ def test_contains_does_not_wait_for_the_end(pages: ScriptedHTTP, ask: Ask) -> No
 
 
 def test_json(pages: ScriptedHTTP, ask: Ask) -> None:
-    """`json` compares strings, numbers, true and null, also inside lists. Without a value, the field must exist.
+    """`json` compares strings, numbers, true and null, also inside lists.
+
+    Without a value, the field must exist.
 
     The expected value may contain a colon.
     """
@@ -631,7 +646,8 @@ def test_json(pages: ScriptedHTTP, ask: Ask) -> None:
     pages.on("/", page(200, body))
     options = "#json=status:UP#json=db[0].n:1#json=db[0].url:a:b#json=db[1]:true#json=db[2]:null"
     assert ask(f"{pages.url}/{options}").seen == (
-        "GET / returned 200, status is UP, db[0].n is 1, db[0].url is a:b, db[1] is true, db[2] is null"
+        "GET / returned 200, status is UP, db[0].n is 1, db[0].url is a:b, db[1] is true, "
+        "db[2] is null"
     )
     for option, words in (
         ("status:DOWN", "but status is UP, expected DOWN"),
@@ -681,15 +697,15 @@ def test_faults_20_and_21_bodies_are_bounded(
     tracemalloc.start()
     try:
         verdict = ask(f"{pages.url}/{options}")
-        # The test's server runs in this process, so the peak also includes the data that the server prepares.
-        # These are at most 512 KiB.
+        # The test's server runs in this process, so the peak also includes the data that the server
+        # prepares. These are at most 512 KiB.
         peak = tracemalloc.get_traced_memory()[1]
     finally:
         tracemalloc.stop()
     assert verdict.cause == ("unexpected-body" if options else None)
     assert peak < 2 << 20
-    # The kernel's buffers accept more data than the probe reads, so the server can send more than the probe's
-    # limit.
+    # The kernel's buffers accept more data than the probe reads, so the server can send more than
+    # the probe's limit.
     assert sent < 32 << 20
 
 
@@ -740,7 +756,10 @@ def test_fault_23_proxies_of_the_environment_are_ignored(
 def test_refusal_by_one_of_two_addresses_is_inconclusive(
     enter: Enter, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """If one address refuses and the other is silent, the page may still exist. So `not(...)` keeps waiting."""
+    """If one address refuses and the other is silent, the page may still exist.
+
+    So `not(...)` keeps waiting.
+    """
     full = enter(Full())
     monkeypatch.setattr(Attempt, "addresses", lambda *_, **__: ("127.0.0.2", "127.0.0.1"))
     verdict = ask(f"http://{full.address}/", 0.3)
@@ -763,9 +782,8 @@ def test_proxy_for_a_plain_page(enter: Enter, pages: ScriptedHTTP, ask: Ask) -> 
 def test_proxy_for_a_page_in_tls(
     enter: Enter, authority: Authority, ask: Ask, tmp_path: Path
 ) -> None:
-    """If the target uses https, the probe opens a tunnel through the proxy, so the proxy never sees the
-    credentials.
-    """
+    """If the target uses https, the probe opens a tunnel through the proxy, so the proxy never sees
+    the credentials."""
     proxy = enter(Proxy())
     pages = enter(ScriptedHTTP(tls=TLS(authority.issue())))
     pages.on("*", page())
@@ -786,7 +804,10 @@ def test_proxy_for_a_page_in_tls(
     ["me:pr0xy-pass", "pr0xy-pass", "me:12%2Fpr0xy-pass", "me:12?pr0xy-pass", "me:a//pr0xy-pass"],
 )
 def test_password_of_a_proxy_is_masked(pages: ScriptedHTTP, ask: Ask, login: str) -> None:
-    """The proxy gets the whole login. If it repeats the password or the token, the gate masks it."""
+    """The proxy gets the whole login.
+
+    If it repeats the password or the token, the gate masks it.
+    """
     plain = login.replace("%2F", "/")
     pages.on("*", page(503, f"denied: {plain.removeprefix('me:')}".encode()))
     verdict = ask(f"http://x.example/#proxy=http://{login}@{pages.address}")
@@ -819,7 +840,8 @@ def test_refusals_of_a_proxy(enter: Enter, pages: ScriptedHTTP, ask: Ask) -> Non
 
 
 def test_connection_errors_name_the_proxy(enter: Enter, authority: Authority, ask: Ask) -> None:
-    """A message shows whether an address is that of the proxy, or that of the server at the end of the tunnel."""
+    """A message shows whether an address is that of the proxy, or that of the server at the end of
+    the tunnel."""
     dead, closing, proxy = enter(Server(opened=False)), enter(Server(close)), enter(Proxy())
     seen = ask(f"http://x.example/#proxy=http://{dead.address}").seen
     assert seen == f"cannot connect to the proxy: {dead.address} refused the connection"
@@ -834,7 +856,8 @@ def test_connection_errors_name_the_proxy(enter: Enter, authority: Authority, as
 
 
 def test_options_of_tls(enter: Enter, authority: Authority, ask: Ask) -> None:
-    """The probe sends its request only if the connection satisfies every TLS option in the target."""
+    """The probe sends its request only if the connection satisfies every TLS option in the
+    target."""
     mine = authority.client()
     secured = TLS(authority.issue("inner.example", days=20.5), demand=authority, alpn=("http/1.1",))
     pages = enter(ScriptedHTTP(tls=secured))
@@ -875,7 +898,8 @@ def test_http_1_1_is_offered_but_not_required(enter: Enter, authority: Authority
 
 
 def test_plain_text_to_a_tls_port(enter: Enter, authority: Authority, ask: Ask) -> None:
-    """If an http target reaches a TLS port, the cause is `protocol`, and the hint suggests https."""
+    """If an http target reaches a TLS port, the cause is `protocol`, and the hint suggests
+    https."""
     nginx = enter(Nginx("location / { return 200; }", certificate=authority.issue()))
     verdict = ask(f"http://localhost:{nginx.https_port}/")
     assert verdict.cause == "protocol"
@@ -891,9 +915,8 @@ def test_plain_text_to_a_tls_port(enter: Enter, authority: Authority, ask: Ask) 
 
 
 def test_tls_to_a_plain_port(enter: Enter, ask: Ask) -> None:
-    """If an https target reaches a port that does not use TLS, the cause is `tls-plaintext`, and the hint
-    suggests http.
-    """
+    """If an https target reaches a port that does not use TLS, the cause is `tls-plaintext`, and
+    the hint suggests http."""
     nginx = enter(Nginx("location / { return 200; }"))
     verdict = ask(f"https://localhost:{nginx.port}/")
     assert verdict.cause == "tls-plaintext"
@@ -966,16 +989,18 @@ def test_a_slow_page_ends_at_the_deadline(pages: ScriptedHTTP, ask: Ask) -> None
 
 
 def test_an_incomplete_page_is_closed_early(pages: ScriptedHTTP, ask: Ask) -> None:
-    """If the connection ends in the middle of a page, and a text in `contains` is missing, the cause is
-    `closed-early`.
-    """
+    """If the connection ends in the middle of a page, and a text in `contains` is missing, the
+    cause is `closed-early`."""
     pages.on("/", b"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhello")
     assert ask(f"{pages.url}/#contains=zz").cause == "closed-early"
     assert ask(f"{pages.url}/#contains=hello").ready
 
 
 def test_a_small_page_is_read_to_its_end(enter: Enter, ask: Ask) -> None:
-    """The probe reads a small page to its end. Otherwise, the server would see a connection reset."""
+    """The probe reads a small page to its end.
+
+    Otherwise, the server would see a connection reset.
+    """
     ends: list[bytes | OSError] = []
 
     def behave(connection: Connection) -> None:
@@ -1081,7 +1106,8 @@ def test_fault_68_echoed_secrets_are_masked(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """No verdict shows a secret, even if the server's reply repeats the whole request (fault 68)."""
+    """No verdict shows a secret, even if the server's reply repeats the whole request (fault
+    68)."""
     monkeypatch.setenv("CANARY", CANARY)
     (tmp_path / "secret").write_text(files)
 

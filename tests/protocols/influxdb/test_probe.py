@@ -41,7 +41,8 @@ LOGIN = page(401, b'{"error":"the request was not authenticated"}')
 def test_versions(
     ping: bytes, health: bytes, cause: str | None, pages: ScriptedHTTP, ask: Ask
 ) -> None:
-    """The target is ready only if InfluxDB has started and is healthy, whatever its version (fault 65e)."""
+    """The target is ready only if InfluxDB has started and is healthy, whatever its version (fault
+    65e)."""
     pages.on("/ping", ping)
     pages.on("/health", health)
     verdict = ask(pages.url.replace("http://", "influxdb://"))
@@ -59,7 +60,10 @@ def test_a_redirect(pages: ScriptedHTTP, ask: Ask) -> None:
 
 
 def test_a_token(pages: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
-    """Every request contains the token. Without the right to list databases, the target is not ready."""
+    """Every request contains the token.
+
+    Without the right to list databases, the target is not ready.
+    """
     pages.on("/ping", VERSION_3)
     pages.on("/health", page(200, b"OK"))
     pages.on("/query", LOGIN)

@@ -4,8 +4,8 @@
         store.client().make_bucket("uploads")       # `minio`, a maintained client, is the oracle
         store.place, store.version
 
-`USER` and `PASSWORD` are the keys of the administrator. `works()` returns True if this user can write to the
-bucket `uploads`.
+`USER` and `PASSWORD` are the keys of the administrator. `works()` returns True if this user can
+write to the bucket `uploads`.
 """
 
 from __future__ import annotations
@@ -103,7 +103,8 @@ class MinIO(Store):
         self.argv = (minio, "server", *words, str(self.folder / "data"))
 
     def fill(self) -> None:
-        """Create a bucket and an object, and wait until MinIO has loaded the settings of all buckets."""
+        """Create a bucket and an object, and wait until MinIO has loaded the settings of all
+        buckets."""
         super().fill()
         page = f"http://{self.place}/minio/health/cluster"
         self.wait_until(lambda: urllib3.request("GET", page, retries=False).status == 200)

@@ -1,4 +1,5 @@
-"""Tests of the S3 probe with scripted servers: signatures, regions, and errors that no test server sends."""
+"""Tests of the S3 probe with scripted servers: signatures, regions, and errors that no test server
+sends."""
 
 from __future__ import annotations
 
@@ -68,7 +69,10 @@ def test_two_slashes_in_a_row(key: str, pages: ScriptedHTTP, ask: Ask) -> None:
 
 @pytest.mark.parametrize("key", ["", "orders/", "orders/today.csv"])
 def test_the_permissions_in_the_hint(key: str, pages: ScriptedHTTP, ask: Ask) -> None:
-    """Only an object needs s3:GetObject. For a bucket or a prefix, the hint names only s3:ListBucket."""
+    """Only an object needs s3:GetObject.
+
+    For a bucket or a prefix, the hint names only s3:ListBucket.
+    """
     pages.on("*", error(403, "AccessDenied"))
     verdict = ask(f"s3://{KEYS}{pages.address}/uploads/{key}")
     assert (verdict.cause, "s3:ListBucket" in verdict.hint) == ("forbidden", True)
@@ -76,7 +80,10 @@ def test_the_permissions_in_the_hint(key: str, pages: ScriptedHTTP, ask: Ask) ->
 
 
 def test_two_requests(pages: ScriptedHTTP, ask: Ask) -> None:
-    """If the bucket exists, the probe sends one request. MinIO's health page gets another, without keys."""
+    """If the bucket exists, the probe sends one request.
+
+    MinIO's health page gets another, without keys.
+    """
     pages.on("*", page(200, b"", S3), page(200, b"", S3, ("Server", "MinIO")), page(200))
     assert ask(f"s3://{KEYS}{pages.address}/uploads").ready
     assert ask(f"s3://{KEYS}{pages.address}/uploads").ready
@@ -93,7 +100,10 @@ def test_two_requests(pages: ScriptedHTTP, ask: Ask) -> None:
     [("", "us-east-1"), ("s3.eu-central-1.amazonaws.com", "eu-central-1")],
 )
 def test_the_region(host: str, region: str, pages: ScriptedHTTP, names: ScriptedDNS) -> None:
-    """The first signature is for the region in the host's name. After an error, the server's region counts."""
+    """The first signature is for the region in the host's name.
+
+    After an error, the server's region counts.
+    """
     names.add(host or "store.example", "A", "127.0.0.1")
     refusal = error(400, "AuthorizationHeaderMalformed", more="<Region>eu-west-1</Region>")
     pages.on("*", page(400), refusal, page(200, b"", S3))
@@ -165,7 +175,8 @@ def test_a_server_without_keys(
 def test_an_invalid_session_token(
     monkeypatch: pytest.MonkeyPatch, pages: ScriptedHTTP, ask: Ask
 ) -> None:
-    """If the session token contains a line break, the cause is `local`, and the probe sends nothing."""
+    """If the session token contains a line break, the cause is `local`, and the probe sends
+    nothing."""
     monkeypatch.setenv("TOKEN", "one\ntwo")
     verdict = ask(f"s3://{KEYS}{pages.address}/uploads#session-token-env=TOKEN")
     assert verdict.cause == "local"
@@ -195,7 +206,10 @@ def test_mistakes(text: str, words: str) -> None:
         (
             "s3://my-bucket/a/b",
             "",
-            "write s3s://my-bucket.s3.amazonaws.com/a/b for AWS, or s3://HOST:PORT/my-bucket/a/b for another store",
+            (
+                "write s3s://my-bucket.s3.amazonaws.com/a/b for AWS, "
+                "or s3://HOST:PORT/my-bucket/a/b for another store"
+            ),
         ),
         ("s3://my-bucket", "http://minio:9000", "write s3://minio:9000/my-bucket"),
         ("s3a://my-bucket/a", "https://minio:9000/", "write s3s://minio:9000/my-bucket/a"),
@@ -211,7 +225,10 @@ def test_mistakes(text: str, words: str) -> None:
     ],
 )
 def test_a_target_without_a_port(text: str, endpoint: str, right: str) -> None:
-    """AWS's own tools write a bucket where the gate needs a server. The message shows the right target."""
+    """AWS's own tools write a bucket where the gate needs a server.
+
+    The message shows the right target.
+    """
     with pytest.raises(OperatorError) as caught:
         grammar.parse_all([(text, "")], {"AWS_ENDPOINT_URL": endpoint})
     (mistake,) = caught.value.mistakes
@@ -286,7 +303,10 @@ def test_a_secret_key_that_starts_with_a_slash(scheme: str, secret: str) -> None
 
 @pytest.mark.parametrize("scheme", ["s3", "s3s"])
 def test_a_bucket_with_an_at_sign(scheme: str) -> None:
-    """An `@` in the bucket ends a login whose secret key has a slash. An object's name may contain one."""
+    """An `@` in the bucket ends a login whose secret key has a slash.
+
+    An object's name may contain one.
+    """
     with pytest.raises(OperatorError) as caught:
         grammar.parse(f"{scheme}://AKIAX:12/S3cretab+cd@minio:9000/uploads")
     (mistake,) = caught.value.mistakes

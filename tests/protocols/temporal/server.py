@@ -31,7 +31,8 @@ class Temporal(Daemon):
         super().__init__(self._program, *words, env=_NO_HOME)
 
     def wait_serving(self) -> Self:
-        """Wait until Temporal's own client can use the server, and the server has logged its start."""
+        """Wait until Temporal's own client can use the server, and the server has logged its
+        start."""
         self.wait_until(self.works)
         self.wait_until(lambda: "Metrics:" in self.log)
         return self
@@ -41,7 +42,10 @@ class Temporal(Daemon):
         return self.cli("operator", "namespace", "describe", "-n", namespace).returncode == 0
 
     def call(self, method: str, request: bytes) -> None:
-        """Call a method with grpcio, which is quicker than `cli`. Raises grpc.RpcError if the call fails."""
+        """Call a method with grpcio, which is quicker than `cli`.
+
+        Raises grpc.RpcError if the call fails.
+        """
         with grpc.insecure_channel(self.address) as channel:
             path = f"/temporal.api.workflowservice.v1.WorkflowService/{method}"
             channel.unary_unary(path)(request, timeout=30)

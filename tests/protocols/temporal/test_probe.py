@@ -26,7 +26,10 @@ def described(name: str, state: int = 1) -> Reply:
 
 
 def test_requests(ask: Ask) -> None:
-    """The probe checks the service that workers use, then the namespace. All requests contain the API key."""
+    """The probe checks the service that workers use, then the namespace.
+
+    All requests contain the API key.
+    """
     scripted = Scripted(SERVING, described("shop"), INCOMPLETE)
     with Server(scripted) as server:
         assert ask(f"temporal://{server.address}/shop#metadata=authorization: Bearer key").ready
@@ -108,7 +111,10 @@ def test_mistakes(text: str, words: str) -> None:
 def test_proof_that_a_namespace_is_gone(
     replies: tuple[Reply, ...], is_gone: bool, ask: Ask
 ) -> None:
-    """Only the reply to DescribeNamespace is proof. A server that is not a frontend knows no namespaces."""
+    """Only the reply to DescribeNamespace is proof.
+
+    A server that is not a frontend knows no namespaces.
+    """
     with Server(Scripted(*replies)) as server:
         text = f"temporal://{server.address}/shop"
         verdict = ask(text)

@@ -1,6 +1,7 @@
 """Send requests to Elasticsearch or OpenSearch, and read their replies in JSON.
 
-See "REST APIs" in the Elasticsearch Guide, and "REST API reference" in the OpenSearch documentation.
+See "REST APIs" in the Elasticsearch Guide, and "REST API reference" in the OpenSearch
+documentation.
 """
 
 from __future__ import annotations
@@ -17,10 +18,12 @@ from service_precheck.targets.target import Target
 
 Headers = tuple[tuple[str, str], ...]
 
-# The most bytes that a reply may have. MAX_STATE_BYTES is the limit for a reply with the state of the cluster.
+# The most bytes that a reply may have. MAX_STATE_BYTES is the limit for a reply with the state of
+# the cluster.
 MAX_REPLY_BYTES = 65_536
 MAX_STATE_BYTES = 1 << 20
-# The most values that a reply may have. Each value takes up to 100 bytes of memory, and two describe an index.
+# The most values that a reply may have. Each value takes up to 100 bytes of memory, and two
+# describe an index.
 MAX_VALUES = 40_000
 # Servers count shards and nodes in signed 32-bit numbers, so every count is below this one.
 _COUNT_LIMIT = 1 << 31
@@ -31,8 +34,8 @@ Json = dict[str, object]
 class ServerError(Exception):
     """Raised when a reply does not contain the JSON object that the client requested.
 
-    `seen` names the server, the request and the status. `error` is the JSON object that the reply contains
-    instead, or None if it contains none. `body` is the whole reply, undecoded.
+    `seen` names the server, the request and the status. `error` is the JSON object that the reply
+    contains instead, or None if it contains none. `body` is the whole reply, undecoded.
     """
 
     def __init__(
@@ -47,7 +50,10 @@ class ServerError(Exception):
 
 
 class Client:
-    """Sends requests to a target, each over a new connection. `peer` is the server that replied last."""
+    """Sends requests to a target, each over a new connection.
+
+    `peer` is the server that replied last.
+    """
 
     def __init__(self, target: Target, attempt: Attempt, login: Headers) -> None:
         self._target = target
@@ -73,7 +79,8 @@ class Client:
                 raise blocked(Cause.UNSUPPORTED, seen, "use a narrower pattern or fewer indexes")
             raise blocked(Cause.PROTOCOL, seen)
         reply = _parse(body)
-        # If a server waits for an index in vain, it returns the health of the cluster with the status 408.
+        # If a server waits for an index in vain, it returns the health of the cluster with the
+        # status 408.
         if reply is not None and (
             response.status == 200 or (response.status == 408 and "status" in reply)
         ):

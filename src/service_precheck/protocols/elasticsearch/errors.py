@@ -10,13 +10,16 @@ from service_precheck.net import http1
 from .client import ServerError, nested, text
 
 MAX_SHOWN_CHARACTERS = 200
-# Wait this many seconds after a request without a login. OpenSearch counts such a request as a failed
-# login, and may block the client's address after several of them.
+# Wait this many seconds after a request without a login. OpenSearch counts such a request as a
+# failed login, and may block the client's address after several of them.
 RETRY_WITHOUT_LOGIN_SECONDS = 30.0
 
 
 def explain(error: ServerError, *, logged_in: bool, has_path: bool = False) -> NotReady:
-    """Return the exception for an error that the server returned. `has_path` refers to the target."""
+    """Return the exception for an error that the server returned.
+
+    `has_path` refers to the target.
+    """
     kind, message = _message(error)
     seen = f"{error.seen}: {message}" if message else error.seen
     status = error.response.status
@@ -35,8 +38,8 @@ def explain(error: ServerError, *, logged_in: bool, has_path: bool = False) -> N
         return blocked(Cause.READ_ONLY, seen)
     if cause == Cause.FORBIDDEN and error.path.endswith("/_alias"):
         hint = (
-            "to let #writable find the write index, grant the user `view_index_metadata` (Elasticsearch) "
-            "or `indices:admin/aliases/get` (OpenSearch) on the alias"
+            "to let #writable find the write index, grant the user `view_index_metadata` "
+            "(Elasticsearch) or `indices:admin/aliases/get` (OpenSearch) on the alias"
         )
         return blocked(cause, seen, hint)
     if cause == Cause.FORBIDDEN:

@@ -16,9 +16,12 @@ WRITE_BLOCKS = ("metadata", "read_only", "read_only_allow_delete", "write")
 
 
 def check_state(spec: Spec, state: Json, name: str, peer: str) -> str:
-    """Check that the cluster has a master, and that the index `name` exists and is open. Raises NotReady.
+    """Check that the cluster has a master, and that the index `name` exists and is open.
 
-    If `name` is empty, check only the cluster. Return a note for the ready verdict, which may be empty.
+    Raises NotReady.
+
+    If `name` is empty, check only the cluster. Return a note for the ready verdict, which may be
+    empty.
     """
     blocks = nested(state, "blocks", "global")
     if NO_MASTER in blocks:
@@ -53,7 +56,8 @@ def note_reads(state: Json) -> str:
 def check_writes(spec: Spec, state: Json, name: str, written: list[str], peer: str) -> str:
     """Look for blocks on the cluster, and on the indexes that receive the writes to `name`.
 
-    Return a note for the ready verdict, which may be empty. Raises NotReady if the target requires writes.
+    Return a note for the ready verdict, which may be empty. Raises NotReady if the target requires
+    writes.
     """
     blocks, indexes = nested(state, "blocks", "global"), nested(state, "metadata", "indices")
     write_blocks = []

@@ -11,7 +11,9 @@ from service_precheck.targets.target import Target
 
 
 def read_login(target: Target) -> tuple[tuple[str, str], ...]:
-    """Return the HTTP header that logs in to the server. If the target has no login, return no header.
+    """Return the HTTP header that logs in to the server.
+
+    If the target has no login, return no header.
 
     Raises NotReady (`local`) if a file with a secret cannot be used.
     """

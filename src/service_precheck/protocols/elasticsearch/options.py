@@ -24,14 +24,16 @@ OPTIONS = (
     Option(
         "status",
         choice("yellow", "green"),
-        "yellow: all primary shards must be active; green: all replica shards must be active as well",
+        "yellow: all primary shards must be active; green: all replica shards must be active as "
+        "well",
         "yellow",
     ),
     Option("nodes", NUMBER, "the minimum number of nodes in the cluster"),
     Option(
         "index",
         TEXT,
-        "an index, alias or pattern that must exist; it also limits #status= to the matching shards",
+        "an index, alias or pattern that must exist; it also limits #status= to the matching "
+        "shards",
         many=True,
     ),
     Option(
@@ -78,7 +80,8 @@ def check(target: Target) -> tuple[str, ...]:
     errors = [*check_login(target)]
     if target.query:
         errors.append(
-            "an elasticsearch: target has no parameters; remove the ? and the text after it, and write #tls for TLS"
+            "an elasticsearch: target has no parameters; remove the ? and the text after it, "
+            "and write #tls for TLS"
         )
     user = target.text("user") or target.user
     if ":" in user:

@@ -36,8 +36,9 @@ def check_primaries(client: Client, health_path: str, seen: str) -> None:
 def check_restores(client: Client, seen: str) -> None:
     """Check that the cluster is not restoring a snapshot.
 
-    Counting the primary shards of a whole cluster would need a long reply. Besides, a busy cluster may always be
-    creating an index. `seen` describes the cluster's health. Raises ServerError, NotReady.
+    Counting the primary shards of a whole cluster would need a long reply. Besides, a busy cluster
+    may always be creating an index. `seen` describes the cluster's health. Raises ServerError,
+    NotReady.
     """
     if nested(client.get(_RESTORES), "restore").get("snapshots"):
         hint = "to wait only for the indexes that you need, add #index=NAME"

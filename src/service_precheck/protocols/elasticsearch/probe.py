@@ -1,20 +1,22 @@
 """Elasticsearch and OpenSearch: check the master, the shards and the indexes of a cluster.
 
-See "Cluster health" and "Cluster state" in the Elasticsearch Guide, and the same pages in the OpenSearch
-documentation. The probe speaks HTTP/1.1 (RFC 9112), and opens a new connection for each of these requests:
+See "Cluster health" and "Cluster state" in the Elasticsearch Guide, and the same pages in the
+OpenSearch documentation. The probe speaks HTTP/1.1 (RFC 9112), and opens a new connection for each
+of these requests:
 
-1. `OPTIONS`, if the target has a login but does not use TLS. This request contains no login. A server that
-   expects TLS may log whatever it receives, so the probe sends the login only to a server that speaks HTTP.
-2. `GET /_cluster/state`, for each index and for the option `writable`. The reply is limited to a few
-   fields. It comes from the node that receives the request.
+1. `OPTIONS`, if the target has a login but does not use TLS. This request contains no login. A
+   server that expects TLS may log whatever it receives, so the probe sends the login only to a
+   server that speaks HTTP.
+2. `GET /_cluster/state`, for each index and for the option `writable`. The reply is limited to a
+   few fields. It comes from the node that receives the request.
 3. `GET /ALIAS/_alias`, for each alias if the target has the option `writable`.
-4. `GET /_cluster/health`. The reply comes from the elected master. The server waits up to a second for a
-   master, but it never waits for a better status.
-5. If the status is yellow, `GET /_cluster/health` again, for the number of primary shards of the indexes. If the
-   target has no index, `GET /_cluster/state` instead, for the running restores.
+4. `GET /_cluster/health`. The reply comes from the elected master. The server waits up to a second
+   for a master, but it never waits for a better status.
+5. If the status is yellow, `GET /_cluster/health` again, for the number of primary shards of the
+   indexes. If the target has no index, `GET /_cluster/state` instead, for the running restores.
 
-The servers reply from memory, without using any shard. The probe does not send `GET /`, because servers
-reply to it with the status 200 even while shards are missing.
+The servers reply from memory, without using any shard. The probe does not send `GET /`, because
+servers reply to it with the status 200 even while shards are missing.
 """
 
 from __future__ import annotations
@@ -100,8 +102,11 @@ SCHEMES = (
         proves="the cluster has a master, and as many active shards as `status` requires",
         not_proves="that a search or a write succeeds",
         example="elasticsearch://search.logs.svc#index=orders#status=green#nodes=3",
-        cost="one request that the server answers from memory, and one more for each `index`; without `index`, "
-        "`writable` adds one request; it also adds one for each alias; the status yellow adds one",
+        cost=(
+            "one request that the server answers from memory, and one more for each `index`; "
+            "without `index`, `writable` adds one request; it also adds one for each alias; "
+            "the status yellow adds one"
+        ),
         logins=("Basic", "ApiKey", "Bearer", "client certificate"),
         causes=(
             Cause.AUTH_REFUSED,

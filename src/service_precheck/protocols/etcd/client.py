@@ -1,8 +1,8 @@
 """Call the v3 API of etcd on one member of a cluster.
 
 See "API reference: v3" on etcd.io. A call that needs a majority of the members sends the metadata
-`hasleader: true`, as etcd's own client can. A member that has no leader then refuses the call at once.
-Without this metadata, the call would wait for a leader.
+`hasleader: true`, as etcd's own client can. A member that has no leader then refuses the call at
+once. Without this metadata, the call would wait for a leader.
 """
 
 from __future__ import annotations
@@ -40,9 +40,9 @@ class Status:
 class Client:
     """Calls one member of an etcd cluster.
 
-    All calls raise NotReady. If the member itself returns an error, they raise its subclass StatusError.
-    `cluster` and `member` are the IDs in the last reply. They stay 0 for servers that have no IDs, such as
-    kine. `within` is always a time limit in seconds.
+    All calls raise NotReady. If the member itself returns an error, they raise its subclass
+    StatusError. `cluster` and `member` are the IDs in the last reply. They stay 0 for servers that
+    have no IDs, such as kine. `within` is always a time limit in seconds.
     """
 
     def __init__(self, client: grpc.Client) -> None:
@@ -87,7 +87,10 @@ class Client:
         return Status(alarms=_sorted(alarms), leader=reply.number(4), version=reply.text(2))
 
     def alarms(self, within: float) -> tuple[str, ...]:
-        """Return the alarms of all members. Any user may request them, but the cluster logs the call."""
+        """Return the alarms of all members.
+
+        Any user may request them, but the cluster logs the call.
+        """
         metadata = (*_NEEDS_LEADER, *self._token)
         reply = self._call("Maintenance/Alarm", b"", metadata, within)
         return _sorted(_ALARMS.get(alarm.number(2), "unknown") for alarm in reply.messages(2))

@@ -43,7 +43,8 @@ _MESSAGES = (
 def explain(error: NotReady, client: Client, within: float) -> NotReady:
     """Return the exception for a failed call that needs a majority of the members.
 
-    `within` was the time limit of the call, in seconds. If `error` is a StatusError, so is the result.
+    `within` was the time limit of the call, in seconds. If `error` is a StatusError, so is the
+    result.
     """
     if isinstance(error, StatusError):
         error = _explain_status(error)

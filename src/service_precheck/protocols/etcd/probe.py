@@ -1,9 +1,9 @@
 """etcd: check that a cluster serves a linearizable read, which needs a majority of its members.
 
-The probe uses the v3 API over gRPC. If the target has a login, an attempt starts with Authenticate. It then
-sends Range, a linearizable read that counts one key and returns no value, and Status. The read takes one
-round of messages between the members and writes nothing. A login costs more, because the cluster logs it,
-and because checking the password with bcrypt takes about 0.1 s of CPU time.
+The probe uses the v3 API over gRPC. If the target has a login, an attempt starts with Authenticate.
+It then sends Range, a linearizable read that counts one key and returns no value, and Status. The
+read takes one round of messages between the members and writes nothing. A login costs more, because
+the cluster logs it, and because checking the password with bcrypt takes about 0.1 s of CPU time.
 """
 
 from __future__ import annotations
@@ -32,8 +32,8 @@ T = TypeVar("T")
 
 # The key that etcd's own health check reads. It need not exist.
 _ANY_KEY = "health"
-# Every member would report these causes. So after the first such reply, the probe does not try the other
-# members.
+# Every member would report these causes. So after the first such reply, the probe does not try the
+# other members.
 _CLUSTER_WIDE_CAUSES = (
     Cause.ALARM,
     Cause.AUTH_REQUIRED,
@@ -53,7 +53,10 @@ _PRIORITY = (
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Return ready if one of the hosts serves. With `#member`, all hosts must serve. Raises NotReady."""
+    """Return ready if one of the hosts serves.
+
+    With `#member`, all hosts must serve. Raises NotReady.
+    """
     try_tls_files(target, attempt, "h2")
     spec = Spec.from_target(target)
     if spec.member:
@@ -109,7 +112,10 @@ def _check_all(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
 def _check_host(
     target: Target, spec: Spec, host: str, port: int, attempt: Attempt
 ) -> tuple[Client, str]:
-    """Check the member at a host. Return its client, and a description of the results. Raises NotReady."""
+    """Check the member at a host.
+
+    Return its client, and a description of the results. Raises NotReady.
+    """
     with _connect(target, attempt, host, port) as connection:
         client = Client(grpc.Client(connection, host, port, hint=_hint(target)))
         login = _log_in(target, spec, client, attempt)
@@ -147,8 +153,8 @@ def _connect(target: Target, attempt: Attempt, host: str, port: int) -> Stream:
 def _with_majority(client: Client, attempt: Attempt, call: Callable[[float], T]) -> T:
     """Return the result of a call that needs a majority of the members. Raises NotReady.
 
-    `call` gets half of the remaining time as its limit. The other half is left for finding the reason if
-    the call fails.
+    `call` gets half of the remaining time as its limit. The other half is left for finding the
+    reason if the call fails.
     """
     within = max(0.0, attempt.deadline - clock.monotonic()) / 2
     try:
@@ -168,17 +174,20 @@ def _log_in(target: Target, spec: Spec, client: Client, attempt: Attempt) -> str
 
 
 def _read(spec: Spec, client: Client, attempt: Attempt) -> str:
-    """Send a linearizable read, and return a description of the result for the verdict. Raises NotReady."""
+    """Send a linearizable read, and return a description of the result for the verdict.
+
+    Raises NotReady.
+    """
     key = spec.key or _ANY_KEY
-    # The read must succeed if the target names a key, or if the probe compares the clusters of several
-    # hosts. Only a successful reply contains the IDs of the cluster and the member.
+    # The read must succeed if the target names a key, or if the probe compares the clusters of
+    # several hosts. Only a successful reply contains the IDs of the cluster and the member.
     must_read = bool(spec.key) or spec.compares_clusters
     try:
         exists = _with_majority(client, attempt, lambda within: client.has_key(key, within))
     except StatusError as error:
-        # etcd checks permissions only after the members have agreed on the read. So its refusal proves that
-        # there is a majority. etcd's own health check relies on this behaviour, too. A refusal by a proxy in
-        # front of etcd proves nothing.
+        # etcd checks permissions only after the members have agreed on the read. So its refusal
+        # proves that there is a majority. etcd's own health check relies on this behaviour, too. A
+        # refusal by a proxy in front of etcd proves nothing.
         cause = error.verdict.cause
         if not error.message.startswith(OWN_MESSAGE):
             raise
@@ -227,8 +236,14 @@ SCHEMES = (
         probe,
         proves="the cluster serves a linearizable read, which needs a majority of its members",
         not_proves="that the cluster accepts writes, unless you set `alarms`",
-        example="etcd://etcd-0.etcd.infra.svc,etcd-1.etcd.infra.svc,etcd-2.etcd.infra.svc#ca=/tls/ca.crt",
-        cost="one read and one status request; a login adds a bcrypt check and an entry in the cluster's log",
+        example=(
+            "etcd://etcd-0.etcd.infra.svc,etcd-1.etcd.infra.svc,etcd-2.etcd.infra.svc"
+            "#ca=/tls/ca.crt"
+        ),
+        cost=(
+            "one read and one status request; a login adds a bcrypt check and an entry in the "
+            "cluster's log"
+        ),
         logins=("password", "client certificate"),
         causes=(
             Cause.NO_LEADER,

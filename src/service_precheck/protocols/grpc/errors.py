@@ -17,10 +17,14 @@ def explain(error: StatusError, subject: str, *, logged_in: bool) -> NotReady:
         seen = f"{verdict.seen}: its health service does not know {subject}"
         # The server may still be starting, so this does not prove that the service is gone.
         return NotReady(verdict.replace(seen=seen, inconclusive=True))
-    # An error that comes from a proxy already has a hint. It proves nothing about the health service.
+    # An error that comes from a proxy already has a hint. It proves nothing about the health
+    # service.
     if error.code == Status.UNIMPLEMENTED and not verdict.hint:
         seen = f"{verdict.seen}: it has no health service (grpc.health.v1)"
-        hint = "check only the port with tcp:// or tls://, or run the service's own client with exec://"
+        hint = (
+            "check only the port with tcp:// or tls://, or run the service's own client with "
+            "exec://"
+        )
         return NotReady(verdict.replace(seen=seen, hint=hint))
     return explain_login(error, logged_in=logged_in)
 

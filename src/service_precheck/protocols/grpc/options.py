@@ -83,7 +83,8 @@ def check(target: Target) -> tuple[str, ...]:
             mistakes.append(f"in #metadata=, {mistake}; use #metadata=NAME: VALUE")
     if target.text("token-file") and "authorization" in names:
         mistakes.append(
-            "the target has more than one login; keep either #token-file= or the metadata entry authorization"
+            "the target has more than one login; keep either #token-file= or the metadata entry "
+            "authorization"
         )
     if target.scheme.option("alpn") and any(name != "h2" for name in target.texts("alpn")):
         mistakes.append("gRPC uses only HTTP/2 (h2); remove #alpn=")

@@ -1,8 +1,8 @@
 """gRPC: check that a server's health service reports SERVING.
 
-The probe speaks gRPC over HTTP/2 and uses the Health Checking Protocol. See doc/PROTOCOL-HTTP2.md and
-doc/health-checking.md in the repository grpc/grpc. An attempt costs the server one connection and one call
-of `grpc.health.v1.Health/Check`, which most servers answer from memory.
+The probe speaks gRPC over HTTP/2 and uses the Health Checking Protocol. See doc/PROTOCOL-HTTP2.md
+and doc/health-checking.md in the repository grpc/grpc. An attempt costs the server one connection
+and one call of `grpc.health.v1.Health/Check`, which most servers answer from memory.
 """
 
 from __future__ import annotations
@@ -22,8 +22,8 @@ from . import errors
 from .options import OPTIONS, check, metadata
 
 _CHECK = "/grpc.health.v1.Health/Check"
-# The number of the field `service` in HealthCheckRequest, and of the field `status` in HealthCheckResponse.
-# _STATES lists the values of `status`.
+# The number of the field `service` in HealthCheckRequest, and of the field `status` in
+# HealthCheckResponse. _STATES lists the values of `status`.
 _SERVICE, _STATUS = 1, 1
 _STATES = ("UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN")
 
@@ -41,8 +41,8 @@ def check_health(
 ) -> Verdict:
     """Return ready if the health service reports SERVING for a service. Raises NotReady.
 
-    An empty `service` stands for the whole server. `further` makes more calls on the same connection, and
-    returns what they have proved.
+    An empty `service` stands for the whole server. `further` makes more calls on the same
+    connection, and returns what they have proved.
     """
     assert target.port is not None
     try_tls_files(target, attempt, "h2")
@@ -67,7 +67,8 @@ def check_health(
         seen = f"{client.peer} reports {state} for {subject}"
         if state != "SERVING":
             cause = Cause.MISSING_OBJECT if state == "SERVICE_UNKNOWN" else Cause.NOT_READY
-            # A server that is still starting may not know the service yet, so this does not prove that it is gone.
+            # A server that is still starting may not know the service yet, so this does not prove
+            # that it is gone.
             raise NotReady(Verdict(cause, seen, inconclusive=True))
         if further is not None:
             seen += f", {further(client, fields)}"
@@ -87,7 +88,10 @@ _GRPC = Scheme(
     "grpc",
     "host:port",
     probe,
-    proves="the server's health service reports SERVING for the whole server, or for the service in `service`",
+    proves=(
+        "the server's health service reports SERVING for the whole server, or for the service in "
+        "`service`"
+    ),
     not_proves="that requests succeed: many servers report SERVING as long as they run",
     example="grpc://cart.shop.svc:50051#service=shop.Cart",
     cost="one connection and one call of the health service",

@@ -1,8 +1,8 @@
 """Temporal: check that its frontend serves workers, and that their namespace exists.
 
-The frontend speaks gRPC and has a health service. A worker stops if its namespace does not exist. So if the
-target names one, the probe also calls DescribeNamespace and DescribeWorkflowExecution. See
-temporal/api/workflowservice/v1 in the repository temporalio/api.
+The frontend speaks gRPC and has a health service. A worker stops if its namespace does not exist.
+So if the target names one, the probe also calls DescribeNamespace and DescribeWorkflowExecution.
+See temporal/api/workflowservice/v1 in the repository temporalio/api.
 """
 
 from __future__ import annotations
@@ -27,7 +27,10 @@ _STATES = {2: "deprecated", 3: "deleted"}
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Return ready if the frontend serves, and has the namespace in the target's path. Raises NotReady."""
+    """Return ready if the frontend serves, and has the namespace in the target's path.
+
+    Raises NotReady.
+    """
     name = percent_decoded(target.path[1:])
 
     def find(client: grpc.Client, fields: grpc.Metadata) -> str:
@@ -62,11 +65,12 @@ def _check_exists(client: grpc.Client, fields: grpc.Metadata, name: str) -> None
 def _check_usable(client: grpc.Client, fields: grpc.Metadata, name: str) -> None:
     """Raise NotReady unless the frontend finds the namespace for the calls of clients.
 
-    These calls use a cache, which remembers for a second that a namespace was missing. The probe's own earlier
-    attempts create such entries. Only the reply to DescribeNamespace comes from the database.
+    These calls use a cache, which remembers for a second that a namespace was missing. The probe's
+    own earlier attempts create such entries. Only the reply to DescribeNamespace comes from the
+    database.
 
-    This request names no workflow. The frontend first looks up the namespace, and then rejects the request
-    with INVALID_ARGUMENT, so it does no other work.
+    This request names no workflow. The frontend first looks up the namespace, and then rejects the
+    request with INVALID_ARGUMENT, so it does no other work.
     """
     try:
         client.call(f"/{_WORKFLOWS}/DescribeWorkflowExecution", protobuf.text(1, name), fields)

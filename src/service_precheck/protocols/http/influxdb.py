@@ -1,11 +1,12 @@
 """InfluxDB: check its pages `/ping` and `/health`.
 
-Neither page is enough alone. The newest releases of InfluxDB 2 return `/health` with 200 while they still load
-their data, but `/ping` with 503. And `/ping` does not report problems of a running server, but `/health` does.
-See the API references on docs.influxdata.com. An attempt costs the server two requests, or three for InfluxDB 3.
+Neither page is enough alone. The newest releases of InfluxDB 2 return `/health` with 200 while they
+still load their data, but `/ping` with 503. And `/ping` does not report problems of a running
+server, but `/health` does. See the API references on docs.influxdata.com. An attempt costs the
+server two requests, or three for InfluxDB 3.
 
-If the target names a database, as in the URLs of InfluxDB's Python client, another request lists the databases
-that the login can use. This request also checks a password, which both pages ignore.
+If the target names a database, as in the URLs of InfluxDB's Python client, another request lists
+the databases that the login can use. This request also checks a password, which both pages ignore.
 """
 
 from __future__ import annotations
@@ -118,11 +119,16 @@ SCHEMES = (
         "influxdb",
         "url",
         probe,
-        proves="InfluxDB has loaded its data and reports no problem; with a user, it accepts the login; if the target "
-        "names a database, it exists",
+        proves=(
+            "InfluxDB has loaded its data and reports no problem; with a user, "
+            "it accepts the login; if the target names a database, it exists"
+        ),
         not_proves="that the login may write to the database",
         example="influxdb://metrics.shop.svc",
-        cost="two or three requests that the server answers from memory; a user or a database adds one request",
+        cost=(
+            "two or three requests that the server answers from memory; a user or a database adds "
+            "one request"
+        ),
         logins=("password", "Bearer token", "client certificate"),
         causes=(
             Cause.NOT_READY,

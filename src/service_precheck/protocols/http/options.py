@@ -88,7 +88,10 @@ def _read_header(text: str) -> str:
 
 
 def _mask_header(name: str, value: str) -> str:
-    """Mask the value of a header, and the parts of it that a server may repeat alone. Return the value."""
+    """Mask the value of a header, and the parts of it that a server may repeat alone.
+
+    Return the value.
+    """
     if is_secret(name):
         mask_header(value)
     return value
@@ -141,8 +144,8 @@ OPTIONS = (
     Option(
         "json",
         JSON,
-        "a field of the page's JSON and its value, such as status:UP or count:>0; without a value, the field "
-        "only has to exist",
+        "a field of the page's JSON and its value, such as status:UP or count:>0; "
+        "without a value, the field only has to exist",
         many=True,
     ),
     Option(
@@ -263,7 +266,8 @@ def check(target: Target) -> tuple[str, ...]:
     logins = [bool(user), bool(target.text("token-file")), "authorization" in names]
     if sum(logins) > 1:
         mistakes.append(
-            "the target has more than one login; keep only the user, the token or the Authorization header"
+            "the target has more than one login; keep only the user, "
+            "the token or the Authorization header"
         )
     if target.text("unix-socket") and target.text("proxy"):
         mistakes.append("#proxy= does not work with #unix-socket=; remove one of them")

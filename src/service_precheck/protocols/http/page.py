@@ -18,10 +18,12 @@ MAX_PAGE_BYTES = 65_536
 
 
 def check(response: Response, request: str, spec: Spec) -> str:
-    """Check that the page has the expected content, and return a description of it. Raises NotReady.
+    """Check that the page has the expected content, and return a description of it.
 
-    If the target expects no values in JSON, stop reading as soon as all expected texts are found. A page
-    may never end.
+    Raises NotReady.
+
+    If the target expects no values in JSON, stop reading as soon as all expected texts are found. A
+    page may never end.
     """
     seen = f"{request} returned {response.status}"
     missing = {text: text.encode() for text in spec.contains}
@@ -51,7 +53,10 @@ def check(response: Response, request: str, spec: Spec) -> str:
 def _compare(
     response: Response, page: bytes, complete: bool, seen: str, expectations: tuple[str, ...]
 ) -> str:
-    """Check the expected values in the page's JSON, and return a description of them. Raises NotReady."""
+    """Check the expected values in the page's JSON, and return a description of them.
+
+    Raises NotReady.
+    """
     if not complete:
         long = f"{seen}, but the page is longer than {MAX_PAGE_BYTES >> 10} KiB"
         raise _unreadable(long, "use #json= with a shorter page")
@@ -84,8 +89,8 @@ def _unexpected(response: Response, page: bytes | bytearray, seen: str) -> NotRe
         is_coding = name in ("content-encoding", "transfer-encoding")
         if is_coding and coding.lower() not in ("", "identity", "chunked"):
             hint = (
-                f"turn off compression for this page: it is compressed ({printable(coding, 40)}), although the "
-                "request does not allow it"
+                f"turn off compression for this page: it is compressed ({printable(coding, 40)}), "
+                "although the request does not allow it"
             )
             return _unreadable(seen, hint)
     if b"\0" in page:

@@ -1,12 +1,12 @@
 """HTTP and HTTPS: check that a page returns an expected status and expected content.
 
-See RFC 9110 and RFC 9112 (HTTP/1.1). An attempt sends one request, and another one for each redirect that
-it follows. Each request has its own connection with `Connection: close`. It costs the server as much as any
-other request for the page.
+See RFC 9110 and RFC 9112 (HTTP/1.1). An attempt sends one request, and another one for each
+redirect that it follows. Each request has its own connection with `Connection: close`. It costs the
+server as much as any other request for the page.
 
-The probe sends credentials (headers, user, token and client certificate) only to the origin that the target
-names, even if a redirect leads to another one. It ignores proxy settings in the environment, such as
-`HTTP_PROXY`.
+The probe sends credentials (headers, user, token and client certificate) only to the origin that
+the target names, even if a redirect leads to another one. It ignores proxy settings in the
+environment, such as `HTTP_PROXY`.
 """
 
 from __future__ import annotations
@@ -31,8 +31,9 @@ from . import errors, page
 from .options import OPTIONS, Redirects, Spec, check, extra_headers, is_secret
 
 MAX_REDIRECTS = 10
-# Even if only the status matters, read at most this many bytes of the page, for at most this many seconds.
-# If the probe closed the connection earlier, it would reset the connection, and servers log that.
+# Even if only the status matters, read at most this many bytes of the page, for at most this many
+# seconds. If the probe closed the connection earlier, it would reset the connection, and servers
+# log that.
 MAX_DRAIN_BYTES = 65_536
 DRAIN_SECONDS = 0.02
 # The hints for these failures of a TLS handshake recommend options.
@@ -63,8 +64,8 @@ def check_page(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
             if redirect is None:
                 logged_in = trusted and any(is_secret(name) for name, _ in headers)
                 return _judge(spec, connection, response, request, logged_in)
-        # Once a redirect has led to another origin, send no more credentials, even if a later redirect
-        # leads back. Such a detour may be an attack.
+        # Once a redirect has led to another origin, send no more credentials, even if a later
+        # redirect leads back. Such a detour may be an attack.
         if redirect.origin != spec.location.origin:
             trusted = False
             # A proxy still gets its own login.

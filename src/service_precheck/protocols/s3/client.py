@@ -1,7 +1,7 @@
 """Send requests to a store that is compatible with Amazon S3.
 
-See "Actions" in the Amazon S3 API Reference. Errors are XML documents with a few short texts, so a search for their
-tags replaces a parser.
+See "Actions" in the Amazon S3 API Reference. Errors are XML documents with a few short texts, so a
+search for their tags replaces a parser.
 """
 
 from __future__ import annotations
@@ -42,7 +42,9 @@ class ServerError(Exception):
 
 
 class Client:
-    """Sends requests to a target, each over a new connection. `peer` is the server that replied last.
+    """Sends requests to a target, each over a new connection.
+
+    `peer` is the server that replied last.
 
     If there are `keys`, they sign the requests for a `region`.
     """
@@ -55,7 +57,10 @@ class Client:
         self.peer = ""
 
     def get(self, path: str, query: str = "") -> tuple[Response, bytes]:
-        """Return the reply to a GET request, and the beginning of its body. Raises ServerError, NotReady."""
+        """Return the reply to a GET request, and the beginning of its body.
+
+        Raises ServerError, NotReady.
+        """
         response, body = self.send("GET", path, query)
         if response.status == 200 and is_s3(response):
             return response, body
@@ -89,7 +94,8 @@ class Client:
 
 
 def is_s3(response: Response) -> bool:
-    """Return True if a response comes from a store like S3. Other servers do not number their replies so."""
+    """Return True if a response comes from a store like S3. Other servers do not number their
+    replies so."""
     return bool(response.header("x-amz-request-id"))
 
 

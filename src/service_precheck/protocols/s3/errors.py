@@ -11,8 +11,8 @@ from .client import Client, ServerError, field, is_region, quoted
 from .options import Spec
 
 MAX_SHOWN_CHARACTERS = 200
-# The codes of errors, with a cause and a hint for each. They come from "Error responses" in the Amazon S3 API
-# Reference, and from cmd/api-errors.go in MinIO.
+# The codes of errors, with a cause and a hint for each. They come from "Error responses" in the
+# Amazon S3 API Reference, and from cmd/api-errors.go in MinIO.
 _CODES = {
     "ExpiredToken": (Cause.AUTH_REFUSED, "the temporary keys have expired; provide new ones"),
     "InvalidAccessKeyId": (
@@ -58,7 +58,10 @@ def explain(error: ServerError, client: Client, spec: Spec) -> NotReady:
     if status == 403:
         hint = "allow the user s3:ListBucket"
         if spec.key and not spec.key.endswith("/"):
-            hint = "allow the user s3:GetObject, and s3:ListBucket to find out whether the object exists"
+            hint = (
+                "allow the user s3:GetObject, and s3:ListBucket to find out whether the object "
+                "exists"
+            )
         elif not spec.bucket:
             hint = "name a bucket that the user may access, or allow s3:ListAllMyBuckets"
         return blocked(Cause.FORBIDDEN, seen, hint)

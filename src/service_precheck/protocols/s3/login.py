@@ -1,7 +1,8 @@
 """Sign requests with an access key: AWS Signature Version 4.
 
-See "Authenticating Requests: Using the Authorization Header" in the Amazon S3 API Reference. The secret key never
-leaves the gate. Each signature is valid only for one request, and only for 15 minutes.
+See "Authenticating Requests: Using the Authorization Header" in the Amazon S3 API Reference. The
+secret key never leaves the gate. Each signature is valid only for one request, and only for 15
+minutes.
 """
 
 from __future__ import annotations
@@ -49,7 +50,10 @@ def read_keys(target: Target) -> Keys | None:
 
 
 def sign(keys: Keys, region: str, method: str, location: Location) -> Headers:
-    """Return the headers that sign a request without a body. They must be sent with the same Host header."""
+    """Return the headers that sign a request without a body.
+
+    They must be sent with the same Host header.
+    """
     now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
     headers = [
         ("host", location.authority),

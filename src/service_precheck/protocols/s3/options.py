@@ -26,9 +26,10 @@ OPTIONS = (
 class Spec:
     """The requirements of an `s3:` target.
 
-    `bucket` is empty if the target names none. `key` is the name of an object. It is empty for the whole bucket,
-    and ends with a slash if any object below this prefix will do. `region` is a guess from the host's name. If
-    `in_host` is true, the host's name contains the bucket, so the paths of requests do not.
+    `bucket` is empty if the target names none. `key` is the name of an object. It is empty for the
+    whole bucket, and ends with a slash if any object below this prefix will do. `region` is a guess
+    from the host's name. If `in_host` is true, the host's name contains the bucket, so the paths of
+    requests do not.
     """
 
     bucket: str

@@ -1,16 +1,17 @@
 """Amazon S3 and compatible stores: does the bucket exist, and may the user access it?
 
-See "HeadBucket", "HeadObject" and "ListObjectsV2" in the Amazon S3 API Reference. The probe speaks HTTP/1.1 (RFC
-9112), and opens a new connection for each of these requests:
+See "HeadBucket", "HeadObject" and "ListObjectsV2" in the Amazon S3 API Reference. The probe speaks
+HTTP/1.1 (RFC 9112), and opens a new connection for each of these requests:
 
-1. `HEAD` for the bucket or the object. The reply to it has no body, so it does not contain the reason of an error.
-2. `GET` for a list with one object, if the first request fails, or if the target names a prefix. This request
-   returns the reason.
-3. `GET /minio/health/cluster`, if the server is MinIO. MinIO accepts connections, and even answers requests, before
-   it accepts writes. The command `mc ready` requests the same page.
+1. `HEAD` for the bucket or the object. The reply to it has no body, so it does not contain the
+   reason of an error.
+2. `GET` for a list with one object, if the first request fails, or if the target names a prefix.
+   This request returns the reason.
+3. `GET /minio/health/cluster`, if the server is MinIO. MinIO accepts connections, and even answers
+   requests, before it accepts writes. The command `mc ready` requests the same page.
 
-Without a bucket, the first request is `GET /`, which lists all buckets. If the target has no login either, servers
-refuse it. This proves that they answer.
+Without a bucket, the first request is `GET /`, which lists all buckets. If the target has no login
+either, servers refuse it. This proves that they answer.
 """
 
 from __future__ import annotations
@@ -85,7 +86,8 @@ def _check_bucket(client: Client, spec: Spec) -> tuple[Response, str]:
     if response.status == 200 and is_s3(response):
         return response, found
     listed, body = client.get(*listing)
-    # A proxy may have answered the first request. Then the object must be the first one in the list.
+    # A proxy may have answered the first request. Then the object must be the first one in the
+    # list.
     if not spec.key or (response.status == 200 and _lists(body, spec.key)):
         return listed, found
     if response.status == 200 or (response.status == 404 and is_s3(response)):
@@ -94,7 +96,10 @@ def _check_bucket(client: Client, spec: Spec) -> tuple[Response, str]:
 
 
 def _missing(seen: str, key: str) -> NotReady:
-    """Return the exception for a missing object. If its name is probably a mistake, it proves nothing."""
+    """Return the exception for a missing object.
+
+    If its name is probably a mistake, it proves nothing.
+    """
     note = ""
     if "*" in key:
         note = " (* is not a wildcard; end a prefix with a slash instead)"
@@ -105,7 +110,10 @@ def _missing(seen: str, key: str) -> NotReady:
 
 
 def _lists(body: bytes, key: str) -> bool:
-    """Return True if a list of objects contains this one. Servers write odd characters in different ways."""
+    """Return True if a list of objects contains this one.
+
+    Servers write odd characters in different ways.
+    """
     is_plain = re.fullmatch("[A-Za-z0-9_./-]*", key)
     return (f"<Key>{key}</Key>" if is_plain else "<Key>").encode() in body
 
@@ -132,7 +140,10 @@ _S3 = Scheme(
     "s3",
     "url",
     probe,
-    proves="the server answers, and MinIO accepts writes; a bucket or object in the path exists, and the user may read it",
+    proves=(
+        "the server answers, and MinIO accepts writes; a bucket or object in the path exists, "
+        "and the user may read it"
+    ),
     not_proves="that the user may write to the bucket",
     example="s3://uploader@minio.shop.svc:9000/uploads#password-file=/run/secrets/s3",
     cost="one to three requests that read no object",
@@ -158,7 +169,8 @@ SCHEMES = (
     _S3,
     _S3.over_tls(
         "s3s",
-        "s3s://s3.eu-central-1.amazonaws.com/uploads#user=AKIAEXAMPLE#password-file=/run/secrets/aws",
+        "s3s://s3.eu-central-1.amazonaws.com/uploads#user=AKIAEXAMPLE"
+        "#password-file=/run/secrets/aws",
         TLS_OPTIONS,
         port=443,
     ),

@@ -1,7 +1,7 @@
 """Tests of the Elasticsearch probe with OpenSearch's Security plugin: logins, permissions and TLS.
 
-The driver opensearch-py must get the same results. The tests also show what the plugin logs for each attempt,
-and which attempts count as failed logins.
+The driver opensearch-py must get the same results. The tests also show what the plugin logs for
+each attempt, and which attempts count as failed logins.
 """
 
 from __future__ import annotations
@@ -173,7 +173,10 @@ def test_permissions_for_an_alias(client: Client, ask: Ask) -> None:
 
 
 def test_data_stream(client: Client, ask: Ask) -> None:
-    """Only the newest index of a data stream must accept writes. The probe needs no permission for it."""
+    """Only the newest index of a data stream must accept writes.
+
+    The probe needs no permission for it.
+    """
     request = client.node.request
     settings = {"settings": {"number_of_replicas": 0}}
     template = {"index_patterns": ["events"], "data_stream": {}, "template": settings}
@@ -246,7 +249,8 @@ def test_without_tls(client: Client, ask: Ask) -> None:
 
 
 def test_proxy_without_tls(client: Client, authority: Authority, enter: Enter, ask: Ask) -> None:
-    """If a proxy accepts connections without TLS, the probe first sends a request without the login.
+    """If a proxy accepts connections without TLS, the probe first sends a request without the
+    login.
 
     The plugin does not count that request as a failed login.
     """
@@ -330,7 +334,8 @@ def test_ignored_address(client: Client, ask: Ask) -> None:
 
 
 def test_blocked_user(client: Client, ask: Ask) -> None:
-    """If the server counts failed logins for each user, it blocks only the user whose logins failed."""
+    """If the server counts failed logins for each user, it blocks only the user whose logins
+    failed."""
     client.node.limit(type="username", authentication_backend="intern", allowed_tries=5)
     try:
         for _ in range(5):
@@ -346,7 +351,8 @@ def test_blocked_user(client: Client, ask: Ask) -> None:
 
 
 def test_gate_during_start(client: Client) -> None:
-    """Until the plugin has loaded its users, the target is `starting`, not `auth-refused` (fault 65b)."""
+    """Until the plugin has loaded its users, the target is `starting`, not `auth-refused` (fault
+    65b)."""
     node = client.node
     node.stop()
     target = client.target(rest="#index=orders#on-auth-refused=fail")

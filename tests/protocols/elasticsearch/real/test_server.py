@@ -45,8 +45,8 @@ def document(node: Node, index: str) -> str:
 def node(request: pytest.FixtureRequest) -> Iterator[Node]:
     """Start a node with several indexes.
 
-    Eight of them have unassigned replicas. Of the others, one is complete, one is closed and one rejects
-    writes.
+    Eight of them have unassigned replicas. Of the others, one is complete, one is closed and one
+    rejects writes.
     """
     with request.param() as started:
         for index in INDEXES:
@@ -216,7 +216,10 @@ def primaries_held_back(node: Node) -> Iterator[None]:
 
 
 def test_new_index(node: Node, ask: Ask) -> None:
-    """A new index is yellow before its primary shards are active. Only targets that name it wait."""
+    """A new index is yellow before its primary shards are active.
+
+    Only targets that name it wait.
+    """
     with primaries_held_back(node):
         assert node.request("PUT", "/fresh.1?wait_for_active_shards=0")[0] == 200
         assert node.health() == "yellow"
@@ -275,7 +278,8 @@ def test_read_only_cluster(node: Node, ask: Ask) -> None:
 
 
 def test_no_harm(node: Node, ask: Ask) -> None:
-    """After 300 attempts, the log has no new line, and the node has no new index and no open connection.
+    """After 300 attempts, the log has no new line, and the node has no new index and no open
+    connection.
 
     No attempt has sent a request to a shard.
     """
@@ -284,8 +288,8 @@ def test_no_harm(node: Node, ask: Ask) -> None:
     before, connections = node.request("GET", stats), connections_of(node)
     for _ in range(100):
         for rest in ("#index=alone#writable", "#index=gone", "#nodes=9"):
-            # If a target has a login, the probe first sends a request without it. That request must do no
-            # harm either.
+            # If a target has a login, the probe first sends a request without it. That request must
+            # do no harm either.
             ask(target(node, rest, "me:any-secret@" * (rest == "#index=gone")))
     assert node.log_since(log) == []
     assert node.request("GET", "/_aliases") == indexes
@@ -305,7 +309,8 @@ def test_frozen_server(node: Node, ask: Ask) -> None:
 
     It is not ready until it continues.
     """
-    # Elasticsearch 8 logs the aborted request some time later, so this test must follow `test_no_harm`.
+    # Elasticsearch 8 logs the aborted request some time later, so this test must follow
+    # `test_no_harm`.
     node.daemon.pause()
     try:
         assert ask(target(node), timeout=0.3).cause == "no-reply"
@@ -412,7 +417,8 @@ def test_two_nodes(ask: Ask) -> None:
 
 
 def driver_finds_all(node: Node) -> bool:
-    """Return True if the driver finds the documents of all indexes, and no shard reports a failure."""
+    """Return True if the driver finds the documents of all indexes, and no shard reports a
+    failure."""
     try:
         found = driver(node).search(index="orders-*")
     except opensearchpy.OpenSearchException:
@@ -424,7 +430,10 @@ def driver_finds_all(node: Node) -> bool:
 
 @pytest.mark.parametrize("end", [Node.stop, Node.kill], ids=["restarted", "killed"])
 def test_gate_during_start(node: Node, end: Callable[[Node], None]) -> None:
-    """While shards recover, the gate waits. It opens when the driver finds all documents, not earlier."""
+    """While shards recover, the gate waits.
+
+    It opens when the driver finds all documents, not earlier.
+    """
     end(node)
     with Gate("--output", "json", target(node)) as gate:
         gate.wait_output('"change"')

@@ -1,4 +1,7 @@
-"""Tests of `etcd:` with real members and clusters of two versions. The verdicts must agree with etcdctl."""
+"""Tests of `etcd:` with real members and clusters of two versions.
+
+The verdicts must agree with etcdctl.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +65,8 @@ def guarded(request: pytest.FixtureRequest) -> Iterator[Etcd]:
 def status(etcd: Etcd, *words: str) -> list[str]:
     """Return the status of a member as a list of fields.
 
-    These are: address, id, version, size, is leader, is learner, term, log index, applied index, errors.
+    These are: address, id, version, size, is leader, is learner, term, log index, applied index,
+    errors.
     """
     return etcd.ctl("endpoint", "status", "-w", "simple", *words).stdout.strip().split(", ")
 
@@ -102,7 +106,8 @@ def test_key(one: Etcd, ask: Ask) -> None:
 
 
 def test_member_of_one(one: Etcd, ask: Ask) -> None:
-    """`member` also works with a single host, and the verdict confirms that it is a voting member."""
+    """`member` also works with a single host, and the verdict confirms that it is a voting
+    member."""
     verdict = ask(f"etcd://{one.place}#member")
     assert verdict.ready
     assert verdict.seen.endswith(", is a voting member")
@@ -125,7 +130,8 @@ def test_no_alarm(one: Etcd, ask: Ask) -> None:
 
 
 def test_login_where_none_is_needed(one: Etcd, ask: Ask) -> None:
-    """If the server has disabled authentication, a target with a login is ready, and etcdctl works too."""
+    """If the server has disabled authentication, a target with a login is ready, and etcdctl works
+    too."""
     verdict = ask(f"etcd://app:any-secret@{one.place}")
     assert one.ctl("get", "x", "--user=app:any-secret").returncode == 0
     assert verdict.ready
@@ -143,8 +149,8 @@ def test_no_harm(one: Etcd, ask: Ask) -> None:
     index = status(one)[7]
     ask_all()
     assert status(one)[7] == index
-    # etcdctl aborts its connections, which etcd logs some time later. After this restart, only the probe
-    # connects.
+    # etcdctl aborts its connections, which etcd logs some time later. After this restart, only the
+    # probe connects.
     one.stop()
     before = len(one.log)
     one.start()
@@ -220,8 +226,8 @@ def test_login(
 def test_no_permission_is_needed(guarded: Etcd, login: str, seen: str, ask: Ask) -> None:
     """Without `key`, the user needs no permissions.
 
-    If etcd refuses a read, a majority of the members has agreed on the refusal, so the cluster works.
-    etcd's own health check relies on this fact, too.
+    If etcd refuses a read, a majority of the members has agreed on the refusal, so the cluster
+    works. etcd's own health check relies on this fact, too.
     """
     verdict = ask(f"etcd://{login}{guarded.place}#member#alarms")
     assert verdict.ready, verdict
@@ -239,8 +245,8 @@ def test_refused_login_in_the_log(guarded: Etcd, ask: Ask, gate: StartGate) -> N
     lines = len(guarded.complaints)
     running = gate(target, "--timeout", "2.5s")
     assert running.wait().status == 124
-    # The first attempt is immediate, and the second follows after one second. A third would follow after
-    # three seconds.
+    # The first attempt is immediate, and the second follows after one second. A third would follow
+    # after three seconds.
     assert len(guarded.complaints) - lines == 2
     done = gate(f"{target}#on-auth-refused=fail").wait()
     assert done.status == 1
@@ -251,7 +257,10 @@ def test_refused_login_in_the_log(guarded: Etcd, ask: Ask, gate: StartGate) -> N
 
 
 def alarm(etcd: Etcd, kind: int, *words: str) -> None:
-    """Raise an alarm on a member. Normally, a member raises an alarm itself when it detects a problem."""
+    """Raise an alarm on a member.
+
+    Normally, a member raises an alarm itself when it detects a problem.
+    """
     member = int(status(etcd, *words)[1], 16)
     fields = ((1, 1), (2, member), (3, kind))
     request = b"".join(protobuf.number(*field) for field in fields)
@@ -262,7 +271,8 @@ def alarm(etcd: Etcd, kind: int, *words: str) -> None:
 def test_no_space(which: str, enter: Enter, ask: Ask) -> None:
     """A member whose database is full still serves reads, so it is ready.
 
-    The verdict reports the alarm NOSPACE. With `alarms`, the member is not ready until the alarm ends.
+    The verdict reports the alarm NOSPACE. With `alarms`, the member is not ready until the alarm
+    ends.
     """
     etcd = enter(Etcd(which, options=["--quota-backend-bytes", "200000"])).wait_serving()
     puts = (etcd.ctl("put", f"k{number}", "x" * 50_000) for number in range(20))
@@ -334,7 +344,8 @@ def test_client_certificates(which: str, enter: Enter, ask: Ask, authority: Auth
 
 
 def test_tls_to_a_plain_port(one: Etcd, ask: Ask) -> None:
-    """If the target uses TLS and the port does not, the cause is `tls-plaintext` or `closed-early` (fault 15)."""
+    """If the target uses TLS and the port does not, the cause is `tls-plaintext` or `closed-early`
+    (fault 15)."""
     verdict = ask(f"etcd://{one.place}#tls", 2)
     assert verdict.cause in ("tls-plaintext", "closed-early"), verdict
 
@@ -390,7 +401,10 @@ def test_learner(enter: Enter, ask: Ask) -> None:
 
 @VERSIONS
 def test_losing_members(which: str, enter: Enter, ask: Ask, gate: StartGate) -> None:
-    """A cluster of three members works with two of them (fault 65). With only one, it has no leader."""
+    """A cluster of three members works with two of them (fault 65).
+
+    With only one, it has no leader.
+    """
     cluster = enter(EtcdCluster(3, which))
     whole = f"etcd://{cluster.places}"
     verdict = ask(whole)

@@ -1,4 +1,7 @@
-"""Tests of `grpc:` and `grpcs:` with a real grpcio server. The verdicts must agree with grpcio's client."""
+"""Tests of `grpc:` and `grpcs:` with a real grpcio server.
+
+The verdicts must agree with grpcio's client.
+"""
 
 from __future__ import annotations
 
@@ -69,7 +72,8 @@ def test_states(server: GrpcServer, state: str, cause: str | None, ask: Ask) -> 
 
 
 def test_unknown_service(server: GrpcServer, ask: Ask) -> None:
-    """If the health service does not know the service in the target, the cause is `missing-object`."""
+    """If the health service does not know the service in the target, the cause is
+    `missing-object`."""
     assert server.health("shop.Nothing") == "NOT_FOUND"
     verdict = ask(f"grpc://{server.address}#service=shop.Nothing")
     assert verdict.cause == "missing-object"
@@ -120,7 +124,8 @@ def test_logins(
 
 
 def test_secret_that_is_missing(server: GrpcServer, ask: Ask, tmp_path: Path) -> None:
-    """If the file in `metadata-file` is missing or its content is not valid, the cause is `local`."""
+    """If the file in `metadata-file` is missing or its content is not valid, the cause is
+    `local`."""
     missing = ask(f"grpc://{server.address}#metadata-file=x-key={tmp_path / 'none'}")
     assert missing.cause == "local"
     (tmp_path / "odd").write_text("two\nlines")
@@ -152,7 +157,10 @@ def test_tls(ask: Ask, authority: Authority) -> None:
 
 
 def test_client_certificates(ask: Ask, enter: Enter, authority: Authority) -> None:
-    """A server that requires a client certificate closes connections without one. The hint explains that."""
+    """A server that requires a client certificate closes connections without one.
+
+    The hint explains that.
+    """
     with GrpcServer(certificate=authority.issue(), demand=authority) as server:
         ours, theirs = authority.client(), enter(Authority()).client()
         where = f"{server.address}#ca={authority.file}"
@@ -174,7 +182,8 @@ def test_tls_to_a_plain_port(server: GrpcServer, ask: Ask) -> None:
 
 
 def test_hangs(server: GrpcServer, ask: Ask) -> None:
-    """A server that hangs accepts connections but never replies, so the cause is `no-reply` (fault 3)."""
+    """A server that hangs accepts connections but never replies, so the cause is `no-reply` (fault
+    3)."""
     server.pause()
     try:
         verdict = ask(f"grpc://{server.address}", 0.4)

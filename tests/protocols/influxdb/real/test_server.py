@@ -1,4 +1,7 @@
-"""Tests of `influxdb:` with a real server. The probe is ready only if the server accepts a write."""
+"""Tests of `influxdb:` with a real server.
+
+The probe is ready only if the server accepts a write.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +36,10 @@ def test_version(server: InfluxDB) -> None:
 
 
 def test_ready(server: InfluxDB, ask: Ask) -> None:
-    """A server that has started is ready. If the target names a database, the database must exist."""
+    """A server that has started is ready.
+
+    If the target names a database, the database must exist.
+    """
     assert ask(f"influxdb://{server.address}").ready
     verdict = ask(f"influxdb://app:secret@{server.address}/shop")
     assert verdict.ready
@@ -44,7 +50,10 @@ def test_ready(server: InfluxDB, ask: Ask) -> None:
 
 
 def test_logins(ask: Ask, enter: Enter) -> None:
-    """The probe checks a password even if the target names no database. The user needs no permission."""
+    """The probe checks a password even if the target names no database.
+
+    The user needs no permission.
+    """
     guarded = enter(InfluxDB(logins=True))
     guarded.wait_until(lambda: ask(f"influxdb://{guarded.address}").ready)
     assert ask(f"influxdb://app:secret@{guarded.address}").cause == "forbidden"
@@ -58,7 +67,10 @@ def test_logins(ask: Ask, enter: Enter) -> None:
 
 
 def test_starts_under_the_gate(enter: Enter, gate: Callable[..., Gate]) -> None:
-    """A gate opens when the server accepts writes, and not earlier. After a restart, so does a second gate."""
+    """A gate opens when the server accepts writes, and not earlier.
+
+    After a restart, so does a second gate.
+    """
     late = InfluxDB()
     running = gate(f"influxdb://{late.address}")
     running.wait_output("refused")
@@ -72,7 +84,8 @@ def test_starts_under_the_gate(enter: Enter, gate: Callable[..., Gate]) -> None:
 
 
 def test_hangs(server: InfluxDB, ask: Ask) -> None:
-    """A server that hangs accepts connections but never replies, so the cause is `no-reply` (fault 3)."""
+    """A server that hangs accepts connections but never replies, so the cause is `no-reply` (fault
+    3)."""
     server.pause()
     try:
         verdict = ask(f"influxdb://{server.address}", 0.4)

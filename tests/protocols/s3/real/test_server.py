@@ -96,7 +96,8 @@ def test_the_name_of_an_object(name: str, store: Store, ask: Ask) -> None:
 
 
 def test_a_user_with_few_permissions(minio: MinIO, tmp_path: Path, ask: Ask) -> None:
-    """The probe needs the same permissions as a client that lists the bucket or reads the object."""
+    """The probe needs the same permissions as a client that lists the bucket or reads the
+    object."""
     pool = urllib3.PoolManager(retries=False, timeout=5)
     keys = StaticProvider(USER, PASSWORD)
     admin = MinioAdmin(endpoint=minio.place, credentials=keys, secure=False, http_client=pool)
@@ -143,7 +144,10 @@ def test_temporary_keys(minio: MinIO, monkeypatch: pytest.MonkeyPatch, ask: Ask)
 
 
 def test_a_wrong_clock(minio: MinIO, monkeypatch: pytest.MonkeyPatch, ask: Ask) -> None:
-    """If the clocks differ by an hour, the server refuses the signature. The hint shows its time."""
+    """If the clocks differ by an hour, the server refuses the signature.
+
+    The hint shows its time.
+    """
     late = SimpleNamespace(strftime=time.strftime, gmtime=lambda: time.gmtime(time.time() + 3600))
     monkeypatch.setattr(login, "time", late)
     refused = ask(f"s3://{LOGIN}{minio.place}/uploads")
@@ -194,7 +198,10 @@ def test_gate_during_start(kind: type[Store]) -> None:
 
 
 def test_a_job_creates_the_bucket(minio: MinIO) -> None:
-    """The gate opens when another program has created the bucket. `not(...)` waits until it is gone."""
+    """The gate opens when another program has created the bucket.
+
+    `not(...)` waits until it is gone.
+    """
     target = f"s3://{LOGIN}{minio.place}/created-later"
     with Gate(target) as gate:
         gate.wait_output("NoSuchBucket")

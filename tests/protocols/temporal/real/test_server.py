@@ -1,4 +1,7 @@
-"""Tests of `temporal:` with Temporal's development server. The verdicts must agree with Temporal's own client."""
+"""Tests of `temporal:` with Temporal's development server.
+
+The verdicts must agree with Temporal's own client.
+"""
 
 from __future__ import annotations
 
@@ -48,8 +51,9 @@ def test_ready(server: Temporal, ask: Ask) -> None:
 
 
 def test_a_gate_waits_for_a_namespace(server: Temporal, gate: Callable[..., Gate]) -> None:
-    """While a namespace is missing, the gate reports that (fault 65d). It opens after somebody has created the
-    namespace.
+    """While a namespace is missing, the gate reports that (fault 65d).
+
+    It opens after somebody has created the namespace.
     """
     running = gate(f"temporal://{server.address}/my%20shop")
     running.wait_output("Namespace my shop is not found")
@@ -61,16 +65,20 @@ def test_a_gate_waits_for_a_namespace(server: Temporal, gate: Callable[..., Gate
 
 @pytest.mark.parametrize("name", ["first", "second", "third"])
 def test_a_new_namespace(name: str, server: Temporal, ask: Ask) -> None:
-    """The frontend remembers for a second that a namespace was missing. The target is ready only after that.
+    """The frontend remembers for a second that a namespace was missing.
 
-    A periodic refresh of the frontend's cache can end this second early, so the test has three cases.
+    The target is ready only after that.
+
+    A periodic refresh of the frontend's cache can end this second early, so the test has three
+    cases.
     """
     target = f"temporal://{server.address}/{name}"
     assert ask(target).cause == "missing-object"
     # Field 4 is the retention: one day.
     server.call("RegisterNamespace", protobuf.text(1, name) + b"\x22\x04\x08\x80\xa3\x05")
     server.wait_until(lambda: ask(target).ready)
-    # The fields are the namespace, the workflow's ID, its type, its task queue and the request's ID.
+    # The fields are the namespace, the workflow's ID, its type, its task queue and the request's
+    # ID.
     fields = ((1, name), (2, "one"), (3, "\n\1t"), (4, "\n\1q"), (10, "request"))
     server.call("StartWorkflowExecution", b"".join(protobuf.text(*field) for field in fields))
 
@@ -107,7 +115,8 @@ def test_starts_under_the_gate(enter: Enter, gate: Callable[..., Gate]) -> None:
 
 
 def test_hangs(server: Temporal, ask: Ask) -> None:
-    """A server that hangs accepts connections but never replies, so the cause is `no-reply` (fault 3)."""
+    """A server that hangs accepts connections but never replies, so the cause is `no-reply` (fault
+    3)."""
     server.pause()
     try:
         verdict = ask(f"temporal://{server.address}", 0.4)
