@@ -237,7 +237,7 @@ class _Exchange:
                 method=method,
                 target=quote(target, safe=string.punctuation, errors="surrogateescape"),
                 headers=[
-                    (name, value.encode("utf-8", "surrogateescape").strip())
+                    (name.encode(), value.encode("utf-8", "surrogateescape").strip())
                     for name, value in headers
                 ],
             )

@@ -334,7 +334,7 @@ class Contexts:
         files = (*roots, settings.cert, settings.key)
         key = (*files, settings.alpn, settings.insecure, settings.common_name)
         with self._lock:
-            cached = self._cache[key] = self._cache.pop(key, None) or _CachedContext()
+            cached = self._cache[key] = self._cache.pop(key, _CachedContext())
             if len(self._cache) > MAX_CACHED_CONTEXTS:
                 del self._cache[next(iter(self._cache))]
         # Only one thread reads the files. The others wait for its result.

@@ -2,7 +2,7 @@
 
     with SecuredOpenSearch(authority) as node:
         node.add("app", "tannenwald-17", cluster=["cluster_monitor"])
-        node.limit(type="ip", allowed_tries=5)  # limit failed logins; `node.limit()` removes the limit
+        node.limit(type="ip", allowed_tries=5)  # limit failed logins; `node.limit()` undoes this
 
 Users log in with a password, with a token from `node.token(user)`, or with a client certificate
 whose common name is the user. `node.request` logs in with the administrator's certificate, so it

@@ -1,7 +1,7 @@
 """Start Elasticsearch (5.6, 7.17 or 8.19) or OpenSearch 2.19, each node with its own data.
 
     with OpenSearch() as node:
-        node.request("PUT", "/orders", {"settings": {"number_of_replicas": 1}})     # status and reply
+        node.request("PUT", "/orders", {"settings": {"number_of_replicas": 1}})  # status and reply
         node.place, node.log, node.version
 
 `stop()` shuts the node down, and `kill()` sends SIGKILL. `start()` starts it again and waits for

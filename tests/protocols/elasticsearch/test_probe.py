@@ -130,24 +130,51 @@ def test_invalid_token(tmp_path: Path, pages: ScriptedHTTP, ask: Ask) -> None:
 @pytest.mark.parametrize(
     ("response", "cause", "words"),
     [
-        (exception("security_exception", "missing authentication credentials", 401),
-         "auth-required", "missing authentication credentials"),
-        (exception("security_exception", (
-            "action [cluster:monitor/health] is unauthorized for user"
-        ), 403),
-         "forbidden", "[cluster:monitor/health] is unauthorized"),
-        (exception("circuit_breaking_exception", "Data too large", 429), "overloaded", "Data too l"),
+        (
+            exception("security_exception", "missing authentication credentials", 401),
+            "auth-required",
+            "missing authentication credentials",
+        ),
+        (
+            exception(
+                "security_exception",
+                ("action [cluster:monitor/health] is unauthorized for user"),
+                403,
+            ),
+            "forbidden",
+            "[cluster:monitor/health] is unauthorized",
+        ),
+        (
+            exception("circuit_breaking_exception", "Data too large", 429),
+            "overloaded",
+            "Data too l",
+        ),
         (exception("master_not_discovered_exception", None, 503), "no-leader", "master_not_disc"),
-        (exception("cluster_manager_not_discovered_exception", None, 503), "no-leader", "cluster_m"),
-        (exception("cluster_block_exception", (
-            "blocked by: [SERVICE_UNAVAILABLE/1/state not recovered / initialized];"
-        ), 503),
-         "starting", "state not recovered"),
-        (page(503, b"OpenSearch Security not initialized."), "starting", "Security not initialized"),
+        (
+            exception("cluster_manager_not_discovered_exception", None, 503),
+            "no-leader",
+            "cluster_m",
+        ),
+        (
+            exception(
+                "cluster_block_exception",
+                ("blocked by: [SERVICE_UNAVAILABLE/1/state not recovered / initialized];"),
+                503,
+            ),
+            "starting",
+            "state not recovered",
+        ),
+        (
+            page(503, b"OpenSearch Security not initialized."),
+            "starting",
+            "Security not initialized",
+        ),
         (reply({"error": "overwhelmed", "status": 500}, 500), "not-ready", "overwhelmed"),
-        (page(502, b"<html>no</html>"), "not-ready", (
-            "returned 502 Bad Gateway for /_cluster/health"
-        )),
+        (
+            page(502, b"<html>no</html>"),
+            "not-ready",
+            ("returned 502 Bad Gateway for /_cluster/health"),
+        ),
         (page(404, b"<html>no</html>"), "protocol", "not a reply of Elasticsearch"),
         (page(200, b"<html>hello</html>"), "protocol", "not a reply of Elasticsearch"),
         (page(200, b"[1]"), "protocol", "not a reply of Elasticsearch"),
@@ -156,7 +183,7 @@ def test_invalid_token(tmp_path: Path, pages: ScriptedHTTP, ask: Ask) -> None:
         (page(200, b'{"a": "' + b"x" * 70_000 + b'"}'), "protocol", "returned more than 64 KiB"),
         (page(408, b""), "protocol", "not a reply of Elasticsearch"),
     ],
-)  # fmt: skip
+)
 def test_errors(response: bytes, cause: str, words: str, ask: Ask) -> None:
     """Each error leads to the right cause, and the verdict contains the server's message."""
     found, seen = verdict_on(response, ask)
@@ -168,14 +195,27 @@ def test_errors(response: bytes, cause: str, words: str, ask: Ask) -> None:
     [
         ("", page(401, b"Unauthorized"), "auth-required", "#password-file="),
         ("me:s3cret-word@", page(401, b"Unauthorized"), "auth-refused", ""),
-        ("me:s3cret-word@", page(401, b"Authentication finally failed"), "auth-refused", "blocks an address"),
-        ("", exception("security_exception", "no permissions for [a] and User [b]", 403),
-         "forbidden", "`cluster_monitor`"),
-        ("", exception("security_exception", "action [a] is unauthorized for user [b]", 403),
-         "forbidden", "privilege `monitor`"),
+        (
+            "me:s3cret-word@",
+            page(401, b"Authentication finally failed"),
+            "auth-refused",
+            "blocks an address",
+        ),
+        (
+            "",
+            exception("security_exception", "no permissions for [a] and User [b]", 403),
+            "forbidden",
+            "`cluster_monitor`",
+        ),
+        (
+            "",
+            exception("security_exception", "action [a] is unauthorized for user [b]", 403),
+            "forbidden",
+            "privilege `monitor`",
+        ),
         ("", page(503, b"OpenSearch Security not initialized."), "starting", "`securityadmin.sh`"),
     ],
-)  # fmt: skip
+)
 def test_hints(
     login: str, response: bytes, cause: str, hint: str, pages: ScriptedHTTP, ask: Ask
 ) -> None:
@@ -348,7 +388,8 @@ def test_mistakes(text: str, words: str) -> None:
 
 
 SCALARS = st.none() | st.booleans() | st.integers() | st.floats() | st.text(max_size=20)
-NAMES = """blocks global 1 2 9 levels write description metadata indices a state close settings index
+NAMES = """blocks global 1 2 9 levels write description metadata indices a state close settings
+index
 read_only true status red yellow green error type reason cluster_name number_of_nodes active_shards
 initializing_shards unassigned_shards timed_out"""
 WORDS = st.sampled_from(NAMES.split())

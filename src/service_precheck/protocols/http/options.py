@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Self
+from typing import Self, cast
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
@@ -190,7 +190,7 @@ class Spec:
         return cls(
             location=Location(target.scheme.name, target.host, target.port, target.path + query),
             method=target.text("method"),
-            statuses=target.values("status"),
+            statuses=cast("tuple[tuple[int, int], ...]", target.values("status")),
             contains=target.texts("contains"),
             json=target.texts("json"),
             redirects=Redirects(target.text("redirects")),
