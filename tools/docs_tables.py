@@ -27,11 +27,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from service_precheck.cli import check, explain, lint, monitor, rbac, why
-from service_precheck.cli import gate as cli
-from service_precheck.cli.precheck import VERBS
 from service_precheck.core import remedies
 from service_precheck.stack.why.answer import KINDS
 from service_precheck.targets import schemes
+from service_precheck.targets.command_line import GATE_OPTIONS, VERBS, spellings, variable
 from service_precheck.targets.grammar import GROUP_OPTIONS
 from service_precheck.targets.security import LOGIN_OPTIONS, ON_AUTH_REFUSED, TLS, TLS_OPTIONS
 from service_precheck.targets.target import COMMON
@@ -231,20 +230,16 @@ def services(docs: Path) -> str:
 
 
 def gate() -> str:
-    rows = []
-    for option in cli.OPTIONS:
-        short = next(
-            (f"{code(key)}, " for key, name in cli.SHORT.items() if name == option.name), ""
+    rows = [
+        (
+            ", ".join(map(code, spellings(option))),
+            value(option),
+            default(option),
+            code(variable(option)),
+            meaning(option),
         )
-        rows.append(
-            (
-                f"{short}{code(f'--{option.name}')}",
-                value(option),
-                default(option),
-                code(cli.variable(option)),
-                meaning(option),
-            )
-        )
+        for option in GATE_OPTIONS
+    ]
     return table(("option", "value", "default", "variable", "meaning"), rows)
 
 

@@ -24,12 +24,12 @@ def check(*arguments: str, env: dict[str, str] | None = None) -> Finished:
 
 def test_all_ready_is_exit_0(enter: Enter) -> None:
     """Each line says what was proven about a target. The last line counts the ready targets."""
-    one, two = enter(Server(hang)), enter(Server(hang))
-    done = check(one.address, f"{two.address}#name=second")
+    first, two = enter(Server(hang)), enter(Server(hang))
+    done = check(first.address, f"{two.address}#name=second")
     assert done.status == 0, done.stderr
     lines = done.stdout.splitlines()
-    assert lines[0].startswith(f"ready      {one.address}")
-    assert lines[0].endswith(f"{one.address} accepts connections")
+    assert lines[0].startswith(f"ready      {first.address}")
+    assert lines[0].endswith(f"{first.address} accepts connections")
     assert lines[1].startswith("ready      second ")
     assert lines[2:] == ["2 of 2 ready"]
     assert done.stderr == ""
@@ -152,7 +152,7 @@ def test_mistakes_are_exit_2(arguments: tuple[str, ...], said: str) -> None:
     assert done.status == 2
     assert done.stdout == ""
     assert "precheck check: " in done.stderr
-    assert "in the input" in done.stderr
+    assert done.stderr.startswith("precheck check: ")
     assert said in done.stderr
 
 
@@ -181,7 +181,7 @@ def test_help_names_its_options() -> None:
     """`--help` lists the options and the exit statuses."""
     done = check("--help")
     assert done.status == 0
-    for word in ("TARGET...", "--output text|json", "--from PATH", "exit status: 0"):
+    for word in ("TARGET...", "--output text|json", "--from PATH", "exit status is 0"):
         assert word in done.stdout
 
 

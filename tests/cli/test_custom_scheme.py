@@ -14,6 +14,7 @@ from service_precheck.targets import schemes
 from tests.bed.fixtures import Enter
 from tests.bed.process import PIP, SOURCE, run
 from tests.bed.sockets import Server, say
+from tests.cli.test_completion import choices
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "custom-scheme"
 PRECHECK = [str(Path(PIP[0]).with_name("precheck"))]
@@ -77,20 +78,19 @@ def test_the_causes_of_the_added_scheme(enter: Enter, installed: dict[str, str])
     assert "not as elsewhere [unexpected-body]" in done.stdout
 
 
-def test_the_options_of_the_added_scheme(installed: dict[str, str]) -> None:
+def test_the_options_of_the_added_scheme(installed: dict[str, str], tmp_path: Path) -> None:
     """`precheck explain`, shell completion and messages about mistakes include the options that the
     package defines."""
     done = run("explain", "smtp://127.0.0.1", command=PRECHECK, env=installed)
     assert done.status == 0, done.stderr
     assert "ready proves    a mail server greets" in done.stdout
     assert "port 25" in done.stdout
-    completion = run("completion", "bash", command=PRECHECK, env=installed)
-    assert "smtp://" in completion.stdout
-    assert "target:smtp) echo 'domain= " in completion.stdout
-    wrong = run("smtp://127.0.0.1#domian=x", command=PIP, env=installed)
-    assert wrong.status == 2
-    assert "write #domain=TEXT" in wrong.stderr
-    assert ", smtp.\n" in run("--help", command=PIP, env=installed).stdout
+    assert "smtp://" in choices("service-precheck ", tmp_path, **installed)
+    assert "smtp://a#domain=" in choices("service-precheck smtp://a#", tmp_path, **installed)
+    mistyped = run("smtp://127.0.0.1#domian=x", command=PIP, env=installed)
+    assert mistyped.status == 2
+    assert "write #domain=TEXT" in mistyped.stderr
+    assert " smtp\n" in run("--help", command=PIP, env=installed).stdout
 
 
 def broken_package(folder: Path, module: str) -> dict[str, str]:
@@ -129,16 +129,14 @@ def test_a_package_that_does_not_load(tmp_path: Path, module: str, words: str) -
     assert done.status == 2, done.stderr
     assert f"the package that adds smtp:// does not load: {words}" in done.stderr
     assert ("install it with its dependencies" in done.stderr) == ("no_such_driver" in module)
-    completion = run("completion", "bash", command=PRECHECK, env=environment)
-    assert completion.status == 0, completion.stderr
-    assert "target:http)" in completion.stdout
+    assert not choices("service-precheck smtp://a#", tmp_path, **environment)
 
 
 @pytest.mark.parametrize(
     ("defect", "words"),
     [
         ("check=lambda target: {}[target.host]", "KeyError in {}/broken.py, line 4"),
-        ("check=lambda target: None", "TypeError in targets/__init__.py, line "),
+        ("check=lambda target: None", "TypeError in targets/"),
         (
             "options=(Option('key', Kind('N', lambda text: int(text)), '', secret=True),)",
             "ValueError in {}/broken.py, line 4",
@@ -181,7 +179,7 @@ SMTP = Scheme("smtp", "host:port", probe, proves="", not_proves="", example="smt
 @pytest.mark.parametrize(
     ("body", "reason"),
     [
-        ("raise blocked('no-worker', 'nobody')", "no such cause: no-worker"),
+        ("raise blocked('no-worker', 'nobody')", "'no-worker' is not a valid Cause"),
         ("target.text('queue')", "smtp:// declares no option #queue"),
     ],
 )

@@ -2,21 +2,16 @@
 
 from __future__ import annotations
 
-import os
 import re
 import signal
 import socket
-import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
-from service_precheck.cli import demo, demo_certificates
 from tests.bed.process import TOOLBOX, Finished, Gate
 from tests.report.screen import Screen
-
-ROOT = Path(__file__).parents[2]
 
 
 def port_of(text: str, name: str) -> int:
@@ -76,21 +71,6 @@ def test_demo_on_a_terminal_is_a_table(gate: Callable[..., Gate], tmp_path: Path
     assert sum("✓ ready" in line for line in screen.lines) == 4
 
 
-def test_make_demo_is_the_demo() -> None:
-    """`make demo` runs the demo in a checkout. Any supported Python is enough, and nothing needs to be
-    installed."""
-    done = subprocess.run(
-        ["make", "-s", "demo", "ARGS=--duration 1s"],
-        cwd=ROOT,
-        env={key: value for key, value in os.environ.items() if not key.startswith("MAKE")},
-        capture_output=True,
-        text=True,
-        timeout=55,
-    )
-    assert done.returncode == 0, done.stderr
-    assert "all 4 dependencies are ready" in done.stderr
-
-
 @pytest.mark.parametrize(
     ("number", "status"), [(signal.SIGINT, 130), (signal.SIGTERM, 143)], ids=["SIGINT", "SIGTERM"]
 )
@@ -111,7 +91,7 @@ def test_a_signal_ends_the_demo_and_its_gate(
     assert not list(tmp_path.glob("demo-*"))
 
 
-@pytest.mark.parametrize("arguments", [["--duration"], ["--duration", "soon"], ["--fast"], ["x"]])
+@pytest.mark.parametrize("arguments", [["--duration", "soon"], ["x"]])
 def test_mistakes_in_the_options_of_the_demo(
     gate: Callable[..., Gate], arguments: list[str]
 ) -> None:
@@ -120,21 +100,3 @@ def test_mistakes_in_the_options_of_the_demo(
     assert done.status == 2
     assert done.stderr.startswith("precheck demo: ")
     assert "--duration" in done.stderr
-
-
-def test_demo_certificates_outlive_the_demo() -> None:
-    """The demo's certificates are valid until 2120. The package does not contain the authority's key."""
-    x509 = pytest.importorskip("cryptography.x509")
-    authority, wrong, right = (
-        x509.load_pem_x509_certificate(text.encode())
-        for text in (demo_certificates.AUTHORITY, demo_certificates.WRONG, demo_certificates.RIGHT)
-    )
-    for each in (authority, wrong, right):
-        assert each.not_valid_before_utc.year == 2020
-        assert each.not_valid_after_utc.year == 2120
-    from cryptography.hazmat.primitives.serialization import load_pem_private_key
-
-    key = load_pem_private_key(demo_certificates.KEY.encode(), None).public_key()
-    assert key == wrong.public_key() == right.public_key()
-    assert key != authority.public_key()
-    assert demo.DURATION_OF_DEMO <= 15

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NoReturn
 import pytest
 
 from service_precheck.cli import explain
+from service_precheck.report.explanation import attempts
 from service_precheck.targets import schemes
 from tests.bed.fixtures import Enter
 from tests.bed.names import ScriptedDNS
@@ -163,12 +164,12 @@ def test_options_in_force(pod: Path) -> None:
 def test_the_number_of_attempts() -> None:
     """The number of attempts in the output matches the schedule, and the options that change it."""
     for floor in (0.025, 0.1, 1.0):
-        in_five_minutes = explain.attempts(floor, None, 300.0)
+        in_five_minutes = attempts(floor, None, 300.0)
         assert 250 < in_five_minutes <= 520
-        assert in_five_minutes < explain.attempts(floor, None, 3600.0) <= 1300
-    assert explain.attempts(0.025, 0.1, 300.0) > explain.attempts(0.025, None, 300.0)
+        assert in_five_minutes < attempts(floor, None, 3600.0) <= 1300
+    assert attempts(0.025, 0.1, 300.0) > attempts(0.025, None, 300.0)
     # The first attempt is at once, the second after 90 s, and the others follow every 60 s.
-    assert explain.attempts(60.0, 60.0, 600.0) == 1 + len(range(90, 600, 60))
+    assert attempts(60.0, 60.0, 600.0) == 1 + len(range(90, 600, 60))
 
 
 def test_secrets_of_a_url_are_masked(pod: Path) -> None:
@@ -278,7 +279,7 @@ def test_mistakes_are_exit_2() -> None:
     """`precheck explain` reports mistakes with the same messages as the gate."""
     done = told("db:0", "htp://x")
     assert done.status == 2
-    assert "precheck explain: 2 mistakes in the input" in done.stderr
+    assert done.stderr.count("precheck explain: ") == 2
     assert "write http://x" in done.stderr
     assert os.linesep not in done.stdout
 

@@ -65,10 +65,10 @@ def test_accounts_do_not_replace_each_others_roles() -> None:
         for namespace, account in accounts:
             whose = ("--namespace", namespace, "--service-account", account, *more)
             done = rbac("kube://job/a", "kube://shop/cm/b", "kube://node/n", *whose)
-            for each in yaml.safe_load_all(done.stdout):
-                metadata = each["metadata"]
+            for document in yaml.safe_load_all(done.stdout):
+                metadata = document["metadata"]
                 place = metadata.get("namespace", "")
-                found.append((each["kind"], place, metadata["name"]))
+                found.append((document["kind"], place, metadata["name"]))
         return found
 
     objects = printed()
@@ -77,7 +77,7 @@ def test_accounts_do_not_replace_each_others_roles() -> None:
         *("Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding")
     }
     own = {namespace for namespace, _ in accounts}
-    shared = [each for each in printed("--name=gate") if each[2] != "gate"]
+    shared = [document for document in printed("--name=gate") if document[2] != "gate"]
     assert len(shared) == len(set(shared))
     assert {place for _, place, _ in shared} - own == {""}
 
@@ -99,7 +99,7 @@ def test_cluster_wide_kind_needs_a_cluster_role() -> None:
     """Objects without a namespace need a ClusterRole. Its name contains the account's namespace, so
     that it is unique in the cluster."""
     done = rbac("all(kube://node/n, any(kube://job/a, tcp://b:1))", "--name", "gate")
-    kinds = [each["kind"] for each in yaml.safe_load_all(done.stdout)]
+    kinds = [document["kind"] for document in yaml.safe_load_all(done.stdout)]
     assert kinds == ["Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding"]
     *_, binding = yaml.safe_load_all(done.stdout)
     assert binding["metadata"]["name"] == "gate-default:default"
@@ -110,7 +110,7 @@ def test_all_objects_need_the_whole_resource() -> None:
     done = rbac(
         "kube://shop/pod#all", "kube://job#all-namespaces", "kube://pod#selector=a#same-node"
     )
-    roles = [each for each in yaml.safe_load_all(done.stdout) if "rules" in each]
+    roles = [document for document in yaml.safe_load_all(done.stdout) if "rules" in document]
     assert [
         (
             role["kind"],
@@ -147,18 +147,18 @@ def test_custom_kind_is_looked_up(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("arguments", "wrong"),
+    ("arguments", "message"),
     [
         (("tcp://a:1",), "so none needs rights"),
         (("kube://job/a", "--namespace", "a b"), "is not a valid name"),
         (("kube://jobb/a",), "write kube://job/a"),
     ],
 )
-def test_mistakes(arguments: tuple[str, ...], wrong: str) -> None:
+def test_mistakes(arguments: tuple[str, ...], message: str) -> None:
     """Wrong arguments end the command with status 2, and a message explains them."""
     done = rbac(*arguments)
     assert done.status == 2
-    assert wrong in done.stderr
+    assert message in done.stderr
 
 
 def test_the_short_option_of_kubectl() -> None:

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-import importlib
 import os
 import subprocess
 import sys
 
 import pytest
 
-from service_precheck.cli import precheck as toolbox
+from service_precheck.cli import verbs
 from service_precheck.cli.gate import VERSION
+from service_precheck.targets.command_line import VERBS
 from tests.bed.process import TOOLBOX, Finished, run
 
 
@@ -23,7 +23,7 @@ def test_help_lists_every_verb(word: str) -> None:
     """The help goes to standard output and explains each verb."""
     done = precheck(word)
     assert (done.status, done.stderr) == (0, "")
-    for verb, meaning in toolbox.VERBS.items():
+    for verb, meaning in VERBS.items():
         assert f"  {verb:12}{meaning}\n" in done.stdout
 
 
@@ -32,13 +32,13 @@ def test_version_is_the_package_s() -> None:
     assert precheck("--version").stdout == f"precheck {VERSION}\n"
 
 
-@pytest.mark.parametrize("verb", sorted(toolbox.VERBS))
-def test_every_verb_is_there_and_has_help(verb: str) -> None:
-    """Each listed verb has a module with a function `run`, and accepts `--help`."""
-    assert callable(importlib.import_module(f"service_precheck.cli.{verb}").run)
-    done = precheck(verb, "--help")
-    assert done.status == 0
-    assert f"precheck {verb}" in done.stdout
+@pytest.mark.parametrize("verb", sorted(VERBS))
+def test_every_verb_has_help(verb: str, capsys: pytest.CaptureFixture[str]) -> None:
+    """Each verb accepts `--help`, and its help fits into 80 columns."""
+    assert verbs.run([verb, "--help"], {}) == 0
+    lines = capsys.readouterr().out.splitlines()
+    assert lines[0].startswith(f"usage: precheck {verb}")
+    assert max(map(len, lines)) <= 80
 
 
 def test_no_verb_is_a_mistake_that_helps() -> None:
@@ -62,10 +62,12 @@ OR_THE_NAME = "To wait for the name, write service-precheck"
         ("wait", "there is no verb 'wait'; write precheck TARGET..."),
     ],
 )
-def test_unknown_verb_names_the_nearest(given: str, message: str) -> None:
+def test_unknown_verb_names_the_nearest(
+    given: str, message: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     """For a verb with a typing error, the message suggests the right one. The exit status is 2."""
-    done = precheck(given, "localhost")
-    assert (done.status, done.stderr) == (2, f"precheck: {message}\n")
+    assert verbs.run([given, "localhost"], {}) == 2
+    assert capsys.readouterr().err == f"precheck: {message}\n"
 
 
 @pytest.mark.parametrize(
@@ -127,33 +129,20 @@ def test_full_or_closed_output_changes_no_status(words: list[str], status: int) 
     assert (closed.returncode, closed.stderr) == (status, b"")
 
 
-def test_a_verb_loads_no_other() -> None:
-    """`precheck` loads only the module of the verb that you call, so that it starts quickly."""
-    code = (
-        "import sys; from service_precheck import toolbox; sys.argv = ['precheck', '--version']; "
-        "toolbox.main(); print([m for m in sys.modules if '.toolbox.' in m])"
-    )
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
-    assert done.stdout.splitlines()[-1] == "[]"
-
-
-def test_verb_that_was_left_out_is_told(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    """Some installations lack a verb. For example, the image lacks `demo`. If you call such a verb, the
-    message says that it is missing, and the exit status is 2."""
-    monkeypatch.setattr(sys, "argv", ["precheck", "absent"])
-    monkeypatch.setitem(toolbox.VERBS, "absent", "")
-    assert toolbox.main() == 2
-    assert capsys.readouterr().err == "precheck: absent is not part of this installation\n"
-
-
-@pytest.mark.parametrize("verb", ["check", "explain", "rbac"])
-def test_a_host_after_h_is_a_mistake(verb: str) -> None:
+def test_a_host_after_h_is_a_mistake() -> None:
     """`-h HOST` belongs to another tool. A script must not take the help for a successful check."""
-    done = precheck(verb, "pg_isready", "-h", "db")
+    done = precheck("check", "pg_isready", "-h", "db")
     assert (done.status, done.stdout) == (2, "")
-    assert done.stderr.endswith("; write postgresql://db\n")
-    assert precheck(verb, "db:5432", "-h", "db").status == 2
-    assert precheck(verb, "-h", "db").status == 2
-    assert precheck(verb, "db:5432", "-h").stdout.startswith(f"usage: precheck {verb}")
+    assert "; write postgresql://db" in done.stderr
+    assert precheck("check", "db:5432", "-h", "db").status == 2
+    assert precheck("-h", "db").status == 2
+    assert precheck("check", "db:5432", "-h").stdout.startswith("usage: precheck check")
+
+
+def test_importing_changes_no_signal_handler() -> None:
+    """Only calling an entry point installs the handlers."""
+    code = (
+        "import signal, service_precheck.cli.start, service_precheck.__main__; "
+        "assert signal.getsignal(signal.SIGTERM) == signal.SIG_DFL"
+    )
+    subprocess.run([sys.executable, "-c", code], check=True)

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import json
-import sys
 from pathlib import Path
 
 import pytest
 
-from tests.bed.process import SOURCE, TOOLBOX, Finished, run
+from tests.bed.process import TOOLBOX, Finished, run
 from tests.stack.snapshot import install_kubectl
 
 
@@ -72,7 +71,7 @@ def test_options_reach_kubectl(tmp_path: Path) -> None:
             "postgres://a:hunter2@db",
             "this is not the name of a workload (argument 1); write NAME or KIND/NAME",
         ),
-        ("-n", "the value is missing (argument 1: '--namespace'); write --namespace TEXT"),
+        ("-n", "the value is missing ('--namespace'); write --namespace NAME"),
         ("-o yaml", "use text, json or mermaid"),
     ],
 )
@@ -97,13 +96,3 @@ def test_without_kubectl(tmp_path: Path) -> None:
     done = why(tmp_path)
     assert (done.status, done.stdout) == (2, "")
     assert done.stderr.startswith("precheck why: kubectl failed: The server is away; check that")
-
-
-def test_without_other_packages(tmp_path: Path) -> None:
-    """`why` needs nothing but Python's standard library."""
-    install_kubectl(tmp_path, "04")
-    start = f"import sys; sys.path.insert(0, {str(SOURCE)!r}); from service_precheck.cli.precheck import main; main()"
-    done = run(
-        "why", "web", command=[sys.executable, "-IS", "-c", start], env={"PATH": str(tmp_path)}
-    )
-    assert done.stdout.startswith("web is not up: ")

@@ -8,6 +8,7 @@ import json
 import re
 import shlex
 import subprocess
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 from wsgiref.util import setup_testing_defaults
@@ -16,9 +17,9 @@ import pytest
 import yaml
 
 from service_precheck.cli import monitor
-from service_precheck.cli.gate import OPTIONS, Command, understand
+from service_precheck.cli.gate import understand
+from service_precheck.cli.sources import Request
 from service_precheck.targets.grammar import leaves
-from service_precheck.targets.target import Option
 from tests.bed.fixtures import Enter
 from tests.bed.names import ScriptedDNS
 from tests.bed.process import PIP, Gate, run
@@ -61,8 +62,8 @@ def gates(path: Path) -> list[dict[str, Any]]:
 
 
 def as_in_the_pod(
-    path: Path, arguments: list[str], folder: Path, options: tuple[Option, ...] = OPTIONS
-) -> Command:
+    path: Path, arguments: list[str], folder: Path, read: Callable[..., Request] = understand
+) -> Request:
     """Parse the gate's arguments as in a pod. Write the files from the manifest's ConfigMaps to
     `folder`."""
     for thing in objects(path):
@@ -71,7 +72,7 @@ def as_in_the_pod(
                 (folder / name).write_text(text)
     # Kubernetes turns `$$` into `$`.
     words = [a.replace("/needs/", f"{folder}/").replace("$$", "$") for a in arguments]
-    return understand(words, {}, options, variables=secrets(path.parent))
+    return read(words, secrets(path.parent))
 
 
 def secrets(folder: Path) -> dict[str, str]:
@@ -194,7 +195,7 @@ def test_monitor_example() -> None:
         assert container["envFrom"] == [{"configMapRef": {"name": "shop-needs"}}]
     assert "command" not in gate
     assert sidecar["command"] == alone["command"] == ["precheck", "monitor"]
-    app, *others = understand(sidecar["args"], needs, monitor.OPTIONS).root.members
+    app, *others = monitor.SYNTAX.read_targets(sidecar["args"], needs).root.members
     assert tuple(others) == shared
     assert app.option("on-lost") == "leave"
     page = (ROOT / "docs" / "monitor.md").read_text()
@@ -225,7 +226,9 @@ def test_airflow_workers_have_a_monitor(tmp_path: Path) -> None:
     path = EXAMPLES / "kubernetes" / "airflow" / "worker.yaml"
     _, worker = objects(path)
     _, sidecar = worker["spec"]["template"]["spec"]["initContainers"]
-    targets = as_in_the_pod(path, sidecar["args"], tmp_path, monitor.OPTIONS).root.members
+    targets = as_in_the_pod(
+        path, sidecar["args"], tmp_path, monitor.SYNTAX.read_targets
+    ).root.members
     assert [each.option("on-lost") for each in targets] == ["stay", "stay", "stay", "leave"]
 
 

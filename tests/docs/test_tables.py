@@ -10,10 +10,10 @@ import pytest
 
 from bench import docs_tables as all_tables
 from service_precheck.cli import gate as cli
-from service_precheck.cli.precheck import VERBS
 from service_precheck.core import remedies
 from service_precheck.core.causes import Cause
 from service_precheck.targets import schemes
+from service_precheck.targets.command_line import GATE_OPTIONS, VERBS, variable
 from service_precheck.targets.target import COMMON
 from tests.bed.process import GATE, TOOLBOX, Gate, run
 from tools import docs_tables
@@ -106,14 +106,14 @@ def test_examples_of_schemes_are_targets() -> None:
 def test_help_docs_and_table_list_the_same_options() -> None:
     """`--help` and the gate's page list the same options and variables, in the same order."""
     help_text = run("--help", command=GATE).stdout
-    expected = [f"--{option.name}" for option in cli.OPTIONS]
-    in_help = re.findall(r"^  (?:-\w, |    )(--[a-z-]+)", help_text, re.MULTILINE)
+    expected = [f"--{option.name}" for option in GATE_OPTIONS]
+    in_help = re.findall(r"^  (?:-\w[^,\n]*, )?(--[a-z-]+)", help_text, re.MULTILINE)
     assert [option for option in in_help if option not in ("--help", "--version")] == expected
     page = DOCS / "gate.md"
     assert [cell.split(", ")[-1] for cell in first_column(page, "gate")] == expected
-    for option in cli.OPTIONS:
-        assert f"[{cli.variable(option)}]" in help_text
-        assert f"`{cli.variable(option)}`" in page.read_text()
+    for option in GATE_OPTIONS:
+        assert f"[{variable(option)}]" in help_text
+        assert f"`{variable(option)}`" in page.read_text()
     common = first_column(DOCS / "schemes/index.md", "options:common")
     assert common == [f"#{option.name}" for option in COMMON]
 

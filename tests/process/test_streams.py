@@ -16,7 +16,7 @@ import pytest
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
-from service_precheck.report.termination import EVERY, MOST, TerminationLog
+from service_precheck.report.termination import MAX_LOG_BYTES, UPDATE_SECONDS, TerminationLog
 from tests.bed.process import GATE, Gate, run
 from tests.bed.sockets import Server, hang
 from tests.engine.simulated import DOWN, UP, Simulation
@@ -175,7 +175,7 @@ def test_the_termination_log_has_at_most_one_kibibyte(log: Path) -> None:
     names = [f"127.0.0.1:1#name=dependency-number-{n}-\u00fc" for n in range(100)]
     assert run(*names, "--timeout=300ms", f"--termination-log={log}").status == 124
     data = log.read_bytes()
-    assert 900 < len(data) <= MOST
+    assert 900 < len(data) <= MAX_LOG_BYTES
     data.decode()
 
 
@@ -213,7 +213,7 @@ def test_the_termination_log_is_rarely_rewritten(
         sim.run("x://a", "x://b", timeout=60.0)
     *changes, _last = written
     assert len(changes) == 5
-    assert all(b - a >= EVERY for a, b in pairwise(changes))
+    assert all(b - a >= UPDATE_SECONDS for a, b in pairwise(changes))
 
 
 def test_closed_standard_input() -> None:

@@ -77,7 +77,7 @@ class Screen:
     def _control(self, private: str, parameters: str, final: str) -> None:
         known = (private, final, parameters)
         if final == "m" and not private:
-            self.colour = parameters
+            self.colour = "" if parameters == "0" else parameters
             return
         if final == "A" and not private:
             assert int(parameters or 1) <= self.row, "the cursor leaves the table"

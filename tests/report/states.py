@@ -9,7 +9,7 @@ from service_precheck.engine.state import Settings, State
 
 
 def leaf(
-    name: str, cause: str | None = None, seen: str = "accepts connections", **more: object
+    name: str, cause: Cause | None = None, seen: str = "accepts connections", **more: object
 ) -> State:
     """Return the state of a dependency after three attempts. The dependency is ready if `cause` is
     empty."""
@@ -38,7 +38,7 @@ def group(
 ) -> State:
     """Return the state of a group, which is ready if one of its members is."""
     ready = any(member.ready for member in members)
-    verdict = Verdict(None if ready else Cause.TOO_FEW, seen)
+    verdict = Verdict(None if ready else Cause.TOO_FEW, seen, summary=seen.partition(" (")[0])
     return State(name, target, ready=ready, verdict=verdict, members=members)
 
 

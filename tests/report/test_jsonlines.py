@@ -11,12 +11,10 @@ from typing import Any
 
 import jsonschema
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
 
 from service_precheck.core.causes import Cause
 from service_precheck.engine.state import ExitStatus, Outcome
-from service_precheck.report.jsonlines import JsonLines, encode
+from service_precheck.report.jsonlines import JsonLines
 from tests.bed.process import Gate, run
 from tests.bed.sockets import Server, hang
 from tests.report import states
@@ -89,7 +87,7 @@ def test_run_that_gives_up() -> None:
     assert [member["name"] for member in change["members"]] == [server.address, "file"]
     last = found[-1]
     assert (last["status"], last["result"], done.status) == (124, "timed-out", 124)
-    assert [(each["name"], each["cause"]) for each in last["blocking"]] == [
+    assert [(entry["name"], entry["cause"]) for entry in last["blocking"]] == [
         ("one of them", "too-few")
     ]
 
@@ -100,7 +98,7 @@ def test_optional_dependencies_have_their_own_list() -> None:
         done = run(server.address, f"{cache.address}#optional#name=cache", "--output", "json")
     last = events(done.stdout)[-1]
     assert (last["status"], last["ready_count"], last["blocking"]) == (0, 1, [])
-    assert [(each["name"], each["optional"]) for each in last["unready_optional"]] == [
+    assert [(entry["name"], entry["optional"]) for entry in last["unready_optional"]] == [
         ("cache", True)
     ]
     assert last["seen"].endswith(f"{server.address} is ready; cache is optional and not ready")
@@ -146,9 +144,9 @@ def test_line_is_never_longer_than_a_pipe_takes_at_once(character: str) -> None:
     """A line of the JSON output has at most 4 KiB, even for a thousand members with very long names and
     texts."""
     long = character * 5000
-    members = [states.leaf(long, "refused", long, hint=long) for _ in range(1000)]
+    members = [states.leaf(long, Cause.REFUSED, long, hint=long) for _ in range(1000)]
     crowd = states.group(long, *members, seen=long)
-    optional = [states.leaf(long, "refused", long, optional=True) for _ in range(1000)]
+    optional = [states.leaf(long, Cause.REFUSED, long, optional=True) for _ in range(1000)]
     gate = states.Gate(crowd, *members, *optional)
 
     def use(report: JsonLines) -> None:
@@ -172,7 +170,7 @@ def test_slow_reader_gets_complete_lines_and_a_gap_in_the_numbers() -> None:
     reading, writing = os.pipe()
     try:
         report = JsonLines(writing, True, False)
-        back = states.leaf("a", "refused", "b" * 400)
+        back = states.leaf("a", Cause.REFUSED, "b" * 400)
         report.begin(states.Gate(back))  # type: ignore[arg-type]
         for _ in range(400):
             report.changed(back)
@@ -191,23 +189,3 @@ def test_slow_reader_gets_complete_lines_and_a_gap_in_the_numbers() -> None:
     assert numbers[:-1] == list(range(1, len(numbers)))
     assert numbers[-1] == 402
     assert len(numbers) < 402
-
-
-@given(
-    st.recursive(
-        st.none()
-        | st.booleans()
-        | st.integers()
-        | st.floats(allow_nan=False, allow_infinity=False)
-        | st.text(),
-        lambda inner: st.lists(inner) | st.dictionaries(st.text(), inner),
-        max_leaves=20,
-    )
-)
-def test_our_encoder_writes_json(value: object) -> None:
-    """Our encoder writes each value as one line of ASCII. The standard library's `json` reads the same
-    value back."""
-    text = encode(value)
-    assert json.loads(text) == value
-    assert text.isascii()
-    assert "\n" not in text

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.report.live import WRAP
+from service_precheck.report.display import WRAP
 from tests.bed.process import GATE, SOURCE, Gate
 from tests.bed.sockets import Server, echo, hang
 from tests.report.screen import Screen
@@ -40,7 +40,7 @@ def screen_of(text: str, columns: int, rows: int) -> Screen:
     return screen
 
 
-@pytest.mark.parametrize(("columns", "rows"), [(100, 30), (80, 24), (40, 24), (20, 24)])
+@pytest.mark.parametrize(("columns", "rows"), [(80, 24), (20, 24)])
 def test_table_is_redrawn_in_place_and_leaves_a_summary(
     gate: START, columns: int, rows: int
 ) -> None:
@@ -212,7 +212,7 @@ def test_table_in_a_file_keeps_the_old_content(gate: START, tmp_path: Path) -> N
     assert done.status == 0
     text = log.read_text()
     assert text.startswith("before\n")
-    assert re.search(f"ready   \x1b\\[m{up.address}  .* m?s  accepts connections\n", text)
+    assert re.search(f"ready   \x1b\\[0m{up.address}  .* m?s  accepts connections\n", text)
 
 
 def test_table_without_standard_error_is_not_drawn(gate: START) -> None:

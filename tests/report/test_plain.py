@@ -10,8 +10,9 @@ from typing import Any, cast
 
 import pytest
 
+from service_precheck.core.causes import Cause
 from service_precheck.engine.state import ExitStatus, Outcome
-from service_precheck.report.plain import RECENT, Plain
+from service_precheck.report.plain import RECENT_SECONDS, Plain
 from service_precheck.report.words import advice, line, needs_advice, reasons, sentence
 from service_precheck.system import clock
 from tests.bed.process import Gate, run
@@ -52,11 +53,11 @@ def test_single_target_that_is_ready_takes_one_line() -> None:
 def test_several_targets_end_with_a_summary() -> None:
     """With several targets, the last line says that the gate is open, and how many dependencies are
     ready."""
-    with Server(hang) as one, Server(hang) as other:
-        done = run(one.address, other.address, "--output", "plain")
+    with Server(hang) as first, Server(hang) as other:
+        done = run(first.address, other.address, "--output", "plain")
     *changes, last = texts(done.stderr)
     assert sorted(changes) == sorted(
-        f"ready: {server.address} accepts connections" for server in (one, other)
+        f"ready: {server.address} accepts connections" for server in (first, other)
     )
     assert re.fullmatch("open (at once|after .*): both dependencies are ready", last)
 
@@ -75,7 +76,7 @@ def test_last_line_names_optional_dependencies_that_are_not_ready(text: str, see
     """A gate can open although some optional dependencies are not ready. The last line names them."""
     ready = {"db", "queue", "a?"}
     found = tuple(
-        leaf(name.strip("?"), None if name in ready else "refused", optional="?" in name)
+        leaf(name.strip("?"), None if name in ready else Cause.REFUSED, optional="?" in name)
         for name in text.split()
     )
     (last,) = written(
@@ -87,9 +88,9 @@ def test_last_line_names_optional_dependencies_that_are_not_ready(text: str, see
 def test_reminder_and_explanation_leave_out_optional_dependencies() -> None:
     """The gate does not wait for an optional dependency, so it neither counts nor explains it."""
     found = (
-        leaf("db", "refused", "refused"),
+        leaf("db", Cause.REFUSED, "refused"),
         leaf("a"),
-        leaf("cache", "no-reply", "is silent", optional=True),
+        leaf("cache", Cause.NO_REPLY, "is silent", optional=True),
     )
 
     def use(report: Plain) -> None:
@@ -174,7 +175,7 @@ def test_signal_leaves_a_line_with_what_blocked(gate: Callable[..., Gate]) -> No
 def test_group_is_explained_by_its_members() -> None:
     """The line about a group counts its ready members. In a full explanation, a line for each member
     follows."""
-    members = leaf("a:1", "refused", "a:1 refused the connection"), unchecked("b:1")
+    members = leaf("a:1", Cause.REFUSED, "a:1 refused the connection"), unchecked("b:1")
     seen = "0 of 2 ready, 1 needed (a:1 refused the connection; b:1: no answer yet)"
     cache = group("cache", *members, seen=seen)
     assert line(cache) == f"cache: {seen} [too-few]"
@@ -188,7 +189,7 @@ def test_group_is_explained_by_its_members() -> None:
 
 def test_failed_dependency_comes_first() -> None:
     """The dependency that ended the wait comes first, even if there are too many to explain them all."""
-    job = leaf("job", "failed", "job has failed", failed=True)
+    job = leaf("job", Cause.FAILED, "job has failed", failed=True)
     lines = reasons((*(unchecked(f"n{n}") for n in range(100)), job))
     assert lines[0].startswith("  job has failed")
     assert lines[1] == "  n0: no answer yet"
@@ -196,7 +197,7 @@ def test_failed_dependency_comes_first() -> None:
 
 def test_hint_is_below_its_reason() -> None:
     """If a verdict has a hint, the hint has its own line below the reason."""
-    blocked = leaf("db", "tls-name", "the certificate is not for db", hint="set #server-name=")
+    blocked = leaf("db", Cause.TLS_NAME, "the certificate is not for db", hint="set #server-name=")
     assert reasons((blocked,)) == [
         "  db: the certificate is not for db [tls-name]",
         "    hint: set #server-name=",
@@ -207,17 +208,17 @@ def test_reminder_gives_each_hint_once() -> None:
     """While the gate waits, it regularly writes a reminder of the dependencies that are not ready. Each
     hint appears only in the first reminder that needs it."""
     members = (
-        leaf("a", "refused", "a refused"),
-        leaf("b", "no-reply", "b is silent", hint="use TLS"),
+        leaf("a", Cause.REFUSED, "a refused"),
+        leaf("b", Cause.NO_REPLY, "b is silent", hint="use TLS"),
     )
-    cache, db = group("cache", *members), leaf("db", "tls-name", "not for db", hint="see #ca=")
+    cache, db = group("cache", *members), leaf("db", Cause.TLS_NAME, "not for db", hint="see #ca=")
     gate = states.Gate(cache, db, leaf("c"), waited=30.0)
 
     def use(report: Plain) -> None:
         report.tick(0.0)
-        gate.dependencies = (cache, leaf("db", "refused", "db refused"))
+        gate.dependencies = (cache, leaf("db", Cause.REFUSED, "db refused"))
         report.tick(30.0)
-        gate.dependencies = (leaf("b", "no-reply", "b is silent"),)
+        gate.dependencies = (leaf("b", Cause.NO_REPLY, "b is silent"),)
         report.tick(60.0)
         gate.dependencies = (leaf("c"),)
         report.tick(90.0)
@@ -235,7 +236,7 @@ def test_reminder_gives_each_hint_once() -> None:
 
 def test_reminder_names_five_and_counts_the_others() -> None:
     """The reminder about a thousand dependencies names five of them, so that it stays readable."""
-    gate = states.Gate(*(leaf(f"n{n}", "refused", f"n{n} refused") for n in range(1000)))
+    gate = states.Gate(*(leaf(f"n{n}", Cause.REFUSED, f"n{n} refused") for n in range(1000)))
     (text,) = written(lambda report: report.tick(0.0), gate)
     assert text == (
         "still waiting after 12 s, 1000 of 1000 not ready: n0 refused [refused]; n1 refused [refused]; "
@@ -247,7 +248,10 @@ def test_end_repeats_only_what_is_long_ago(monkeypatch: pytest.MonkeyPatch) -> N
     """At the end, the gate repeats a reason or a hint only if it is not among the most recent lines."""
     now = 100.0
     monkeypatch.setattr(clock, "monotonic", lambda: now)
-    blocked = leaf("a", "refused", "a refused"), leaf("b", "forbidden", "b refused", hint="ask c")
+    blocked = (
+        leaf("a", Cause.REFUSED, "a refused"),
+        leaf("b", Cause.FORBIDDEN, "b refused", hint="ask c"),
+    )
     outcome = Outcome(ExitStatus.TIMED_OUT, 60.0, blocked)
     end = ["gave up after 1 min: a and b are not ready", f"{ADVICE} refused forbidden"]
 
@@ -258,9 +262,9 @@ def test_end_repeats_only_what_is_long_ago(monkeypatch: pytest.MonkeyPatch) -> N
         now += later
         report.end(outcome)
 
-    later = RECENT - 0.1
+    later = RECENT_SECONDS - 0.1
     assert written(use, states.Gate(*blocked))[3:] == end
-    later = RECENT
+    later = RECENT_SECONDS
     again = ["  a refused [refused]", "  b refused [forbidden]", "    hint: ask c"]
     assert written(use, states.Gate(*blocked))[3:] == [end[0], *again, end[1]]
 
@@ -270,7 +274,7 @@ def test_end_repeats_an_old_hint(monkeypatch: pytest.MonkeyPatch) -> None:
     lines repeat only the hint."""
     now = 100.0
     monkeypatch.setattr(clock, "monotonic", lambda: now)
-    blocked = leaf("b", "no-reply", "b is silent", hint="use TLS")
+    blocked = leaf("b", Cause.NO_REPLY, "b is silent", hint="use TLS")
 
     def use(report: Plain) -> None:
         nonlocal now
@@ -295,7 +299,7 @@ def test_hint_comes_at_once_where_waiting_rarely_helps() -> None:
     solve themselves, so their hints appear later."""
 
     def use(report: Plain) -> None:
-        for cause in ("forbidden", "local", "refused"):
+        for cause in (Cause.FORBIDDEN, Cause.LOCAL, Cause.REFUSED):
             report.changed(leaf("db", cause, "it is so", hint=f"do this at {cause}"))
 
     assert written(use, states.Gate()) == [
@@ -309,7 +313,7 @@ def test_hint_comes_at_once_where_waiting_rarely_helps() -> None:
 
 def test_names_cannot_break_out_of_a_line() -> None:
     """Control characters in a name are escaped, and a long name is cut (fault 67)."""
-    strange = leaf("a\x1b[31m\nb" + "c" * 1000, "refused", "refused")
+    strange = leaf("a\x1b[31m\nb" + "c" * 1000, Cause.REFUSED, "refused")
     (text,) = reasons((strange,))
     assert text.isprintable()
     assert "\\x1b[31m\\x0ab" in text
@@ -319,7 +323,7 @@ def test_names_cannot_break_out_of_a_line() -> None:
 def test_each_end_has_its_sentence() -> None:
     """The last sentence says how the gate ended, and names the dependencies that were the reason. If the
     gate ended at once, the sentence contains no time."""
-    good, bad = leaf("a"), leaf("b", "refused", "b refused")
+    good, bad = leaf("a"), leaf("b", Cause.REFUSED, "b refused")
     assert sentence(Outcome(ExitStatus.OPEN, 0.01, (good,))) == "open at once: a is ready"
     assert sentence(Outcome(ExitStatus.OPEN, 75.0, (good, good))) == (
         "open after 1 min 15 s: both dependencies are ready"
@@ -330,7 +334,7 @@ def test_each_end_has_its_sentence() -> None:
     assert sentence(Outcome(ExitStatus.OPEN, 0.0, ())) == "open: no target was given"
     late = sentence(Outcome(ExitStatus.TIMED_OUT, 2.0, (good, bad, bad, bad, bad)))
     assert late == "gave up after 2 s: b, b, b and 1 more are not ready"
-    failed = leaf("c", "failed", "c failed", failed=True)
+    failed = leaf("c", Cause.FAILED, "c failed", failed=True)
     assert (
         sentence(Outcome(ExitStatus.TIMED_OUT, 2.0, (bad, failed)))
         == "gave up after 2 s: c is not ready"
@@ -375,7 +379,7 @@ def test_time_limit_of_a_target_is_named(more: list[str]) -> None:
 def test_many_reasons_are_cut() -> None:
     """If a thousand dependencies are not ready, the output has reasons for 40 of them, and counts the
     others."""
-    lines = reasons(tuple(leaf(f"n{n}", "refused", "refused") for n in range(1000)))
+    lines = reasons(tuple(leaf(f"n{n}", Cause.REFUSED, "refused") for n in range(1000)))
     assert lines[0].startswith("  n0")
     assert lines[-1] == "  and 960 more"
     assert len(lines) == 41

@@ -1,1 +1,1 @@
-"""Every command, including the gate."""
+"""The commands `service-precheck` and `precheck`, with one module for each verb."""

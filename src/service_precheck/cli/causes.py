@@ -2,44 +2,37 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Mapping
 
 from service_precheck.core import remedies
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import Mistake, OperatorError, closest
+from service_precheck.targets.masking import mask
 
-HELP = (
-    "usage: precheck causes [NAME...]\n\n"
-    "Explains the cause NAME and what to do about it. Without a NAME, it lists all causes.\n"
-)
+from .syntax import Syntax
+
+DESCRIPTION = "Explain the cause NAME and what to do about it. Without a NAME, list all causes."
+SYNTAX = Syntax("precheck causes", "[NAME...]", DESCRIPTION)
 
 
 def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
-    """Print the page of each cause in `arguments`, or a list of all causes. Return 2 for an unknown cause."""
-    if "--help" in arguments or "-h" in arguments:
-        sys.stdout.write(HELP)
-        return 0
-    if not arguments:
-        width = max(map(len, remedies.ADVICE))
-        for name, advice in remedies.ADVICE.items():
-            first = advice.meaning.replace("`", "").split(". ")[0].removesuffix(".")
-            sys.stdout.write(f"{name:{width}}  {first}\n")
-        return 0
+    """Print the page of each cause in `arguments`, or a list of all causes."""
     # People copy causes from a log, with their brackets: [refused]
-    wanted = [word.strip("[],.:;").lower() for word in arguments]
-    unknown = [name for name in wanted if name not in remedies.ADVICE]
-    if unknown:
-        from service_precheck.targets.masking import mask
-
-        for name in unknown:
-            sys.stderr.write(f"precheck causes: there is no cause {mask(name)!r}; {_near(name)}\n")
-        return 2
-    sys.stdout.write("\n".join(remedies.text(name) for name in wanted))
+    names = [word.strip("[],.:;").lower() for word, _ in SYNTAX.read(arguments).operands]
+    if unknown := [name for name in names if name not in remedies.ADVICE]:
+        raise OperatorError(tuple(map(_unknown_cause, unknown)))
+    if names:
+        print("\n".join(remedies.text(Cause(name)) for name in names), end="")
+        return 0
+    width = max(map(len, Cause))
+    for cause, advice in remedies.ADVICE.items():
+        summary = advice.meaning.replace("`", "").split(". ")[0].removesuffix(".")
+        print(f"{cause:{width}}  {summary}")
     return 0
 
 
-def _near(name: str) -> str:
-    from difflib import get_close_matches
-
-    near = [one for one in remedies.ADVICE if len(name) > 2 and name in one]
-    near = near or get_close_matches(name, remedies.ADVICE, 1, 0.5)
-    return f"did you mean {' or '.join(near)}?" if near else "precheck causes lists all causes"
+def _unknown_cause(name: str) -> Mistake:
+    containing = [cause for cause in Cause if len(name) > 2 and name in cause]
+    similar = " or ".join(containing) or closest(name, Cause, 0.5)
+    advice = f"did you mean {similar}?" if similar else "precheck causes lists all causes"
+    return Mistake("", f"there is no cause {mask(name)!r}", advice)

@@ -1,64 +1,39 @@
-"""The certificates of `precheck demo`, valid from 2020 to 2120.
-
-They are fixed, because Python's standard library cannot create certificates. Their key is public, so they
-protect nothing. Only the gate in the demo trusts them. Nobody has the authority's key.
-"""
+"""The certificates of `precheck demo`. Each run creates new ones, and only its gate trusts them."""
 
 from __future__ import annotations
 
-AUTHORITY = """\
------BEGIN CERTIFICATE-----
-MIIBxTCCAWygAwIBAgIUHX32b4YQ4+MrGNkK7IjRusxmXDYwCgYIKoZIzj0EAwIw
-LjEsMCoGA1UEAwwjcHJlY2hlY2sgZGVtbywgdHJ1c3QgaXQgZm9yIG5vdGhpbmcw
-IBcNMjAwMTAxMDAwMDAwWhgPMjEyMDAxMDEwMDAwMDBaMC4xLDAqBgNVBAMMI3By
-ZWNoZWNrIGRlbW8sIHRydXN0IGl0IGZvciBub3RoaW5nMFkwEwYHKoZIzj0CAQYI
-KoZIzj0DAQcDQgAE5Q48D795jcmpgRa6VToQ25vL+R8p6LSVtmFGhYI2xvs00rTC
-uTniBPEJqHgJ+r0dXp0JbvFRvGHmvAIzZ0CNTqNmMGQwEgYDVR0TAQH/BAgwBgEB
-/wIBADAdBgNVHQ4EFgQUnE0r0CP0j546AUxHpDesMBdZhrIwHwYDVR0jBBgwFoAU
-nE0r0CP0j546AUxHpDesMBdZhrIwDgYDVR0PAQH/BAQDAgEGMAoGCCqGSM49BAMC
-A0cAMEQCIFMhj+uUTZXQ2Er0EQl9dM4cYJJ+0nvksqUrJFGK15teAiBpfn867Q2X
-qCw/nej/62U4lXEoMeX+O+3UziQPxdltmA==
------END CERTIFICATE-----
-"""
+import ssl
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
 
-# The certificate for old.demo.test.
-WRONG = """\
------BEGIN CERTIFICATE-----
-MIIB2zCCAYGgAwIBAgIUbPbtFKk0UkLPG3EXOaKHrTUErCMwCgYIKoZIzj0EAwIw
-LjEsMCoGA1UEAwwjcHJlY2hlY2sgZGVtbywgdHJ1c3QgaXQgZm9yIG5vdGhpbmcw
-IBcNMjAwMTAxMDAwMDAwWhgPMjEyMDAxMDEwMDAwMDBaMBgxFjAUBgNVBAMMDW9s
-ZC5kZW1vLnRlc3QwWTATBgcqhkjOPQIBBggqhkjOPQMBBwNCAATMFKuP70m9VEcI
-JGxg9RT4pMe9CqY6jhTMzQ1kEZkhLlMGPw3Xwtk0W9OFJK22C22j1tNJXGICc+tQ
-mGvNHivko4GQMIGNMAwGA1UdEwEB/wQCMAAwHQYDVR0OBBYEFHd8LtEpiFNfjenM
-sSbif3xRt9C8MB8GA1UdIwQYMBaAFJxNK9Aj9I+eOgFMR6Q3rDAXWYayMA4GA1Ud
-DwEB/wQEAwIHgDAYBgNVHREEETAPgg1vbGQuZGVtby50ZXN0MBMGA1UdJQQMMAoG
-CCsGAQUFBwMBMAoGCCqGSM49BAMCA0gAMEUCIQDUoCNt3OIqwxK5i38F2bHxpUod
-TF/iWID4beRMxu5J4QIgVrYL56kD4z6pYjfqoeppxwMHWiT3xeOMOH2oJdISr2M=
------END CERTIFICATE-----
-"""
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
-# The certificate for vault.demo.test.
-RIGHT = """\
------BEGIN CERTIFICATE-----
-MIIB4DCCAYWgAwIBAgIUb0IHeIkUKbwX1TQsc26i/0F9waowCgYIKoZIzj0EAwIw
-LjEsMCoGA1UEAwwjcHJlY2hlY2sgZGVtbywgdHJ1c3QgaXQgZm9yIG5vdGhpbmcw
-IBcNMjAwMTAxMDAwMDAwWhgPMjEyMDAxMDEwMDAwMDBaMBoxGDAWBgNVBAMMD3Zh
-dWx0LmRlbW8udGVzdDBZMBMGByqGSM49AgEGCCqGSM49AwEHA0IABMwUq4/vSb1U
-RwgkbGD1FPikx70KpjqOFMzNDWQRmSEuUwY/DdfC2TRb04UkrbYLbaPW00lcYgJz
-61CYa80eK+SjgZIwgY8wDAYDVR0TAQH/BAIwADAdBgNVHQ4EFgQUd3wu0SmIU1+N
-6cyxJuJ/fFG30LwwHwYDVR0jBBgwFoAUnE0r0CP0j546AUxHpDesMBdZhrIwDgYD
-VR0PAQH/BAQDAgeAMBoGA1UdEQQTMBGCD3ZhdWx0LmRlbW8udGVzdDATBgNVHSUE
-DDAKBggrBgEFBQcDATAKBggqhkjOPQQDAgNJADBGAiEAun1iMgFGAU2rpz9yuPC9
-LXpgXZjjhZ6X4fgKffoqHbkCIQC0PsjFEsLvre03876UHX5q+QiTMN0BmUUhNI7Y
-JWn1Bg==
------END CERTIFICATE-----
-"""
 
-# The key of both certificates.
-KEY = """\
------BEGIN PRIVATE KEY-----
-MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQg0R3wDmPHaOtYzDB+
-nOZ/UTzyVUekxdjVRaDudXALjWuhRANCAATMFKuP70m9VEcIJGxg9RT4pMe9CqY6
-jhTMzQ1kEZkhLlMGPw3Xwtk0W9OFJK22C22j1tNJXGICc+tQmGvNHivk
------END PRIVATE KEY-----
-"""
+def server_context(name: str, trusted: Path) -> ssl.SSLContext:
+    """Return a context with a new self-signed certificate, and add it to the file `trusted`."""
+    key = ec.generate_private_key(ec.SECP256R1())
+    subject = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, name)])
+    now = datetime.now(UTC)
+    certificate = (
+        x509.CertificateBuilder()
+        .subject_name(subject)
+        .issuer_name(subject)
+        .public_key(key.public_key())
+        .serial_number(x509.random_serial_number())
+        .not_valid_before(now - timedelta(hours=1))
+        .not_valid_after(now + timedelta(days=90))
+        .add_extension(x509.SubjectAlternativeName([x509.DNSName(name)]), critical=False)
+        .sign(key, hashes.SHA256())
+        .public_bytes(Encoding.PEM)
+    )
+    with trusted.open("ab") as file:
+        file.write(certificate)
+    chain = trusted.with_name(f"{name}.pem")
+    private_key = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
+    chain.write_bytes(certificate + private_key)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(chain)
+    return context

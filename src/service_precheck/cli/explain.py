@@ -1,281 +1,40 @@
-"""`precheck explain`: show what a target means, without sending anything.
-
-All facts come from the code that the gate uses: the parser, the scheme's table, the schedule, and the
-resolver's plan for a name.
-"""
+"""`precheck explain`: show what a target means, without sending anything."""
 
 from __future__ import annotations
 
 import os
-import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 
-from service_precheck.core.causes import Cause
-from service_precheck.core.text import seconds
-from service_precheck.engine import schedule
-from service_precheck.net.addresses import is_address
-from service_precheck.net.dns.config import DNS_PORT, Config, Files
-from service_precheck.net.dns.plan import Candidate, Frequency, plan
-from service_precheck.net.dns.resolver import SWEEP_INTERVAL_SECONDS
-from service_precheck.targets.grammar import GROUP_OPTIONS, Group, Node, leaves
-from service_precheck.targets.target import Option, Target, masked_query
-from service_precheck.targets.values import PATH, write_duration
+from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.net.dns.config import Files
+from service_precheck.report.explanation import explained
+from service_precheck.targets.command_line import FROM
+from service_precheck.targets.masking import mask
+from service_precheck.targets.target import Option
+from service_precheck.targets.values import PATH
 
-from .targets import FROM, MISTAKE, understood
+from .syntax import Syntax
 
 OPTIONS = (
     Option("resolv-conf", PATH, "look up names as a pod with this resolv.conf would"),
     FROM,
 )
-# The options that name something inside a database or a vhost.
-IN_DATABASE = frozenset(("exchange", "key", "query", "queue", "table"))
-PURPOSE = "Shows what each TARGET means and when it is probed, without sending anything."
-# Show the delay between two attempts after these waiting times, in seconds.
-MOMENTS = (10.0, 60.0, 600.0, 3600.0)
-WHEN = {
-    Frequency.EACH: "in every lookup",
-    Frequency.FOURTH: "in every fourth lookup",
-    Frequency.SWEEP: f"in the first lookup, then every {seconds(SWEEP_INTERVAL_SECONDS)}",
-}
-LABEL = 16
+DESCRIPTION = """\
+Show what each TARGET means and when it is probed, without sending anything.
+"""
+SYNTAX = Syntax("precheck explain", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
 
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
-    """Print what each target means. Return 2 for a mistake."""
-    command = understood("explain", PURPOSE, OPTIONS, arguments, environment)
-    if isinstance(command, int):
-        return command
-    path = command.options["resolv-conf"]
+    """Print what each target means."""
+    request = SYNTAX.read_targets(arguments, environment)
+    path = request.options["resolv-conf"]
     files = Files()
-    if isinstance(path, str):
+    if path:
         if not os.access(path, os.R_OK) or os.path.isdir(path):
-            sys.stderr.write(f"precheck explain: cannot read {path}\n")
-            return MISTAKE
+            raise OperatorError((Mistake("", f"cannot read {mask(path)}"),))
         # The /etc/hosts of this machine does not matter for the pod.
         files = Files(path, os.devnull)
-    blocks = ["\n".join(explained(member, files)) for member in command.root.members]
-    sys.stdout.write("\n\n".join(blocks) + "\n")
+    blocks = ["\n".join(explained(member, files)) for member in request.root.members]
+    print(*blocks, sep="\n\n")
     return 0
-
-
-def explained(node: Node, files: Files) -> Iterator[str]:
-    """Yield the lines about a target, or about a group and its members."""
-    if isinstance(node, Target):
-        yield from _target(node, files)
-        return
-    yield str(node)
-    yield _line("ready when", _condition(node))
-    if node.kind == "not":
-        yield from _absence(node)
-    label = "options"
-    for option in GROUP_OPTIONS:
-        if option.name in dict(node.given):
-            value = option.shown(node.option(option.name))
-            yield _line(label, f"{option.name}={value}: {option.meaning}")
-            label = ""
-    for member in node.members:
-        yield ""
-        yield from (f"    {line}" if line else "" for line in explained(member, files))
-
-
-def _condition(group: Group) -> str:
-    """Return the condition for a group to be ready. The text follows the words "ready when"."""
-    count = len(group.members)
-    if group.kind == "not":
-        return "its member is gone. Until this is proven, the gate keeps waiting"
-    if group.need == count:
-        return "its member is ready" if count == 1 else f"all {count} members are ready"
-    if group.need == 1:
-        return f"one of its {count} members is ready"
-    return f"{group.need} of its {count} members are ready"
-
-
-def _absence(group: Group) -> Iterator[str]:
-    """Yield what proves that the member of a `not` group is gone, and what this does not prove."""
-    causes = dict.fromkeys(cause for leaf in leaves(group) for cause in _proofs(leaf))
-    which = "the cause" if len(causes) == 1 else "one of the causes"
-    yield _line("proof", f"an attempt ends with {which} {', '.join(causes)}")
-    if "refused" in causes:
-        reason = "a Service also refuses connections while its pods are not ready"
-        yield _line("does not prove", f"that the server has stopped: {reason}")
-        yield _line("", "before you start a new primary, wait for not(kube://pod/NAME)")
-
-
-def _proofs(target: Target) -> tuple[str, ...]:
-    """Return the causes that prove that a target is gone."""
-    if target.scheme.databases and IN_DATABASE.isdisjoint(dict(target.given)):
-        # A missing vhost, primary or replica set has this cause too, but it proves nothing.
-        return tuple(cause for cause in target.scheme.gone if cause != Cause.MISSING_OBJECT)
-    return target.scheme.gone
-
-
-def _line(label: str, text: str) -> str:
-    return f"  {label:{LABEL}}{text}"
-
-
-def _target(target: Target, files: Files) -> Iterator[str]:
-    scheme = target.scheme
-    yield str(target)
-    yield _line("parts", ", ".join(_parts(target)))
-    # Both texts describe the scheme. An option can weaken or reverse them, as #insecure and #absent do.
-    scope = "by default: " if target.given or target.query else ""
-    yield _line("ready proves", f"{scope}{scheme.proves}")
-    yield _line("does not prove", f"{scope}{scheme.not_proves}")
-    if scope:
-        yield _line("note", "your options take precedence over these defaults")
-    yield from _options(target)
-    yield from _schedule(target)
-    if scheme.name == "mongodb" and target.flag("srv"):
-        yield from _seedlist(target.host, files.config())
-    elif not _goes_elsewhere(target):
-        for host in dict(target.hosts) or ([target.host] if target.host else ()):
-            if not is_address(host):
-                yield from _names(target, host, files)
-
-
-def _goes_elsewhere(target: Target) -> bool:
-    """Return True if the gate connects to a proxy or socket, and does not look up the host."""
-    return any(
-        target.scheme.option(name) is not None and target.text(name)
-        for name in ("proxy", "unix-socket")
-    )
-
-
-def _parts(target: Target) -> Iterator[str]:
-    """Yield the parts of a target without its secrets."""
-    yield f"scheme {target.scheme.name}"
-    if target.password:
-        yield f"user {target.user} with a password" if target.user else "a password without a user"
-    elif target.user:
-        yield f"user {target.user if target.has_password() else '***'}"
-    if len(target.hosts) > 1:
-        yield f"hosts {target.where()}"
-    elif target.host:
-        yield f"{'address' if is_address(target.host) else 'name'} {target.host}"
-    if target.port is not None and len(target.hosts) < 2:
-        yield f"port {target.port}"
-    if target.path:
-        yield f"path {target.path}"
-    if target.query:
-        yield f"query {masked_query(target.query, target.scheme.query)}"
-
-
-def _options(target: Target) -> Iterator[str]:
-    """Yield the options that have a value, then the names of the others."""
-    from service_precheck.targets.target import COMMON
-
-    label = "options"
-    unset = []
-    written = {name for name, _ in target.given}
-    for option in (*target.scheme.options, *COMMON):
-        if option.name in written:
-            given = [value for name, value in target.given if name == option.name]
-            shown = "***" if option.secret else ", ".join(map(option.shown, given))
-            yield _line(label, f"{option.name}={shown}: {option.meaning}")
-        elif option.name == "attempt-timeout":
-            limit = write_duration(target.scheme.attempt_timeout)
-            yield _line(label, f"{option.name}={limit} (default): {option.meaning}")
-        elif (default := option.default_text()) and default != "false":
-            yield _line(label, f"{option.name}={default} (default): {option.meaning}")
-        else:
-            unset.append(option.name)
-            continue
-        label = ""
-    if unset:
-        yield _line("other options", ", ".join(unset))
-
-
-def _schedule(target: Target) -> Iterator[str]:
-    floor = target.scheme.floor
-    interval = target.number("interval")
-    first = schedule.next_wait(0.0, 1, floor, 0.0, interval)
-    latest = schedule.next_wait(0.0, 1, floor, 1.0, interval)
-    delays = ", ".join(
-        f"{_time(schedule.next_wait(moment, 2, floor, 0.0, interval))} after {_time(moment)}"
-        for moment in MOMENTS
-    )
-    if target.scheme.watch is not None:
-        yield _line("watch", "the server reports changes; without a watch, the schedule applies")
-    yield _line("schedule", f"at once, and again after {_time(first)} to {_time(latest)}")
-    yield _line("", f"then with increasing delays: {delays}")
-    many, most = (attempts(floor, interval, span) for span in (300.0, 3600.0))
-    yield _line("", f"about {many} attempts in five minutes, {most} in an hour")
-
-
-def _time(duration: float) -> str:
-    return f"{duration * 1000:g} ms" if duration < 1 else seconds(duration)
-
-
-def attempts(floor: float, interval: float | None, span: float) -> int:
-    """Return the number of attempts in `span` seconds if each of them ends at once."""
-    now, count = 0.0, 0
-    while now < span:
-        count += 1
-        now += schedule.next_wait(now, count, floor, 0.5, interval)
-    return count
-
-
-def _names(target: Target, host: str, files: Files) -> Iterator[str]:
-    """Yield the names that the gate tries for a host, in order, and the DNS servers that it queries."""
-    server = target.option("server") if target.scheme.option("server") is not None else None
-    own_server = isinstance(server, tuple)
-    typed = target.scheme.option("type") is not None and target.text("type")
-    if not own_server and not typed and (listed := files.addresses(host)):
-        # Without a hosts file, only localhost has a fixed address.
-        has_file = files.hosts_path != os.devnull
-        source = f"according to {files.hosts_path}" if has_file else "by definition"
-        found = f"{host} is {', '.join(listed)} {source}"
-        yield _line("name", f"{found}, so the gate sends no DNS query")
-        return
-    config = Config((server,)) if isinstance(server, tuple) else files.config()
-    absolute = target.scheme.option("absolute") is not None and target.flag("absolute")
-    candidates = plan(host, config, absolute)
-    label = "names"
-    width = max(len(candidate.name) for candidate in candidates)
-    for place, candidate in enumerate(candidates, 1):
-        yield _line(label, f"{place}. {candidate.name:{width}}  {WHEN[candidate.when]}")
-        label = ""
-    for candidate in candidates:
-        if candidate.service:
-            yield from _doubt(candidate, config)
-            if foreign := [one.name for one in candidates if one.is_foreign]:
-                yield _line("", "but the gate trusts the search domains outside the cluster,")
-                yield _line("", f"so it accepts {' or '.join(foreign)} and sends the login there")
-    servers = ", then ".join(
-        address if port == DNS_PORT else f"{address} port {port}"
-        for address, port in config.servers
-    )
-    if own_server:
-        yield _line("DNS servers", f"{servers} (#server)")
-        return
-    search = f"; search {' '.join(config.search)}; ndots {config.ndots}" if config.search else ""
-    yield _line("DNS servers", f"{servers} ({config.note or files.resolv_path}{search})")
-
-
-def _seedlist(host: str, config: Config) -> Iterator[str]:
-    """Yield the name of the SRV record that lists MongoDB's hosts, or why the gate does not look it up."""
-    from service_precheck.core.errors import NotReady
-    from service_precheck.protocols.mongodb.seedlist import refuse_ambiguous
-
-    try:
-        refuse_ambiguous(host, config)
-    except NotReady as error:
-        yield _line("ambiguous", f"{error.verdict.seen};")
-        yield _line("", error.verdict.hint)
-    else:
-        yield _line("name", f"the SRV record _mongodb._tcp.{host}, without the search list")
-
-
-def _doubt(candidate: Candidate, config: Config) -> Iterator[str]:
-    """Yield the lines about a name outside the cluster that a Service or a pod could have, too."""
-    namespace = candidate.service.split(".")[-2]
-    outside = f"an address for {candidate.name} outside the cluster"
-    if namespace == config.namespace:
-        yield _line("ambiguous", f"the gate does not accept {outside},")
-        yield _line("", "because the pod's own namespace could contain this name")
-    else:
-        yield _line("ambiguous", f"the gate accepts {outside}")
-        yield _line("", f"only if DNS denies that the namespace {namespace} exists;")
-        yield _line("", "even then, it sends no login to a public address")
-    yield _line("", f"write {candidate.service} for the server in the cluster,")
-    yield _line("", f"or {candidate.name}. for the one outside")

@@ -4,49 +4,52 @@ from __future__ import annotations
 
 import errno
 import os
+import re
+from pathlib import Path
 
+from service_precheck.core.text import escaped
+from service_precheck.engine.state import ExitStatus
 from service_precheck.report import output
 from service_precheck.system import cleanup, signals
 from service_precheck.system.environment import child_environment
-
-NOT_FOUND, NOT_EXECUTABLE = 127, 126
-# The folders that execvp(3) searches if PATH is not set.
-DEFAULT_PATH = "/bin:/usr/bin"
+from service_precheck.targets.masking import mask
 
 
-def become(command: tuple[str, ...]) -> int:
-    """Replace this process with `command`. If `command` cannot run, return 126, or 127 if it does not exist."""
+def execute(command: tuple[str, ...]) -> ExitStatus:
+    """Replace this process with `command`. If that fails, print why and return the exit status."""
     cleanup.before_exec()
     signals.restore_handlers()
-    environment = child_environment()
-    program = command[0]
-    if "/" in program:
-        candidates = [program]
-    else:
-        path = environment.get("PATH", DEFAULT_PATH)
-        candidates = [f"{folder or '.'}/{program}" for folder in path.split(":")]
-    status, reason = NOT_FOUND, errno.ENOENT
-    for candidate in candidates:
-        try:
-            os.execve(candidate, command, environment)
-        except OSError as error:
-            # The kernel also reports a missing file if only the program's interpreter is missing.
-            missing = error.errno in (errno.ENOENT, errno.ENOTDIR)
-            if status == NOT_FOUND and (not missing or os.access(candidate, os.F_OK)):
-                status, reason = NOT_EXECUTABLE, error.errno or 0
-        except ValueError:
-            status, reason = NOT_FOUND, errno.EINVAL
-    from service_precheck.targets.masking import mask
-
-    # This may be a whole command in quotes, with a password in it.
-    shown: str = mask(program)
-    hint = "; a script must begin with a line like #!/bin/sh" if reason == errno.ENOEXEC else ""
-    wrong = os.strerror(reason)
-    if status == NOT_EXECUTABLE and reason in (errno.ENOENT, errno.ENOTDIR):
-        wrong = "the file exists, but its interpreter does not"
-        hint = "; in a script, check the line with #!, which must end with LF, not CRLF"
-    name, equals, _ = program.partition("=")
-    if equals and name.isidentifier() and name.isupper():
-        shown, hint = f"{name}=***", f"; to set a variable, write -- env {name}=VALUE COMMAND"
-    output.write(output.STDERR, f"service-precheck: {shown}: {wrong}{hint}\n")
+    try:
+        os.execvpe(command[0], command, child_environment())
+    except OSError as error:
+        status, message = _explain(command[0], error)
+    except ValueError:
+        status, message = ExitStatus.NOT_EXECUTABLE, "an environment variable has an invalid name"
+    output.write(output.STDERR, f"service-precheck: {escaped(message)}\n")
     return status
+
+
+def candidates(program: str) -> list[Path]:
+    """Return the paths at which execvp(3) looks for a program."""
+    if "/" in program:
+        return [Path(program)]
+    return [Path(folder, program) for folder in os.get_exec_path()]
+
+
+def _explain(program: str, error: OSError) -> tuple[ExitStatus, str]:
+    """Return the exit status and the message for a program that did not start."""
+    # This may be a whole command in quotes, with a password in it.
+    shown = mask(program)
+    if error.errno == errno.ENOEXEC:
+        advice = "a script must begin with a line like #!/bin/sh"
+        return ExitStatus.NOT_EXECUTABLE, f"{shown}: {error.strerror}; {advice}"
+    if not isinstance(error, FileNotFoundError | NotADirectoryError):
+        return ExitStatus.NOT_EXECUTABLE, f"{shown}: {error.strerror}"
+    if any(os.access(path, os.F_OK) for path in candidates(program)):
+        problem = "the file exists, but its interpreter does not"
+        advice = "in a script, check the line with #!, which must end with LF, not CRLF"
+        return ExitStatus.NOT_EXECUTABLE, f"{shown}: {problem}; {advice}"
+    if assignment := re.match(r"[A-Z_][A-Z0-9_]*=", program):
+        advice = f"to set a variable, write -- env {assignment[0]}VALUE COMMAND"
+        return ExitStatus.NOT_FOUND, f"{assignment[0]}***: {error.strerror}; {advice}"
+    return ExitStatus.NOT_FOUND, f"{shown}: {error.strerror}"

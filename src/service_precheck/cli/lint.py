@@ -17,49 +17,33 @@ from service_precheck.stack.waits import containers, gate, is_gate
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import TEXT, choice
 
-from .gate import read_words
-from .targets import MISTAKE, help_text, with_long_options
+from .syntax import Syntax
 
 VERSION = 1
 OPTIONS = (
-    Option(
-        "output", choice("text", "json", "mermaid"), "the format of the results, also as -o", "text"
-    ),
-    Option(
-        "namespace", TEXT, "the namespace of objects that do not name one, also as -n", "default"
-    ),
+    Option("output", choice("text", "json", "mermaid"), "the format of the results", "text"),
+    Option("namespace", TEXT, "the namespace of objects that do not name one", "default"),
 )
-PURPOSE = (
-    "Finds mistakes about waiting in Kubernetes manifests: cycles, wrong names and ports, and others.\n"
-    "Each PATH is a file or a folder. - means standard input:\n\n"
-    "  helm template . | precheck lint -\n\n"
-    "exit status: 0 if there are no errors (there may be warnings), 1 if there are, 2 for wrong usage"
-)
+DESCRIPTION = """\
+Find mistakes about waiting in Kubernetes manifests, such as cycles, wrong names
+and wrong ports. Each PATH is a file or a folder. - means standard input:
+
+  helm template . | precheck lint -
+
+The exit status is 0 without errors (there may be warnings), 1 with errors, and
+2 for wrong usage.
+"""
+SYNTAX = Syntax("precheck lint", "[OPTIONS] PATH...", DESCRIPTION, OPTIONS)
 
 
 def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     """Print the mistakes in the manifests, and return the exit status."""
-    if "--help" in arguments or "-h" in arguments:
-        sys.stdout.write(help_text("lint", PURPOSE, OPTIONS, "PATH"))
-        return 0
-    mistakes: list[Mistake] = []
-    given, paths = read_words(
-        with_long_options(arguments, OPTIONS),
-        {row.name: row for row in OPTIONS},
-        "precheck lint",
-        mistakes,
-    )
-    options = {row.name: given.get(row.name, row.default) for row in OPTIONS}
-    if not paths and not mistakes:
-        right = "write precheck lint PATH..., or precheck lint - to read standard input"
-        mistakes.append(Mistake("", "there is no file to read", right))
-    try:
-        if mistakes:
-            raise OperatorError(tuple(mistakes))
-        manifests = Manifests([path for path, _ in paths], str(options["namespace"]))
-    except OperatorError as error:
-        sys.stderr.writelines(f"precheck lint: {mistake}\n" for mistake in error.mistakes)
-        return MISTAKE
+    parsed = SYNTAX.read(arguments)
+    options = parsed.options
+    if not parsed.operands:
+        advice = "write precheck lint PATH..., or precheck lint - to read standard input"
+        raise OperatorError((Mistake("", "there is no file to read", advice),))
+    manifests = Manifests([path for path, _ in parsed.operands], options["namespace"])
     # The gates will not run where lint runs. So the check of a `kube:` target must not see the pod of a CI job.
     os.environ.pop("KUBERNETES_SERVICE_HOST", None)
     graph = Graph(manifests.stack)

@@ -11,16 +11,18 @@ import time
 from collections.abc import Mapping
 from errno import EADDRNOTAVAIL
 
+from service_precheck.engine.state import ExitStatus
 from service_precheck.monitor.api import OLD_TARGETS, described
 from service_precheck.monitor.health import DOWN, Dependency
 from service_precheck.monitor.runner import Runner, Site
 from service_precheck.net.addresses import host_port, is_address
 from service_precheck.report import output
 from service_precheck.system import cleanup, signals
+from service_precheck.targets.command_line import FROM
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import DURATION, PORT, Kind, Wrong
 
-from .targets import FROM, MISTAKE, understood
+from .syntax import Syntax
 
 
 def _address_and_port(text: str) -> tuple[str, object]:
@@ -48,30 +50,30 @@ OPTIONS = (
     ),
     Option("every", DURATION, "the time between two probes of a target", 10.0),
 )
-PURPOSE = (
-    "Watches each TARGET until it gets SIGTERM, and serves pages about them:\n\n"
-    "  /livez    for the liveness probe: always 200\n"
-    "  /readyz   for the readiness probe: 503 until all targets except optional ones have\n"
-    "            been ready, and while a target with #on-lost=leave is down\n"
-    "  /healthz  all states as JSON\n"
-    "  /metrics  for Prometheus\n"
-    "  /         for people"
-)
+DESCRIPTION = """\
+Watch each TARGET until SIGTERM, and serve pages about them:
+
+  /livez    for the liveness probe: always 200
+  /readyz   for the readiness probe: 503 until all targets except optional ones
+            have been ready, and while a target with #on-lost=leave is down
+  /healthz  all states as JSON
+  /metrics  for Prometheus
+  /         for people
+"""
+SYNTAX = Syntax("precheck monitor", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
 
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     """Watch the targets until a signal ends the process. Return 2 for mistakes."""
     signals.install_handlers()
-    command = understood("monitor", PURPOSE, OPTIONS, arguments, environment, probed=True)
-    if isinstance(command, int):
-        return command
-    given, every = command.options["port"], command.options["every"]
+    request = SYNTAX.read_targets(arguments, environment, probed=True)
+    given, every = request.options["port"], request.options["every"]
     host, port = given if isinstance(given, tuple) else ("", given)
     assert isinstance(port, int)
     assert isinstance(every, float)
     began = time.time()
     output.find_closed_descriptors()
-    runner = Runner(command.root, every, _log_change)
+    runner = Runner(request.root, every, _log_change)
     try:
         board = runner.serve(Site(port, host, app=""))
     except OSError as error:
@@ -81,14 +83,14 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
         if error.errno == EADDRNOTAVAIL:
             right = f"use an address of this machine, or --port={port} for all addresses"
         output.write(output.STDERR, f"precheck monitor: cannot listen on {where}: {why}; {right}\n")
-        return MISTAKE
+        return ExitStatus.MISTAKE
     except RuntimeError:
         text = "precheck monitor: cannot start a thread; raise the limit on processes (pids) to 20 or more\n"
         output.write(output.STDERR, text)
-        return MISTAKE
+        return ExitStatus.MISTAKE
     if board.waits_for_old_targets:
         _log(OLD_TARGETS.format(port=port))
-    targets = command.root.members
+    targets = request.root.members
     count = "1 target" if len(targets) == 1 else f"{len(targets)} targets"
     _log(f"watching {count}; see http://{host_port(host or 'localhost', port)}/")
     for one in runner.health().dependencies:

@@ -1,67 +1,143 @@
-"""Read lists of targets from files and from standard input.
-
-The gate loads this module only for the option `--from`.
-"""
+"""Collect targets from the arguments, from files, and from the environment."""
 
 from __future__ import annotations
 
+import io
 import os
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from threading import Timer
+from typing import Any, NamedTuple
 
-from service_precheck.core.errors import Mistake
-from service_precheck.core.text import seconds
+from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.text import escaped, seconds
 from service_precheck.report import output
 from service_precheck.system import threads
-from service_precheck.targets.grammar import lines
+from service_precheck.targets.command_line import (
+    GATE,
+    Arguments,
+    before_command,
+    with_advice,
+)
+from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
+from service_precheck.targets.groups import Group
+from service_precheck.targets.masking import mask
 
-LARGEST = 4 * 1024 * 1024
-# If it takes longer than this many seconds to read targets, say so.
-PATIENCE = 5.0
+MAX_FILE_BYTES = 4 * 1024 * 1024
+# If it takes longer than this to read a file, the log mentions it.
+SLOW_READ_SECONDS = 5.0
+# The commands of these tools may consist of valid host names, such as "nslookup db". Other commands
+# contain a mistake anyway. Only these two cases load the parser for shell.
+TOOL_NAMES = frozenset(
+    (
+        *("airflow", "alembic", "aws", "bash", "bundle", "cqlsh", "curl", "dig", "getent", "http"),
+        *("influx", "job", "job-we", "job-wr", "kubectl", "mc", "mysqladmin", "npx", "nslookup"),
+        *("pg_isready", "ping", "pod", "pod-we", "pod-wr", "psql", "python", "python3"),
+        *("rabbitmq-diagnostics", "rabbitmqctl", "redis-cli", "sh", "tcp", "temporal"),
+        *("wait-for", "wait-for-it", "wait-for-it.sh", "wait-on", "wait-port", "wait4x", "wget"),
+        *("django-admin", "n8n", "occ", "service", "service-we", "service-wr", "zkServer.sh"),
+        *("etcdctl", "exec", "flask", "rollout", "tctl", "timeout", "CMD", "CMD-SHELL"),
+    )
+)
 
 
-def read(path: str, timeout: object, mistakes: list[Mistake]) -> list[tuple[str, str]]:
-    """Return the targets in a file or on standard input. Raises TimeoutError after `timeout` seconds."""
-    source = "standard input" if path == "-" else path
-    limit = timeout if isinstance(timeout, float) else float("inf")
-    reading = threads.background(lambda: _content(path), "read")
+class Request(NamedTuple):
+    """A valid command line: the options by name, all targets, and the command after `--`."""
+
+    options: dict[str, Any]
+    root: Group
+    command: tuple[str, ...]
+
+
+def read_request(
+    program: str,
+    arguments: Sequence[str],
+    parsed: Arguments,
+    environment: Mapping[str, str],
+    *,
+    probed: bool,
+) -> Request:
+    """Parse the targets of a command line. Raises OperatorError with all mistakes in the input.
+
+    Raises TimeoutError if reading a file takes longer than `--timeout`.
+    """
+    texts, mistakes = list(parsed.operands), list(parsed.mistakes)
+    for path in parsed.options["from"]:
+        texts += _read_file(path, parsed.options.get("timeout"), mistakes)
+    texts += lines(environment.get(TARGETS_VARIABLE, ""), TARGETS_VARIABLE)
+    root = None
     try:
-        try:
-            data = reading.get(min(PATIENCE, limit))
-        except TimeoutError:
-            if limit > PATIENCE:
-                output.write(
-                    output.STDERR, f"service-precheck: still reading targets from {source}\n"
-                )
-            data = reading.get(max(0.0, limit - PATIENCE))
+        root = parse_all(texts, environment, probed=probed)
+    except OperatorError as error:
+        mistakes += error.mistakes
+    if not (texts or mistakes or parsed.options.get("allow-empty")):
+        mistakes.append(_no_targets(program, parsed, environment))
+    may_be_foreign = mistakes or (parsed.operands and parsed.operands[0][0] in TOOL_NAMES)
+    if may_be_foreign and (suggestion := _suggest(arguments, {} if texts else environment)):
+        raise OperatorError((suggestion,))
+    if mistakes or root is None:
+        raise OperatorError(
+            tuple(with_advice(mistakes, arguments) if program == GATE else mistakes)
+        )
+    return Request(parsed.options, root, parsed.command)
+
+
+def _suggest(arguments: Sequence[str], environment: Mapping[str, str]) -> Mistake | None:
+    """Return a mistake with the targets to write, if the input is meant for another tool."""
+    from service_precheck.stack.shell import suggestions
+
+    words = before_command(arguments)
+    return suggestions.suggest(words) or suggestions.suggest_for_variables(environment)
+
+
+def _no_targets(program: str, parsed: Arguments, environment: Mapping[str, str]) -> Mistake:
+    sources = ["the command line", *map(_source_name, parsed.options["from"])]
+    if TARGETS_VARIABLE in environment:
+        sources.append(TARGETS_VARIABLE)
+    alternative = f"set {TARGETS_VARIABLE}"
+    if program == GATE:
+        alternative = "add --allow-empty. --help shows examples"
+    problem = f"there is no target in {' or '.join(sources)}"
+    return Mistake("", problem, f"write {program} TARGET..., or {alternative}")
+
+
+def _source_name(path: str) -> str:
+    return "standard input" if path == "-" else escaped(path)
+
+
+def _read_file(path: str, timeout: float | None, mistakes: list[Mistake]) -> list[tuple[str, str]]:
+    """Return the targets in a file, each with its place. Raises TimeoutError."""
+    source = _source_name(path)
+    note = f"service-precheck: still reading targets from {source}\n"
+    reminder = Timer(SLOW_READ_SECONDS, output.write, (output.STDERR, note))
+    # Without a free thread, there is no reminder.
+    with suppress(RuntimeError):
+        reminder.start()
+    try:
+        return list(lines(threads.call(lambda: _read_text(path), "read", timeout), source))
     except TimeoutError:
-        after = seconds(limit)
+        after = seconds(timeout or 0)
         raise TimeoutError(f"gave up after {after}, while reading targets from {source}") from None
-    if isinstance(data, OSError):
-        wrong = f"cannot read the file: {os.strerror(data.errno or 0)}"
-    elif len(data) > LARGEST:
-        wrong = f"the file is larger than {LARGEST >> 20} MiB"
-    else:
-        try:
-            return list(lines(data.decode().removeprefix("\ufeff"), source))
-        except UnicodeDecodeError:
-            wrong = "the file is not UTF-8 text"
-    from service_precheck.targets.masking import mask
-
-    # The path may be a target, if somebody forgot the value of the option.
-    mistakes.append(Mistake(mask(path), wrong, "", "--from"))
-    return []
+    except ValueError as error:
+        # The path may be a target, if somebody forgot the value of the option.
+        mistakes.append(Mistake(mask(path), str(error), place="--from"))
+        return []
+    finally:
+        reminder.cancel()
 
 
-def _content(path: str) -> bytes | OSError:
-    """Return the first `LARGEST` bytes of a file, or a little more. `-` is standard input."""
-    data = b""
+def _read_text(path: str) -> str:
+    """Return the text of a file, or of standard input for `-`. Raises ValueError."""
     try:
-        descriptor = 0 if path == "-" else os.open(path, os.O_RDONLY | os.O_CLOEXEC)
-        try:
-            while len(data) <= LARGEST and (piece := os.read(descriptor, 65_536)):
-                data += piece
-        finally:
-            if path != "-":
-                os.close(descriptor)
+        with open(0 if path == "-" else path, "rb", buffering=0, closefd=path != "-") as file:
+            # Unlike `file.read`, `os.read` never takes an empty non-blocking pipe for the end.
+            data = bytearray()
+            while chunk := os.read(file.fileno(), io.DEFAULT_BUFFER_SIZE):
+                data += chunk
+                if len(data) > MAX_FILE_BYTES:
+                    raise ValueError(f"the file is larger than {MAX_FILE_BYTES >> 20} MiB")
+        return data.decode("utf-8-sig")
     except OSError as error:
-        return error
-    return data
+        raise ValueError(f"cannot read the file: {error.strerror}") from None
+    except UnicodeDecodeError:
+        raise ValueError("the file is not UTF-8 text") from None

@@ -24,6 +24,7 @@ class Verdict:
     shortage: True if the probe could not run for lack of descriptors, memory or processes.
     urgent: True if the user may have to change the target. The log then shows the hint at once.
     absence: replaces `seen` if the verdict makes `not(...)` ready, where "yet" would be wrong.
+    summary: for a group that is not ready, `seen` without the reasons of its members.
     """
 
     cause: Cause | None
@@ -36,6 +37,7 @@ class Verdict:
     shortage: bool = False
     urgent: bool = False
     absence: str = dataclasses.field(default="", kw_only=True, repr=False, compare=False)
+    summary: str = ""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "seen", escaped(self.seen))

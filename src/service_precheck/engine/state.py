@@ -130,8 +130,9 @@ def group_verdict(group: Group, ready: bool, members: tuple[State, ...]) -> Verd
     if ready:
         return Verdict(None, f"{count} ({_listed(good, ', ')})")
     reasons = _listed([_explained(member) for member in members if not member.ready], "; ")
+    summary = f"{count}, {group.need} needed"
     return Verdict(
-        Cause.TOO_FEW, f"{count}, {group.need} needed ({reasons})", absence=f"{count} ({reasons})"
+        Cause.TOO_FEW, f"{summary} ({reasons})", absence=f"{count} ({reasons})", summary=summary
     )
 
 

@@ -121,7 +121,7 @@ def by_name(health: Health) -> dict[str, Dependency]:
 
 def document(health: Health) -> Iterator[str]:
     """Yield everything that is known as JSON, in the words of draft-inadarei-api-health-check-06."""
-    from service_precheck.report.jsonlines import encode
+    from json import dumps as encode
 
     yield f'{{"status":"{health.status}","checks":{{'
     for place, (name, one) in enumerate(by_name(health).items()):

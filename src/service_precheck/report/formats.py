@@ -1,4 +1,4 @@
-"""What people and programs see of a gate: plain lines, a live table, JSON lines, the termination log.
+"""Choose a gate's reports: plain lines, a live table or JSON lines, and the termination log.
 
 Progress goes to standard error, which leaves standard output to `-- COMMAND`. JSON goes to standard
 output. A report never delays the gate or changes its exit status: it skips what it cannot write at once.
@@ -11,18 +11,17 @@ import os
 from service_precheck.engine.reports import Progress, Report
 from service_precheck.engine.state import Outcome, State
 from service_precheck.system.files import file_version
+from service_precheck.targets.command_line import TERMINATION_LOG
 
 from . import output
+from .jsonlines import JsonLines
+from .plain import Plain
+from .terminal import is_shared
+from .termination import TerminationLog
 
-FORMATS = ("plain", "json", "live", "auto")
-# The kubelet reads a container's termination message from this file.
-TERMINATION_LOG = "/dev/termination-log"
 
-
-class Several:
+class CombinedReport:
     """Passes each event on to several reports."""
-
-    __slots__ = ("_reports", "verbose")
 
     def __init__(self, reports: list[Report]) -> None:
         self._reports = reports
@@ -59,37 +58,28 @@ class Several:
             report.end(outcome)
 
 
-def choose(wanted: str, verbose: bool, quiet: bool, termination_log: str) -> Report:
+def choose(format_name: str, verbose: bool, quiet: bool, termination_log: str) -> Report:
     """Return the report that these options of the gate select."""
     output.find_closed_descriptors()
     reports: list[Report] = []
-    if wanted == "auto":
-        wanted = "live" if _is_terminal() else "plain"
-    if wanted == "json":
-        from .jsonlines import JsonLines
-
+    if format_name == "auto":
+        format_name = "live" if _is_terminal() else "plain"
+    if format_name == "json":
         reports.append(JsonLines(output.STDOUT, verbose, quiet))
-    elif wanted == "live" and not quiet:
+    elif format_name == "live" and not quiet and not output.is_closed(output.STDERR):
         from .live import Live
 
-        closed = output.is_closed(output.STDERR)
-        reports.append(Live(-1 if closed else output.STDERR, verbose))
+        reports.append(Live(output.STDERR, verbose))
     else:
-        from .plain import Plain
-
         reports.append(Plain(output.STDERR, verbose, quiet))
     if termination_log != TERMINATION_LOG or file_version(termination_log):
-        # By default, this file exists only in Kubernetes. Elsewhere, this module is not needed.
-        from .termination import TerminationLog
-
+        # By default, this file exists only in Kubernetes.
         reports.append(TerminationLog(termination_log))
-    return Several(reports) if len(reports) > 1 else reports[0]
+    return CombinedReport(reports) if len(reports) > 1 else reports[0]
 
 
 def _is_terminal() -> bool:
     """Return True if the gate has a terminal to itself."""
     if not os.isatty(output.STDERR) or os.environ.get("TERM", "dumb") == "dumb":
         return False
-    from .terminal import is_shared
-
     return not is_shared()

@@ -6,6 +6,7 @@ import os
 import select
 import sys
 import time
+import traceback
 from collections.abc import Callable, Iterable
 
 from service_precheck.core.secrets import redacted
@@ -15,7 +16,7 @@ from service_precheck.system import polling
 STDOUT, STDERR = 1, 2
 if sys.platform != "win32":
     # A writable pipe takes this many bytes at once (pipe(7)): 4096 on Linux, and 512 on macOS.
-    ATOMIC = select.PIPE_BUF
+    ATOMIC_WRITE_BYTES = select.PIPE_BUF
 
 # Descriptors that were closed at the start. A socket may get their number, and must not get our text.
 _closed: set[int] = set()
@@ -38,9 +39,9 @@ def is_closed(descriptor: int) -> bool:
 
 
 def write(descriptor: int, text: str) -> None:
-    """Write lines, but only if this is possible without waiting. A full pipe or disk must not delay the gate.
+    """Write lines, but drop them rather than wait. A full pipe or disk must not delay the gate.
 
-    A line of up to `ATOMIC` bytes is written whole or not at all, so the reader of a pipe never sees half a line,
+    A line of up to `ATOMIC_WRITE_BYTES` bytes is written whole or not at all, so the reader of a pipe never sees half a line,
     or one with another process's text in it.
     """
     if descriptor in _closed:
@@ -53,8 +54,11 @@ def write(descriptor: int, text: str) -> None:
     try:
         while start < len(data):
             end = len(data)
-            if end - start > ATOMIC:
-                end = data.rfind(b"\n", start, start + ATOMIC) + 1 or start + ATOMIC
+            if end - start > ATOMIC_WRITE_BYTES:
+                end = (
+                    data.rfind(b"\n", start, start + ATOMIC_WRITE_BYTES) + 1
+                    or start + ATOMIC_WRITE_BYTES
+                )
             if not polling.is_writable(descriptor):
                 break
             start += os.write(descriptor if own < 0 else own, data[start:end])
@@ -100,20 +104,13 @@ def reopened(terminal: int) -> int:
 restores: list[Callable[[], None]] = []
 
 
-def restore() -> None:
-    """Restore the terminal."""
-    for each in restores:
-        each()
-
-
 def write_traceback(error: BaseException, *, in_attempt: bool = True) -> None:
-    """Write the traceback of a defect to standard error, below the live table and without secrets.
+    """Write the traceback of a defect to standard error, below the live table, without secrets.
 
     Outside an attempt, nobody knows which secrets the exception's text contains, so the text is left out.
     """
-    import traceback
-
-    restore()
+    for restore in restores:
+        restore()
     if in_attempt:
         lines = redacted("".join(traceback.format_exception(error))).split("\n")
         text = "\n".join(escaped(line, len(line)) for line in lines)

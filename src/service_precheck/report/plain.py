@@ -1,9 +1,11 @@
-"""Plain lines for logs: one for each change, and every 30 seconds a reminder of what still blocks the gate.
+"""Plain lines for logs: one for each change, and a reminder every 30 seconds.
 
 Hints follow the first reminder. They cannot wait until the end, because a gate in a pod may wait forever.
 """
 
 from __future__ import annotations
+
+import math
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.text import seconds
@@ -27,34 +29,36 @@ from .words import (
     word,
 )
 
-REMINDER = 30.0
-# The gate's last message leaves out reasons that were logged in the last RECENT seconds. So it never repeats
+REMINDER_SECONDS = 30.0
+# The gate's last message leaves out reasons that were logged in the last RECENT_SECONDS. So it never repeats
 # the last reminder.
-RECENT = REMINDER + 1.0
+RECENT_SECONDS = REMINDER_SECONDS + 1.0
 # A reminder names at most this many dependencies, and counts the others.
-MOST_NAMED = 5
+MAX_NAMED = 5
+# Waiting rarely removes these causes, so their hints appear at once, like those of urgent verdicts.
+URGENT_CAUSES = (Cause.FORBIDDEN, Cause.LOCAL, Cause.AMBIGUOUS_NAME)
 
 
 class Plain:
-    """Writes lines to a descriptor. With `quiet`, it writes only the last message of a gate that fails."""
+    """Writes lines to a descriptor. With `quiet`, it writes only the last message of a failure."""
 
-    __slots__ = ("_descriptor", "_explained", "_gate", "_hinted", "_quiet", "verbose", "wake")
+    # `begin` sets this.
+    _gate: Progress
 
     def __init__(self, descriptor: int, verbose: bool, quiet: bool) -> None:
         self._descriptor = descriptor
         self._quiet = quiet
-        self._gate: Progress | None = None
         # The time at which each hint was written, by the dependency, the cause and the urgent hint.
         self._hinted: dict[tuple[str, str | None, str], float] = {}
         # The last reason in the log for each target, and when it was written.
         self._explained: dict[str, tuple[str, float]] = {}
         self.verbose = verbose and not quiet
-        self.wake = float("inf")
+        self.wake = math.inf
 
     def begin(self, gate: Progress) -> None:
         self._gate = gate
         if not self._quiet:
-            self.wake = clock.monotonic() + REMINDER
+            self.wake = clock.monotonic() + REMINDER_SECONDS
         signals.before_exit.append(self._ended_by)
 
     def changed(self, state: State) -> None:
@@ -65,13 +69,7 @@ class Plain:
         # for a group or an expired time limit.
         if not self.verbose or state.members or state.failed:
             self._explain(f"{word(state)}: {line(state, brief=True)}", [state])
-        if _urgent_hint(state) or state.cause in (
-            Cause.FORBIDDEN,
-            Cause.LOCAL,
-            Cause.AMBIGUOUS_NAME,
-        ):
-            # Waiting rarely removes these causes, so show the hint at once. Other causes are normal at the
-            # start.
+        if _urgent_hint(state) or state.cause in URGENT_CAUSES:
             self._lines(*self._hints([state]))
 
     def attempted(self, state: State) -> None:
@@ -81,21 +79,20 @@ class Plain:
         self._lines(f"note: {name}: {text}")
 
     def tick(self, now: float) -> None:
-        self.wake = now + REMINDER
-        assert self._gate is not None
+        self.wake = now + REMINDER_SECONDS
         states = self._gate.states()
         after = f"after {seconds(self._gate.waited())}"
         blocked = blocking(states)
         if not blocked:
             self._lines(f"everything is ready {after}, and is checked once more")
             return
-        named = blocked[:MOST_NAMED]
+        named = blocked[:MAX_NAMED]
         required = sum(not state.optional for state in states)
         count = f", {len(blocked)} of {required} not ready" if required > 1 else ""
-        more = f"; and {len(blocked) - MOST_NAMED} more" if len(blocked) > MOST_NAMED else ""
-        each = "; ".join(map(line, named))
+        more = f"; and {len(blocked) - MAX_NAMED} more" if len(blocked) > MAX_NAMED else ""
+        details = "; ".join(map(line, named))
         explained = leaves(named)
-        self._explain(f"still waiting {after}{count}: {each}{more}", explained)
+        self._explain(f"still waiting {after}{count}: {details}{more}", explained)
         self._lines(*self._hints(explained))
 
     def end(self, outcome: Outcome) -> None:
@@ -108,7 +105,7 @@ class Plain:
         blocked = leaves(blocking(outcome.states))
         lines = [sentence(outcome)]
         if all(map(self._is_explained, blocked)):
-            lines += self._hints(blocked, clock.monotonic() - RECENT)
+            lines += self._hints(blocked, clock.monotonic() - RECENT_SECONDS)
         else:
             lines += reasons(outcome.states)
         if needs_advice(outcome):
@@ -116,7 +113,6 @@ class Plain:
         write_log(self._descriptor, lines)
 
     def _is_single(self, state: State) -> bool:
-        assert self._gate is not None
         states = self._gate.states()
         return len(states) == 1 and states[0].target == state.target
 
@@ -132,7 +128,7 @@ class Plain:
     def _is_explained(self, state: State) -> bool:
         """Return True if a recent line says why the dependency is not ready."""
         seen, when = self._explained.get(state.target, ("", 0.0))
-        return seen == _seen(state) and when > clock.monotonic() - RECENT
+        return seen == _seen(state) and when > clock.monotonic() - RECENT_SECONDS
 
     def _hints(self, states: list[State], since: float = 0.0) -> list[str]:
         """Return the hints that have not been written since the time `since`.
@@ -155,10 +151,9 @@ class Plain:
             write_log(self._descriptor, lines)
 
     def _ended_by(self, number: int) -> None:
-        assert self._gate is not None
         blocked = blocking(self._gate.states())
         rest = (
-            f"while waiting for {listed(blocked, MOST_NAMED)}"
+            f"while waiting for {listed(blocked, MAX_NAMED)}"
             if blocked
             else "during the last check"
         )

@@ -1,27 +1,33 @@
-"""The table of the live view, for terminals with at least 20 columns.
+"""The layout of the live table, for terminals with at least 20 columns.
 
-A wide terminal shows each dependency in one row. A narrow one shows the reason in a second row. If the
-terminal has too few rows, the table shows only how many dependencies are ready, and lists the others. If
-there are still too few rows, it lists as many of them as fit, and counts the rest.
+A wide terminal shows each dependency in one line. A narrow one shows the reason in a second line.
+If the terminal has too few rows, the table only counts the dependencies that are ready, and then
+also the others that do not fit.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import io
+from collections.abc import Iterable, Iterator, Mapping
+from typing import NamedTuple
+
+import rich.table
+from rich.cells import cell_len
+from rich.console import Console, Group, RenderableType
+from rich.padding import Padding
+from rich.table import Column
+from rich.text import Text
 
 from service_precheck.core.text import seconds
 from service_precheck.engine.state import State
 
-from .words import MOST_EXPLAINED, brief_reason, name, shown_members, word
+from .words import MAX_EXPLAINED, brief_reason, name, shown_members, word
 
-# A terminal with at least this many columns shows each dependency in one row.
-WIDE = 64
+# With fewer columns than these, reasons get their own lines, the heading is short, and times go.
+MIN_WIDE_COLUMNS, MIN_HEADING_COLUMNS, MIN_TIME_COLUMNS = 64, 50, 28
 MARKS = {"ready": "✓", "waiting": "•", "failed": "✗", "optional": "-"}
-ASCII_MARKS = {"ready": "+", "waiting": ".", "failed": "x", "optional": "-"}
-COLOURS = {"ready": "32", "waiting": "33", "failed": "31", "faint": "2"}
-# The width of the first column: a mark, a space, the longest word and a space. With optional dependencies, the
-# longest word has one more character.
-LEAD = 10
+TO_ASCII = str.maketrans("✓•✗…", "+.x~")
+COLOURS = {"ready": "green", "waiting": "yellow", "failed": "red", "optional": ""}
 
 
 class Style:
@@ -30,47 +36,30 @@ class Style:
     Without a locale, the encoding is UTF-8, as for Python itself (PEP 538).
     """
 
-    __slots__ = ("colours", "cut", "marks", "verbose")
-
     def __init__(self, environment: Mapping[str, str], verbose: bool) -> None:
-        locale = (environment.get(key) for key in ("LC_ALL", "LC_CTYPE", "LANG"))
-        encoding = next(filter(None, locale), "UTF-8").upper().replace("-", "")
-        unicode = "UTF8" in encoding
-        self.marks = MARKS if unicode else ASCII_MARKS
-        self.cut = "…" if unicode else "..."
-        self.colours = {} if environment.get("NO_COLOR") else COLOURS
+        locales = (environment.get(key) for key in ("LC_ALL", "LC_CTYPE", "LANG"))
+        self.has_unicode = "UTF8" in next(filter(None, locales), "UTF-8").upper().replace("-", "")
+        self.has_colours = not environment.get("NO_COLOR")
         self.verbose = verbose
 
 
-class Line:
-    """A line that consists of pieces of text, each with its own style. It is cut to a given width."""
+class Row(NamedTuple):
+    """A dependency, and the indent that shows how many groups contain it."""
 
-    __slots__ = ("_pieces", "width")
+    state: State
+    indent: str
 
-    def __init__(self, pieces: list[tuple[str, str]], columns: int, cut: str) -> None:
-        self._pieces: list[tuple[str, str]] = []
-        self.width = 0
-        for style, text in pieces:
-            text = shortened(text, columns - self.width, cut)
-            if text:
-                self._pieces.append((style, text))
-                self.width += len(text)
-
-    def rendered(self, style: Style) -> str:
-        """Return the line with its colours."""
-        return "".join(
-            f"\x1b[{style.colours[name]}m{text}\x1b[m" if name in style.colours else text
-            for name, text in self._pieces
-        )
+    @property
+    def label(self) -> str:
+        """The indented name."""
+        return self.indent + name(self.state)
 
 
 class Table:
-    """Lays out `states` in lines of at most `columns` characters, `waited` seconds after the start.
+    """Lays out `states` in lines of at most `columns` cells, `waited` seconds after the start.
 
-    `ready_after` maps the name and target of each ready dependency to the seconds until it was ready.
+    `ready_after` maps the name and target of a dependency to the seconds until it was ready.
     """
-
-    __slots__ = ("_columns", "_lead", "_ready_after", "_states", "_style", "_waited")
 
     def __init__(
         self,
@@ -81,180 +70,160 @@ class Table:
         style: Style,
     ) -> None:
         self._states = states
-        self._ready_after = ready_after
         self._waited = waited
+        self._ready_after = ready_after
         self._columns = columns
-        self._lead = LEAD + any(state.optional for state in states)
         self._style = style
+        self._ready_count = sum(state.ready for state in states)
+        has_optional = any(state.optional for state in states)
+        self._state_width = len("- optional " if has_optional else "• waiting ")
 
-    def frame(self, rows: int, timeout: float | None) -> list[Line]:
-        """Return the table while the gate waits, in at most `rows` lines."""
-        head = self._line([("", self._heading(timeout))])
-        every = _flattened(self._states)
-        lines = [head, *self._rows(every)]
-        if len(lines) <= rows:
-            return lines
-        ready = sum(state.ready for state in self._states)
-        back = [row for row in every if row[0] or not row[1].ready]
-        lines = [head, *self._rows(back), *self._count(ready)]
-        if len(lines) <= rows:
-            return lines
-        # There are still too many rows. Show as many dependencies as fit, without the members of groups.
-        back = [row for row in back if not row[0]]
-        below = self._count(ready)
-        fits = min(len(back), rows)
-        while True:
-            lines = [head, *self._rows(back[:fits]), *self._more(len(back) - fits), *below]
-            if len(lines) <= rows or not fits:
-                return lines[:rows]
-            fits -= 1
+    def frame(self, height: int, timeout: float | None) -> list[str]:
+        """Return the table while the gate waits, in at most `height` lines."""
+        is_wide = self._columns >= MIN_WIDE_COLUMNS
+        rows, counts = self._select(height - 2 if is_wide else (height - 1) // 2)
+        heading = _unwrapped(self._heading(timeout))
+        return self._render([heading, *self._body(rows, final=False), *counts])[:height]
 
-    def summary(self, closing: list[str]) -> list[Line]:
-        """Return the lines that stay on the screen: each dependency with its whole reason, then `closing`."""
-        every, ready = _flattened(self._states), 0
-        if len(every) > MOST_EXPLAINED:
-            every = [row for row in every if row[0] or not row[1].ready]
-            ready = sum(state.ready for state in self._states)
-        lines = self._rows(every[:MOST_EXPLAINED], whole=True)
-        lines += self._more(len(every) - MOST_EXPLAINED) if len(every) > MOST_EXPLAINED else []
-        lines += self._count(ready)
-        for text in closing:
-            lines += [self._line([("", part)]) for part in wrapped(text, self._columns)]
-        return lines
+    def summary(self, closing: list[str]) -> list[str]:
+        """Return the lines that stay on the screen: whole reasons and hints, then `closing`."""
+        rows, counts = self._select(MAX_EXPLAINED + 2)
+        return self._render([*self._body(rows, final=True), *counts, *closing])
+
+    def _select(self, limit: int) -> tuple[list[Row], list[Text]]:
+        """Return the rows to show and the lines that count the others, at most `limit` in all."""
+        rows = list(_rows(self._states))
+        if len(rows) <= limit:
+            return rows, []
+        rows = [row for row in rows if row.indent or not row.state.ready]
+        counts = []
+        if ready := self._ready_count:
+            counts.append(self._state_cell("ready") + f"{ready} other{'s' * (ready > 1)}")
+        if len(rows) + len(counts) > limit:
+            # Members of groups yield to the other dependencies.
+            blocking = [row for row in rows if not row.state.ready]
+            by_depth = sorted(range(len(blocking)), key=lambda index: blocking[index].indent)
+            rows = [blocking[index] for index in sorted(by_depth[: max(0, limit - 2)])]
+            if more := len(blocking) - len(rows):
+                counts.insert(0, _unwrapped(f"  and {more} more not ready", "dim"))
+        return rows, counts
 
     def _heading(self, timeout: float | None) -> str:
-        good = sum(state.ready for state in self._states)
         waited = seconds(int(self._waited))
-        count = f"{good} of {len(self._states)} ready"
-        if self._columns < 50:
+        count = f"{self._ready_count} of {len(self._states)} ready"
+        if self._columns < MIN_HEADING_COLUMNS:
             return f"{count}, {waited}"
-        left = "" if timeout is None else seconds(max(0, round(timeout - self._waited)))
-        return f"service-precheck: {count} after {waited}{left and f', gives up in {left}'}"
+        heading = f"service-precheck: {count} after {waited}"
+        if timeout is None:
+            return heading
+        return f"{heading}, gives up in {seconds(max(0, round(timeout - self._waited)))}"
 
-    def _rows(self, every: list[tuple[int, State]], *, whole: bool = False) -> list[Line]:
-        wait = max((len(self._wait(state, whole)) for _, state in every), default=0)
-        wait = wait if whole else max(wait, len("time"))
-        width = self._name_width(every, wait)
-        lines = []
-        if self._columns >= WIDE and every and not whole:
-            heads = (
-                f"{'  state':{self._lead}}{'dependency':{width}}  {'time':>{wait}}  next  reason"
-            )
-            lines.append(self._line([("faint", heads)]))
-        for depth, state in every:
-            lines += self._row(depth, state, width, wait, whole)
-        return lines
+    def _body(self, rows: list[Row], *, final: bool) -> Iterator[RenderableType]:
+        """Yield the rows. The `final` table has hints, but no times of next attempts."""
+        is_wide = self._columns >= MIN_WIDE_COLUMNS
+        times = [f"  {self._time(row.state, final)}  " for row in rows]
+        times_head = "" if final else "  time  next  "
+        if not final:
+            times = [f"{time}{_next(row.state):4}  " for time, row in zip(times, rows, strict=True)]
+        widths = self._widths(rows, max(map(len, [times_head, *times])))
+        if is_wide and rows and not final:
+            heads = ("  state", "dependency", times_head.rjust(widths[2]), "reason")
+            yield _grid(widths, (Text(head, "dim") for head in heads))
+        for row, time in zip(rows, times, strict=True):
+            state = row.state
+            cells = [self._state_cell(word(state)), _unwrapped(row.label)]
+            if is_wide:
+                reason = self._reason(state, None if final else widths[3])
+                yield _grid(widths, [*cells, Text(time.rjust(widths[2])), reason])
+            else:
+                yield from self._narrow_row(row, cells, final)
+            hint = state.verdict.hint if state.verdict else ""
+            if final and hint and not state.ready and not shown_members(state):
+                yield Padding.indent(f"hint: {hint}", 4)
 
-    def _name_width(self, every: list[tuple[int, State]], wait: int) -> int:
-        """Return the width of the column with the names.
+    def _narrow_row(self, row: Row, cells: list[Text], final: bool) -> Iterator[RenderableType]:
+        time = f" {self._time(row.state, final)}" if self._columns >= MIN_TIME_COLUMNS else " "
+        name_width = self._columns - self._state_width - len(time)
+        yield _grid((self._state_width, name_width, len(time)), [*cells, Text(time)])
+        if final or not row.state.ready:
+            indent = min(len(row.indent) + 2, self._columns // 2)
+            reason = self._reason(row.state, None if final else self._columns - indent)
+            yield Padding.indent(reason, indent)
 
-        Long names are cut to leave room for the reasons, but the column keeps at least 30% of the width.
+    def _widths(self, rows: list[Row], times: int) -> tuple[int, int, int, int]:
+        """Return the widths of the state, the name, the times and the reason.
+
+        Long names are cut to leave room for the reasons, but keep at least 30% of the line.
         """
-        longest = max((2 * depth + len(name(state)) for depth, state in every), default=0)
-        reasons = max((len(self._reason(state, 0)) for _, state in every), default=0)
-        room = self._columns - self._lead - wait - len("    next  ") - reasons
-        return max(len("dependency"), min(longest, max(self._columns * 3 // 10, room)))
+        room = self._columns - self._state_width - times
+        names = max((cell_len(row.label) for row in rows), default=0)
+        reasons = max((self._reason(row.state, 0).cell_len for row in rows), default=0)
+        names = max(len("dependency"), min(names, max(self._columns * 3 // 10, room - reasons)))
+        return self._state_width, names, times, room - names
 
-    def _wait(self, state: State, whole: bool) -> str:
+    def _state_cell(self, state: str) -> Text:
+        text = f"{MARKS[state]} {state}".ljust(self._state_width)
+        return Text.assemble((text, COLOURS[state]), no_wrap=True)
+
+    def _time(self, state: State, final: bool) -> str:
         if state.ready:
             return seconds(self._ready_after.get((state.name, state.target), state.waited))
-        return seconds(self._waited if whole else int(self._waited))
+        return seconds(self._waited if final else int(self._waited))
 
-    def _row(self, depth: int, state: State, width: int, most: int, whole: bool) -> list[Line]:
-        """Return the lines about a dependency.
-
-        With `whole`, they contain the whole reason, and not the time of the next attempt.
-        """
-        how, indent = word(state), "  " * depth
-        lead = [(how, f"{self._style.marks[how]} {how:{self._lead - 3}} ")]
-        called = indent + name(state)
-        wait = self._wait(state, whole)
-        if self._columns >= WIDE:
-            fixed = f"{shortened(called, width, self._style.cut):{width}}  {wait:>{most}}  "
-            if not whole:
-                fixed += f"{_next(state):4}  "
-            parts = self._parts(state, self._columns - self._lead - len(fixed), whole)
-            lines = [self._line([*lead, ("", fixed), ("", parts[0])])]
-            offset = " " * (self._lead + len(fixed))
-            lines += [self._line([("", offset + part)]) for part in parts[1:]]
-        else:
-            room = self._columns - self._lead - len(wait) - 1
-            if room >= 12:
-                called = f"{shortened(called, room, self._style.cut):{room}} {wait}"
-            lines = [self._line([*lead, ("", called)])]
-            if not state.ready or whole:
-                under = f"  {indent}"
-                parts = self._parts(state, self._columns - len(under), whole)
-                lines += [self._line([("", under + part)]) for part in parts]
-        hint = state.verdict.hint if state.verdict is not None else ""
-        if whole and hint and not state.ready and not shown_members(state):
-            hints = wrapped(f"hint: {hint}", self._columns - 4)
-            lines += [self._line([("", f"    {part}")]) for part in hints]
-        return lines
-
-    def _parts(self, state: State, columns: int, whole: bool) -> list[str]:
-        """Return the lines of the reason. Without `whole`, there is only one line, which may be cut."""
-        if whole:
-            return wrapped(self._reason(state, None), columns)
-        return [self._reason(state, columns)]
-
-    def _reason(self, state: State, columns: int | None) -> str:
-        """Return the reason and the cause. Leave out the cause if both together need more than `columns`."""
+    def _reason(self, state: State, width: int | None) -> Text:
+        """Return the whole reason, or one line of it. To fit into `width`, the cause goes first."""
         reason = brief_reason(state).removeprefix(f"{name(state)} ")
         if self._style.verbose:
             reason = f"(attempt {state.attempts}) {reason}"
-        if columns is not None and len(reason) > columns:
+        if width is None:
+            return Text(reason, overflow="fold")
+        if cell_len(reason) > width:
             reason = reason.removesuffix(f" [{state.cause}]")
-        return reason
+        return _unwrapped(reason)
 
-    def _count(self, ready: int) -> list[Line]:
-        if not ready:
-            return []
-        text = f"{self._style.marks['ready']} {'ready':{self._lead - 3}} "
-        return [
-            self._line([("ready", text), ("", f"{ready} {'other' if ready == 1 else 'others'}")])
-        ]
+    def _render(self, parts: Iterable[RenderableType]) -> list[str]:
+        """Return lines with escape sequences. Texts come from servers, so they are never markup."""
+        buffer = io.StringIO()
+        console = Console(
+            file=buffer,
+            width=self._columns,
+            color_system="standard" if self._style.has_colours else None,
+            force_terminal=False,
+            markup=False,
+            emoji=False,
+            highlight=False,
+        )
+        console.print(Group(*parts))
+        text = buffer.getvalue()
+        if not self._style.has_unicode:
+            text = text.translate(TO_ASCII)
+        return [line.rstrip() for line in text.splitlines()]
 
-    def _more(self, left: int) -> list[Line]:
-        if not left:
-            return []
-        return [self._line([("faint", f"  and {left} more not ready")])]
 
-    def _line(self, pieces: list[tuple[str, str]]) -> Line:
-        return Line(pieces, self._columns, self._style.cut)
+def _grid(widths: Iterable[int], cells: Iterable[Text]) -> RenderableType:
+    """Return one row as a table of its own, so that a hint below it can use the whole line."""
+    grid = rich.table.Table.grid(*(Column(width=width) for width in widths))
+    grid.add_row(*cells)
+    return grid
 
 
-def _flattened(states: tuple[State, ...], depth: int = 0) -> list[tuple[int, State]]:
-    """Return each dependency with its depth. After a group, return the members that explain its state."""
-    rows = []
+def _unwrapped(text: str, style: str = "") -> Text:
+    return Text(text, style, no_wrap=True, overflow="ellipsis")
+
+
+def _rows(states: tuple[State, ...], indent: str = "") -> Iterator[Row]:
+    """Yield each dependency. After a group, yield the members that explain its state."""
     for state in states:
-        rows.append((depth, state))
-        rows += _flattened(shown_members(state), depth + 1)
-    return rows
+        yield Row(state, indent)
+        yield from _rows(shown_members(state), f"{indent}  ")
 
 
 def _next(state: State) -> str:
-    """Return the time until the next attempt, or `now` during an attempt."""
+    """Return the time until the next attempt in four columns, or `now` during an attempt."""
     if state.ready or state.failed:
         return ""
     if state.retry_in is None:
         return "now"
+    if state.retry_in > 59:
+        return ">1 m"
     return "<1 s" if state.retry_in < 1 else seconds(round(state.retry_in))
-
-
-def shortened(text: str, columns: int, cut: str) -> str:
-    """Return `text`, cut to at most `columns` characters. A cut text ends with `cut`."""
-    if len(text) <= columns:
-        return text
-    return text[: max(0, columns - len(cut))] + cut[: max(0, columns)]
-
-
-def wrapped(text: str, columns: int) -> list[str]:
-    """Return `text` in lines of at most `columns` characters. Break it at spaces where possible."""
-    lines = []
-    while len(text) > columns:
-        end = text.rfind(" ", columns // 3, columns + 1)
-        end = columns if end < 0 else end
-        lines.append(text[:end])
-        text = text[end:].lstrip(" ")
-    return [*lines, text] if text or not lines else lines

@@ -1,9 +1,10 @@
-"""Does the gate have its terminal to itself? If not, the live table would erase the lines of other programs."""
+"""Find out if the gate shares its terminal. The live table would erase other programs' lines."""
 
 from __future__ import annotations
 
-import _signal
 import os
+import signal
+from pathlib import Path
 
 from .output import STDERR
 
@@ -18,9 +19,9 @@ def is_in_background(descriptor: int) -> bool:
 
 
 def is_shared() -> bool:
-    """Return True if other programs may write to the terminal on standard error while the gate waits."""
+    """Return True if other programs may write to the terminal on standard error."""
     # A script does not control jobs. It starts `COMMAND &` in its own process group, with SIGINT ignored (POSIX).
-    if is_in_background(STDERR) or _signal.getsignal(_signal.SIGINT) == _signal.SIG_IGN:
+    if is_in_background(STDERR) or signal.getsignal(signal.SIGINT) == signal.SIG_IGN:
         return True
     terminal = _file("self", STDERR)
     if not terminal:
@@ -53,8 +54,8 @@ def _neighbours() -> set[str]:
         try:
             if os.getsid(int(pid)) != session:
                 continue
-            with open(f"/proc/{pid}/stat", "rb") as file:
-                state, parent = file.read().rpartition(b")")[2].split()[:2]
+            stat = Path(f"/proc/{pid}/stat").read_bytes()
+            state, parent = stat.rpartition(b")")[2].split()[:2]
         except (OSError, ValueError):
             # The process has ended, or it is hidden from this user.
             continue
@@ -69,7 +70,7 @@ def _neighbours() -> set[str]:
 
 
 def _file(pid: str, descriptor: int) -> str:
-    """Return the name of the file behind a descriptor of a process, or an empty text if it is unknown."""
+    """Return the name of the file behind a descriptor of a process, or "" if it is unknown."""
     try:
         return os.readlink(f"/proc/{pid}/fd/{descriptor}")
     except OSError:

@@ -1,4 +1,4 @@
-"""The sentences that all reports share, written for somebody who was woken up at three in the morning.
+"""The sentences that all reports share.
 
 This module shortens names, and escapes their invisible characters. The texts of verdicts are already safe to
 show.
@@ -6,27 +6,27 @@ show.
 
 from __future__ import annotations
 
+import signal
 from collections.abc import Iterable
 
 from service_precheck.core.text import escaped, seconds
 from service_precheck.engine.state import ExitStatus, Outcome, State, blocking, unready_optional
 
-LONGEST_NAME = 120
+MAX_NAME_LENGTH = 120
 # When a gate fails, its last message explains at most this many blocking dependencies, and counts the
 # others.
-MOST_EXPLAINED = 40
+MAX_EXPLAINED = 40
 # The sentence before these explanations names at most this many dependencies.
-MOST_NAMED = 3
-_SIGNALS = {1: "SIGHUP", 2: "SIGINT", 3: "SIGQUIT", 15: "SIGTERM"}
+MAX_NAMED = 3
 
 
 def name(state: State) -> str:
     """Return the name of the dependency, shortened and safe to show."""
-    return escaped(state.name, LONGEST_NAME)
+    return escaped(state.name, MAX_NAME_LENGTH)
 
 
 def word(state: State) -> str:
-    """Return the state in one word: `ready`, `waiting`, or `failed` if the gate has given up on it.
+    """Return the state in one word: `ready`, `waiting`, or `failed` if the gate has given up.
 
     Nobody waits for an optional dependency. If it is not ready, the word is `optional`.
     """
@@ -63,8 +63,7 @@ def brief_reason(state: State) -> str:
     """Return the reason. For a group, leave out the members, because each has its own line."""
     if not shown_members(state) or state.verdict is None:
         return reason(state)
-    # `group_verdict` puts the members in parentheses.
-    return f"{state.verdict.seen.partition(' (')[0]} [{state.cause}]"
+    return f"{state.verdict.summary or state.verdict.seen} [{state.cause}]"
 
 
 def line(state: State, *, brief: bool = False) -> str:
@@ -80,22 +79,22 @@ def reasons(states: tuple[State, ...], indent: str = "  ") -> list[str]:
     """
     lines = []
     blocked = sorted(blocking(states), key=lambda state: not state.failed)
-    for state in blocked[:MOST_EXPLAINED]:
+    for state in blocked[:MAX_EXPLAINED]:
         members = shown_members(state)
         lines.append(f"{indent}{line(state, brief=True)}")
         if state.verdict is not None and state.verdict.hint and not members:
             lines.append(f"{indent}  hint: {state.verdict.hint}")
         lines += reasons(members, f"{indent}  ")
-    if len(blocked) > MOST_EXPLAINED:
-        lines.append(f"{indent}and {len(blocked) - MOST_EXPLAINED} more")
+    if len(blocked) > MAX_EXPLAINED:
+        lines.append(f"{indent}and {len(blocked) - MAX_EXPLAINED} more")
     return lines
 
 
-def listed(states: list[State], most: int) -> str:
-    """Return the first `most` names, and how many more there are: `a`, `a and b`, `a, b and 2 more`."""
-    names = [name(state) for state in states[:most]]
-    if len(states) > most:
-        names.append(f"{len(states) - most} more")
+def listed(states: list[State], limit: int) -> str:
+    """List the first `limit` names, and count the others: `a`, `a and b`, `a, b and 2 more`."""
+    names = [name(state) for state in states[:limit]]
+    if len(states) > limit:
+        names.append(f"{len(states) - limit} more")
     return " and ".join(filter(None, (", ".join(names[:-1]), names[-1])))
 
 
@@ -112,18 +111,18 @@ def sentence(outcome: Outcome) -> str:
         return f"gave up {took}: everything was ready, but the last check did not finish"
     # If some dependencies have failed, name only those. The others could still have become ready.
     failed = [state for state in blocked if state.failed]
-    names = listed(failed or blocked, MOST_NAMED)
+    names = listed(failed or blocked, MAX_NAMED)
     ending = "failed" if outcome.status == ExitStatus.FAILED and failed else "gave up"
     return f"{ending} {took}: {names} {_are(failed or blocked)} not ready"
 
 
 def _result(states: tuple[State, ...]) -> str:
-    """Return what the gate found when it opened: everything is ready, except perhaps optional dependencies."""
+    """Return the result of an open gate, and name the optional dependencies that are not ready."""
     left = unready_optional(states)
     unknown = [state for state in left if _is_unknown(state)]
     unready = [state for state in left if not _is_unknown(state)]
     optional = "; ".join(
-        f"{listed(some, MOST_NAMED)} {_are(some)} optional and {what}"
+        f"{listed(some, MAX_NAMED)} {_are(some)} optional and {what}"
         for some, what in ((unready, "not ready"), (unknown, "still being checked"))
         if some
     )
@@ -148,7 +147,7 @@ def _are(states: list[State]) -> str:
 
 def ended_by(number: int) -> str:
     """Return a text that says which signal ended the gate."""
-    return f"ended by {_SIGNALS.get(number, f'signal {number}')}"
+    return f"ended by {signal.Signals(number).name}"
 
 
 def advice(outcome: Outcome) -> str:
@@ -161,13 +160,13 @@ def advice(outcome: Outcome) -> str:
 
 
 def needs_advice(outcome: Outcome) -> bool:
-    """Return False if only one dependency blocks and it has a hint, because the reader needs no more."""
+    """Return False if only one dependency blocks and it has a hint."""
     blocked = leaves(blocking(outcome.states))
     return len(blocked) != 1 or blocked[0].verdict is None or not blocked[0].verdict.hint
 
 
 def leaves(states: Iterable[State]) -> list[State]:
-    """Return the dependencies that are not ready. Each group is replaced by its members that are not ready."""
+    """Return the dependencies that are not ready, with members in place of their groups."""
     found = []
     for state in states:
         if not state.ready:

@@ -107,24 +107,26 @@ class Parser(argparse.ArgumentParser):
             allow_abbrev=False,
             exit_on_error=False,
         )
-        self.actions = {option.name: self._add_option(option) for option in table}
+        for option in table:
+            self._add_option(option)
 
     def error(self, message: str) -> NoReturn:
         """Raise ArgumentError instead of printing the message, which may contain a secret."""
         raise argparse.ArgumentError(None, message)
 
-    def _add_option(self, option: Option) -> argparse.Action:
+    def _add_option(self, option: Option) -> None:
         meaning = option.meaning
         if option.kind is not FLAG and (default := option.default_text()):
             meaning += f" (default: {default})"
         if self.prog == GATE:
             meaning += f" [{variable(option)}]"
         add = partial(self.add_argument, dest=option.name, action="append", help=meaning)
-        if option.kind is not FLAG:
-            return add(*spellings(option), metavar=option.kind.shape)
-        # Templates write `--quiet=false`, but argparse's flags take no value. See `_words`.
-        add(f"--{option.name}-value", help=argparse.SUPPRESS)
-        return add(*spellings(option), action="append_const", const="true")
+        if option.kind is FLAG:
+            add(*spellings(option), action="append_const", const="true")
+            # Templates write `--quiet=false`, but argparse's flags take no value. See `_words`.
+            add(f"--{option.name}-value", help=argparse.SUPPRESS)
+        else:
+            add(*spellings(option), metavar=option.kind.shape)
 
 
 class _Word(str):  # noqa: SLOT000 it has an attribute
@@ -156,12 +158,12 @@ def read_gate_arguments(arguments: Sequence[str], environment: Mapping[str, str]
     targets are ready. `db:5432 node --version` only lacks its `--`.
     """
     parsed = read_arguments(arguments, GATE, GATE_OPTIONS, environment)
-    if parsed.wants_help or parsed.wants_version:
-        if parsed.operands or any(word.startswith("--from") for word in before_command(arguments)):
-            name = Masked("--help" if parsed.wants_help else "--version")
-            advice = "use it alone, or put -- before the command that it belongs to"
-            parsed.mistakes.append(Mistake(name, "this option does not work with targets", advice))
-            parsed.wants_help = parsed.wants_version = False
+    has_files = any(word.startswith("--from") for word in before_command(arguments))
+    if (parsed.wants_help or parsed.wants_version) and (parsed.operands or has_files):
+        name = Masked("--help" if parsed.wants_help else "--version")
+        advice = "use it alone, or put -- before the command that it belongs to"
+        parsed.mistakes.append(Mistake(name, "this option does not work with targets", advice))
+        parsed.wants_help = parsed.wants_version = False
     if "--" in arguments and not any(parsed.command[:1]):
         advice = "write -- COMMAND [ARG...]; if it is a variable, check that it is set"
         parsed.mistakes.append(Mistake("", "the command after -- is empty", advice))

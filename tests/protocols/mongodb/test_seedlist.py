@@ -7,9 +7,9 @@ import pytest
 from pymongo.errors import ConfigurationError
 from pymongo.uri_parser import parse_uri
 
-from service_precheck.cli.explain import explained
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
+from service_precheck.report.explanation import explained
 from service_precheck.targets import grammar
 from tests.bed.asking import probe
 from tests.bed.names import ScriptedDNS

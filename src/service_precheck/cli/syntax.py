@@ -1,0 +1,79 @@
+"""The description of a command. Its parser, help, completion and documentation come from it."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from service_precheck.core.errors import Masked, Mistake, OperatorError
+from service_precheck.core.text import escaped
+from service_precheck.targets.command_line import (
+    FROM,
+    GATE,
+    Arguments,
+    Parser,
+    read_arguments,
+    variable,
+)
+from service_precheck.targets.groups import leaves
+from service_precheck.targets.target import Option
+
+from .sources import Request, read_request
+
+
+class HelpRequested(Exception):
+    """Raised if the command line of a verb contains `--help`."""
+
+
+class Syntax(NamedTuple):
+    """A command's name and options, and the parts of its help. Lines have at most 80 columns."""
+
+    program: str
+    usage: str
+    description: str
+    options: tuple[Option, ...] = ()
+
+    def parser(self) -> Parser:
+        """Return the parser for the help and for completion."""
+        parser = Parser(self.program, self.options)
+        parser.usage = f"{self.program} {self.usage}"
+        parser.description = self.description
+        parser.add_argument("-h", "--help", action="store_true", help="show this help")
+        if self.program == GATE:
+            parser.add_argument("--version", action="store_true", help="show the version")
+        if FROM in self.options:
+            parser.epilog = "$PRECHECK_TARGETS adds more targets, one per line."
+        return parser
+
+    def read(self, arguments: list[str]) -> Arguments:
+        """Read the command line of a verb. Raises HelpRequested and OperatorError."""
+        parsed = self._parse(arguments, {})
+        if parsed.mistakes:
+            raise OperatorError(tuple(parsed.mistakes))
+        return parsed
+
+    def read_targets(
+        self, arguments: list[str], environment: Mapping[str, str], *, probed: bool = False
+    ) -> Request:
+        """Like `read`, for a verb that takes targets from the same places as the gate.
+
+        The gate's other variables have no effect. If the targets will be `probed`, the variables
+        for their passwords must be set.
+        """
+        parsed = self._parse(arguments, {variable(FROM): environment.get(variable(FROM), "")})
+        request = read_request(self.program, arguments, parsed, environment, probed=probed)
+        for target in leaves(request.root):
+            for note in target.notes:
+                sys.stderr.write(f"{self.program}: note: {target.name}: {escaped(note)}\n")
+        return request
+
+    def _parse(self, arguments: list[str], environment: Mapping[str, str]) -> Arguments:
+        parsed = read_arguments(arguments, self.program, self.options, environment)
+        if parsed.wants_help:
+            raise HelpRequested
+        if "--" in arguments:
+            problem = "this verb cannot run a command"
+            advice = "use service-precheck TARGET... -- COMMAND"
+            parsed.mistakes.append(Mistake(Masked("--"), problem, advice))
+        return parsed

@@ -1,0 +1,114 @@
+"""Choose between `precheck VERB` and `precheck TARGET...`, which is the gate.
+
+Each verb is a module next to this one, and loads when it is chosen. It has a `SYNTAX`, and a
+function `run(arguments, environment)` that returns the exit status or raises OperatorError.
+"""
+
+from __future__ import annotations
+
+import io
+import os
+import sys
+from collections.abc import Mapping
+from contextlib import redirect_stdout
+from importlib import import_module
+
+from service_precheck.core.errors import OperatorError
+from service_precheck.engine.state import ExitStatus
+from service_precheck.system import signals
+from service_precheck.targets.command_line import VERBS
+
+from . import gate
+from .syntax import HelpRequested
+
+HELP = """\
+usage: precheck [OPTIONS] TARGET... [-- COMMAND [ARG...]]
+       precheck VERB [...]
+
+With a TARGET, precheck waits until it is ready, like service-precheck.
+`service-precheck --help` explains targets and lists the options.
+
+verbs:
+{verbs}
+
+`precheck VERB --help` lists the options of a verb.
+""".format(verbs="\n".join(f"  {verb:12}{meaning}" for verb, meaning in VERBS.items()))
+# These verbs probe nothing.
+WINDOWS_VERBS = ("why", "lint", "causes")
+# 128 plus SIGPIPE, which Windows lacks.
+BROKEN_PIPE_STATUS = 141
+
+
+def run(arguments: list[str], environment: Mapping[str, str]) -> int:
+    """Run the verb or the gate, and return the exit status."""
+    match arguments:
+        case [] if "_ARGCOMPLETE" in environment:
+            return int(import_module(".completion", __package__).complete())
+        case []:
+            sys.stderr.write(HELP)
+            return ExitStatus.MISTAKE
+        case ["-h"] | ["--help" | "help", *_]:
+            return _print_result(HELP, 0)
+        case ["--version"]:
+            return _print_result(f"precheck {gate.VERSION}\n", 0)
+        case [verb, *rest] if verb in VERBS:
+            return _run_verb(verb, rest, environment)
+        case ["wait", *_]:
+            return _refuse("there is no verb 'wait'; write precheck TARGET...")
+        case [word, *_] if verb := _similar_verb(word):
+            advice = f"did you mean {verb}? To wait for the name, write service-precheck {word}"
+            return _refuse(f"there is no verb {word!r}; {advice}")
+        case _:
+            signals.install_handlers()
+            return gate.run_and_exit(arguments, environment)
+
+
+def _run_verb(verb: str, arguments: list[str], environment: Mapping[str, str]) -> int:
+    if sys.platform == "win32":
+        if verb not in WINDOWS_VERBS:
+            return _refuse(f"{verb} does not run on Windows; run it in WSL")
+        # Helm and kubectl write UTF-8, but Python expects a local code page in pipes.
+        for stream in (sys.__stdin__, sys.__stdout__, sys.__stderr__):
+            if stream is not None:
+                stream.reconfigure(encoding="utf-8", errors="replace")
+    module = import_module(f".{verb}", __package__)
+    try:
+        with redirect_stdout(io.StringIO()) as result:
+            status = module.run(arguments, environment)
+    except HelpRequested:
+        return _print_result(module.SYNTAX.parser().format_help(), 0)
+    except OperatorError as error:
+        sys.stderr.writelines(f"precheck {verb}: {mistake}\n" for mistake in error.mistakes)
+        return ExitStatus.MISTAKE
+    return _print_result(result.getvalue(), status)
+
+
+def _print_result(text: str, status: int) -> int:
+    """Print a text, and return the exit status. A full or closed output does not change it."""
+    try:
+        print(text, end="", flush=True)
+    except OSError as error:
+        # Otherwise, the interpreter would flush again when it exits, and report the error.
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+        if isinstance(error, BrokenPipeError):
+            return BROKEN_PIPE_STATUS
+    return status
+
+
+def _refuse(message: str) -> int:
+    sys.stderr.write(f"precheck: {message}\n")
+    return ExitStatus.MISTAKE
+
+
+def _similar_verb(word: str) -> str:
+    """Return the verb that a word misspells, or "". Hosts like `monitoring` must not match."""
+    similar = (verb for verb in VERBS if _is_one_edit_away(word.lower(), verb))
+    return next(similar, "") if word.isalpha() else ""
+
+
+def _is_one_edit_away(word: str, verb: str) -> bool:
+    """Return True if one letter is extra, missing or wrong, or if two neighbors are swapped."""
+    while word and word[:1] == verb[:1]:
+        word, verb = word[1:], verb[1:]
+    swapped = word[:2][::-1] + word[2:]
+    return verb in (word[1:], swapped) or verb[1:] in (word, word[1:])
