@@ -113,7 +113,9 @@ while True:
 # certificates, have the same path there.
 MOUNT = """
 cd "$1" && mkdir -p proc dev etc "./$2" && touch etc/hosts etc/resolv.conf || exit
-for path in /proc /dev /dev/shm /etc/hosts /etc/resolv.conf "$2"; do mount --bind "$path" "./$path" || exit; done
+for path in /proc /dev /dev/shm /etc/hosts /etc/resolv.conf "$2"; do
+    mount --bind "$path" "./$path" || exit
+done
 """
 
 

@@ -7,7 +7,7 @@ a minute, it slows down both sides of a pair, so the ratio stays the same.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from statistics import median
+from statistics import mean, median
 
 MILLI, MEBI = 1000.0, 1.0 / (1 << 20)
 
@@ -68,8 +68,10 @@ class Row:
         return next(iter(self.samples), "")
 
     def figure(self, name: str, kind: str = "median") -> float:
-        """Return the `median`, `max` or `p99` of a program's samples."""
+        """Return the `median`, `mean`, `max` or `p99` of a program's samples."""
         values = sorted(self.samples[name])
+        if kind == "mean":
+            return mean(values)
         if kind == "max":
             return values[-1]
         if kind == "p99":

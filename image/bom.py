@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import hashlib
 import re
-from dataclasses import replace
 from datetime import datetime
 from email.utils import parseaddr
 from importlib.metadata import PackageMetadata
@@ -32,8 +31,9 @@ def write(
     url = f"pkg:oci/{name}@{quote(digest, safe='')}"
     image = _entry("image", f"{name}-image", version, url, sha256)
     image.primary_package_purpose = spdx.PackagePurpose.CONTAINER
+    ours = wheel_entry(project, "all")
     # The checksum of our wheel depends on the times of its files, which the image does not keep.
-    ours = replace(wheel_entry(project, "all"), checksums=[])
+    ours.checksums = []
     entries = [ours, *sorted(contents, key=lambda entry: entry.spdx_id)]
     relationships = [spdx.Relationship(DOCUMENT_ID, spdx.RelationshipType.DESCRIBES, image.spdx_id)]
     relationships += [

@@ -1,13 +1,11 @@
 """Reads what the cluster's own programs did: API writes, containers, CPU time, DNS queries.
 
-| figure                | source                                                                     |
-|-----------------------|----------------------------------------------------------------------------|
-| API writes            | the API server's audit log; the size is that of the object as JSON, which  |
-|                       | differs from the size on the wire and in etcd                              |
-| containers            | the kubelets' metrics                                                      |
-| CPU time of the nodes | a control group for each kubelet, and one for each containerd with its     |
-|                       | shims and runc; the containers' own processes are in other groups          |
-| DNS queries, CPU time | CoreDNS's metrics                                                          |
+- API writes: the API server's audit log; the size is that of the object as JSON, which
+  differs from the size on the wire and in etcd
+- containers: the kubelets' metrics
+- CPU time of the nodes: a control group for each kubelet, and one for each containerd with its
+  shims and runc; the containers' own processes are in other groups
+- DNS queries, CPU time: CoreDNS's metrics
 """
 
 from __future__ import annotations

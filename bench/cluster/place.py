@@ -35,7 +35,7 @@ UPSTREAM = """.:53 {
     bind %s
     template ANY ANY . {
         rcode NXDOMAIN
-        authority ". 86400 IN SOA a.root-servers.net. nstld.verisign-grs.com. 2026112700 1800 900 604800 86400"
+        authority ". 86400 IN SOA a.root-servers.net. admin.example. 1 1800 900 604800 86400"
     }
 }
 """

@@ -8,7 +8,7 @@ import time
 from collections.abc import Iterator
 from datetime import datetime
 from pathlib import Path
-from statistics import mean, stdev
+from statistics import stdev
 
 from bench.results import Goal, Row
 from bench.rivals import GATE, Field
@@ -46,10 +46,10 @@ def measure(_field: Field, *, quick: bool, baseline: Path | None = None) -> Iter
         error = stdev(differences) / math.sqrt(len(differences))
         yield Row(
             "start/added",
-            "mean time beyond the baseline",
+            "time beyond the baseline",
             "s",
-            {GATE: [mean(differences)]},
-            Goal(MAX_ADDED_SECONDS, figure="max"),
+            {GATE: differences},
+            Goal(MAX_ADDED_SECONDS, figure="mean"),
             note=f"The mean of {len(differences)} pairs has a standard error of {error:.2f} s.",
         )
 

@@ -1,11 +1,9 @@
 """The ways to run a story: with its gates, or with something else in their place.
 
-| way            | what waits for the dependencies                                                  |
-|----------------|----------------------------------------------------------------------------------|
-| ours           | the gate                                                                         |
-| `NOTHING`      | nothing                                                                          |
-| nslookup loop  | one container that waits for one name after another                              |
-| wait4x         | one container for each command line that it needs, one after another             |
+- ours: the gate
+- `NOTHING`: nothing
+- nslookup loop: one container that waits for one name after another
+- wait4x: one container for each command line that it needs, one after another
 
 The loop can wait only for names. wait4x has no groups, roles or quorums. Instead, it waits for:
 
