@@ -34,7 +34,10 @@ def test_several_as_copied_from_a_log() -> None:
 
 
 def test_an_unknown_cause_is_a_mistake() -> None:
-    """For an unknown cause, the message suggests the most similar one. Standard output stays empty."""
+    """For an unknown cause, the message suggests the most similar one.
+
+    Standard output stays empty.
+    """
     done = run("causes", "refusd", "refused", "tls", "zzz", command=TOOLBOX)
     assert done.status == 2
     assert done.stdout == ""

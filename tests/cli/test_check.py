@@ -36,8 +36,10 @@ def test_all_ready_is_exit_0(enter: Enter) -> None:
 
 
 def test_one_that_is_not_ready_is_exit_1(enter: Enter) -> None:
-    """If a target is not ready, its line ends with the cause, and a hint follows on the next line. The
-    other targets are listed too."""
+    """If a target is not ready, its line ends with the cause, and a hint follows on the next line.
+
+    The other targets are listed too.
+    """
     good = enter(Server(hang))
     closing = enter(Server(close))
     shut = enter(Server(hang, opened=False))
@@ -66,7 +68,10 @@ def test_optional_target_does_not_change_the_exit_status(enter: Enter) -> None:
 
 
 def test_members_are_listed_below_their_group(enter: Enter) -> None:
-    """The line of a group counts its ready members. Each member has a line below, with its own reason."""
+    """The line of a group counts its ready members.
+
+    Each member has a line below, with its own reason.
+    """
     good = enter(Server(hang))
     shut = enter(Server(hang, opened=False))
     done = check(f"all({good.address}, not({good.address}), {shut.address})#name=world")
@@ -93,8 +98,10 @@ def test_each_target_is_probed_once(names: ScriptedDNS) -> None:
 
 
 def test_json_is_one_object(enter: Enter) -> None:
-    """With `--output json`, the output is one object that lists each dependency with its members. The
-    documentation describes all its fields."""
+    """With `--output json`, the output is one object that lists each dependency with its members.
+
+    The documentation describes all its fields.
+    """
     good = enter(Server(hang))
     shut = enter(Server(hang, opened=False))
     done = check("--output", "json", f"any({good.address}, {shut.address})", shut.address)
@@ -116,8 +123,10 @@ def test_json_is_one_object(enter: Enter) -> None:
 
 
 def test_targets_come_from_everywhere(enter: Enter, tmp_path: Path) -> None:
-    """Targets come from arguments, files and the variable PRECHECK_TARGETS together. `precheck check`
-    ignores the gate's other variables."""
+    """Targets come from arguments, files and the variable PRECHECK_TARGETS together.
+
+    `precheck check` ignores the gate's other variables.
+    """
     servers = [enter(Server(hang)) for _ in range(3)]
     file = tmp_path / "targets"
     file.write_text(f"# needed\n{servers[1].address}\n")
@@ -128,7 +137,8 @@ def test_targets_come_from_everywhere(enter: Enter, tmp_path: Path) -> None:
 
 
 def test_a_variable_names_the_file_with_targets(enter: Enter, tmp_path: Path) -> None:
-    """Like the gate, `precheck check` reads PRECHECK_FROM. Otherwise it is ready while the gate waits."""
+    """Like the gate, `precheck check` reads PRECHECK_FROM. Otherwise it is ready while the gate
+    waits."""
     file = tmp_path / "targets"
     file.write_text(f"file://{tmp_path}/missing\n")
     done = check(enter(Server(hang)).address, env={"PRECHECK_FROM": str(file)})
@@ -147,7 +157,10 @@ def test_a_variable_names_the_file_with_targets(enter: Enter, tmp_path: Path) ->
     ],
 )
 def test_mistakes_are_exit_2(arguments: tuple[str, ...], said: str) -> None:
-    """If there is a mistake, `precheck check` probes no target. The message goes to standard error."""
+    """If there is a mistake, `precheck check` probes no target.
+
+    The message goes to standard error.
+    """
     done = check(*arguments)
     assert done.status == 2
     assert done.stdout == ""

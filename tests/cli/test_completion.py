@@ -50,8 +50,10 @@ def script(shell: str) -> str:
 
 @contextmanager
 def typing(shell: str, folder: Path) -> Iterator[Callable[[str], str]]:
-    """Start a shell with our completion. Yield a function that types a line, presses Tab and returns
-    the result."""
+    """Start a shell with our completion.
+
+    Yield a function that types a line, presses Tab and returns the result.
+    """
     program = shutil.which(shell)
     if program is None:
         pytest.skip(f"needs {shell}")
@@ -113,7 +115,9 @@ COMPLETED = {
     "service-precheck 'any(a, http://b#con": "service-precheck 'any(a, http://b#contains=",
     "service-precheck 'all(a,tl": "service-precheck 'all(a,tls://",
     "service-precheck http://api#nonsen": "service-precheck http://api#nonsen",
-    "precheck check a#each -o json file://./wan": "precheck check a#each -o json file://./wanted.txt",
+    "precheck check a#each -o json file://./wan": (
+        "precheck check a#each -o json file://./wanted.txt"
+    ),
     "precheck expl": "precheck explain",
     "precheck causes tls-na": "precheck causes tls-name",
     "precheck completion z": "precheck completion zsh",
@@ -160,8 +164,10 @@ def test_choices_come_from_the_tables(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("arguments", [(), ("fish",), ("bash", "zsh")])
 def test_other_shells_are_a_mistake(arguments: tuple[str, ...]) -> None:
-    """For another shell, the message lists the supported ones. Standard output stays empty, because a
-    shell may run it."""
+    """For another shell, the message lists the supported ones.
+
+    Standard output stays empty, because a shell may run it.
+    """
     done = run("completion", *arguments, command=TOOLBOX)
     assert done.status == 2
     assert done.stdout == ""

@@ -23,7 +23,8 @@ GREETING = b"220 mail.shop.example ESMTP\r\n"
 
 @pytest.fixture(scope="module", autouse=True)
 def not_built_in() -> None:
-    """Fail at once if a built-in scheme hides the example's. These tests would then wait for a server."""
+    """Fail at once if a built-in scheme hides the example's. These tests would then wait for a
+    server."""
     assert "smtp" not in schemes.BUILT_IN, (
         "smtp:// is built in now, so examples/custom-scheme needs another scheme; "
         "see step 6 in CONTRIBUTING.md"
@@ -32,8 +33,10 @@ def not_built_in() -> None:
 
 @pytest.fixture(scope="module")
 def installed(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
-    """Install the example package with pip, without a network. Return the variables with which Python finds
-    it."""
+    """Install the example package with pip, without a network.
+
+    Return the variables with which Python finds it.
+    """
     folder = tmp_path_factory.mktemp("installed")
     source = shutil.copytree(EXAMPLE, folder / "source")
     place = folder / "place"
@@ -58,7 +61,10 @@ def test_the_gate_uses_the_added_scheme(enter: Enter, installed: dict[str, str])
 
 
 def test_a_greeting_with_several_lines(enter: Enter, installed: dict[str, str]) -> None:
-    """The domain is in the first line of a greeting. The server is ready only after the last line."""
+    """The domain is in the first line of a greeting.
+
+    The server is ready only after the last line.
+    """
     start = b"220-mail.shop.example ESMTP\r\n220-no spam\r\n"
     for greeting, status in ((start + b"220 please\r\n", 0), (start, 1)):
         server = enter(Server(say(greeting)))
@@ -122,8 +128,10 @@ def broken_package(folder: Path, module: str) -> dict[str, str]:
     ],
 )
 def test_a_package_that_does_not_load(tmp_path: Path, module: str, words: str) -> None:
-    """If the package does not load, the message says why, without a traceback. Completion still works
-    for other schemes."""
+    """If the package does not load, the message says why, without a traceback.
+
+    Completion still works for other schemes.
+    """
     environment = broken_package(tmp_path, module)
     done = run("smtp://127.0.0.1", command=PIP, env=environment)
     assert done.status == 2, done.stderr
@@ -144,8 +152,11 @@ def test_a_package_that_does_not_load(tmp_path: Path, module: str, words: str) -
     ],
 )
 def test_a_package_that_fails_to_read_a_target(tmp_path: Path, defect: str, words: str) -> None:
-    """If the package's code fails while the gate reads a target, the gate reports a mistake. It names the
-    package and the place, but does not repeat the exception's text, which may contain a secret (fault 46d)."""
+    """If the package's code fails while the gate reads a target, the gate reports a mistake.
+
+    It names the package and the place, but does not repeat the exception's text, which may contain
+    a secret (fault 46d).
+    """
     module = f"""from service_precheck.plugin import Kind, Option, Scheme
 SMTP = Scheme(
     "smtp", "host:port", print, proves="", not_proves="", example="smtp://a", port=25,
@@ -184,7 +195,10 @@ SMTP = Scheme("smtp", "host:port", probe, proves="", not_proves="", example="smt
     ],
 )
 def test_check_shows_the_defect_of_a_probe(tmp_path: Path, body: str, reason: str) -> None:
-    """Authors try their probe with `precheck check`. It shows them the line in the probe, and the reason."""
+    """Authors try their probe with `precheck check`.
+
+    It shows them the line in the probe, and the reason.
+    """
     done = run(
         "check", "smtp://127.0.0.1", command=PRECHECK, env=package_with_probe(tmp_path, body)
     )

@@ -33,8 +33,10 @@ def shown(done: Finished, tmp_path: Path) -> None:
 
 
 def test_demo_shows_causes_and_opens(gate: Callable[..., Gate], tmp_path: Path) -> None:
-    """At first, none of the demo's four services is ready, each for a different reason. They become ready
-    one after the other, and the gate opens."""
+    """At first, none of the demo's four services is ready, each for a different reason.
+
+    They become ready one after the other, and the gate opens.
+    """
     env = {"TMPDIR": str(tmp_path), "PRECHECK_TIMEOUT": "1ms", "PRECHECK_OUTPUT": "json"}
     done = gate("demo", "--duration", "4s", command=TOOLBOX, env=env).wait()
     shown(done, tmp_path)
@@ -77,7 +79,10 @@ def test_demo_on_a_terminal_is_a_table(gate: Callable[..., Gate], tmp_path: Path
 def test_a_signal_ends_the_demo_and_its_gate(
     gate: Callable[..., Gate], tmp_path: Path, number: int, status: int
 ) -> None:
-    """A signal also ends the demo's gate. No file remains, and the exit status is that of the signal."""
+    """A signal also ends the demo's gate.
+
+    No file remains, and the exit status is that of the signal.
+    """
     running = gate("demo", command=TOOLBOX, env={"TMPDIR": str(tmp_path)})
     running.wait_output("[refused]")
     children = Path(f"/proc/{running.pid}/task/{running.pid}/children").read_text().split()

@@ -80,7 +80,8 @@ def test_nothing_is_sent(
     ],
 )
 def test_options_take_precedence_over_the_proof(target: str) -> None:
-    """An option can reverse what ready proves, so the output marks the scheme's text as the default."""
+    """An option can reverse what ready proves, so the output marks the scheme's text as the
+    default."""
     found = fields(told(target).stdout)
     assert found["ready proves"][0].startswith("by default: ")
     assert found["does not prove"][0].startswith("by default: ")
@@ -88,7 +89,8 @@ def test_options_take_precedence_over_the_proof(target: str) -> None:
 
 
 def test_a_host_and_a_port(pod: Path) -> None:
-    """For a host and a port, the output shows the scheme `tcp`, and the names that a pod would look up."""
+    """For a host and a port, the output shows the scheme `tcp`, and the names that a pod would look
+    up."""
     done = told("--resolv-conf", str(pod), "mysql-read.shop:3306")
     assert done.status == 0, done.stderr
     found = fields(done.stdout)
@@ -148,8 +150,10 @@ def test_the_gate_looks_up_the_names_in_the_output(enter: Enter) -> None:
 
 
 def test_options_in_force(pod: Path) -> None:
-    """The output shows the value of each option, and marks defaults. Then it lists the options without
-    a value."""
+    """The output shows the value of each option, and marks defaults.
+
+    Then it lists the options without a value.
+    """
     target = "http://api/#status=204#status=301-302#header=X-Key: hunter22#interval=10s"
     done = told("--resolv-conf", str(pod), target)
     found = fields(done.stdout)
@@ -213,8 +217,11 @@ def test_a_group_and_its_members(pod: Path) -> None:
 
 
 def test_what_not_proves(pod: Path) -> None:
-    """For `not(...)`, the output shows what proves that the member is gone. A refused connection does not prove
-    that a server has stopped, so the output recommends to look at its pod."""
+    """For `not(...)`, the output shows what proves that the member is gone.
+
+    A refused connection does not prove that a server has stopped, so the output recommends to look
+    at its pod.
+    """
     shown = fields(told("--resolv-conf", str(pod), "not(db:5432)").stdout)
     assert shown["proof"][0].endswith("name-not-found, no-addresses, refused")
     assert shown["does not prove"][1].endswith("wait for not(kube://pod/NAME)")
@@ -236,14 +243,17 @@ def test_what_not_proves(pod: Path) -> None:
     ],
 )
 def test_only_a_named_object_can_be_missing(server: str, option: str) -> None:
-    """A missing vhost or primary proves nothing, so `missing-object` is a proof only for an object in it."""
+    """A missing vhost or primary proves nothing, so `missing-object` is a proof only for an object
+    in it."""
     assert fields(told(f"not({server})").stdout)["proof"][0].endswith("refused")
     assert fields(told(f"not({server}{option})").stdout)["proof"][0].endswith("missing-object")
 
 
 def test_a_host_that_needs_no_dns_query(pod: Path) -> None:
-    """An address needs no DNS query, and neither does a name in /etc/hosts. But a pod does not use this
-    machine's /etc/hosts."""
+    """An address needs no DNS query, and neither does a name in /etc/hosts.
+
+    But a pod does not use this machine's /etc/hosts.
+    """
     hosts = "192.0.2.7 ours.example\n"
     with Etc(resolv_conf("192.0.2.53"), hosts) as etc:
         done = told("ours.example", inside=[etc])
@@ -267,8 +277,10 @@ def test_server_and_absolute_are_respected(pod: Path) -> None:
 
 @pytest.mark.parametrize("missing", ["nowhere.conf", "."])
 def test_unreadable_resolv_conf_is_a_mistake(missing: str, tmp_path: Path) -> None:
-    """If `precheck explain` cannot read the given resolv.conf, it fails. It does not use this machine's
-    file instead."""
+    """If `precheck explain` cannot read the given resolv.conf, it fails.
+
+    It does not use this machine's file instead.
+    """
     done = told("--resolv-conf", str(tmp_path / missing), "db:1")
     assert done.status == 2
     assert done.stdout == ""

@@ -1,7 +1,7 @@
 """The manifests that `precheck rbac` prints.
 
-`tests/cluster/test_kube.py` tests on a real cluster that these manifests grant exactly the rights that
-the gate needs.
+`tests/cluster/test_kube.py` tests on a real cluster that these manifests grant exactly the rights
+that the gate needs.
 """
 
 from __future__ import annotations
@@ -20,8 +20,10 @@ def rbac(*arguments: str, **more: str) -> Finished:
 
 
 def test_each_resource_has_one_rule() -> None:
-    """Each namespace gets one role and one binding. The role has one rule for each resource, with the
-    names of all its objects."""
+    """Each namespace gets one role and one binding.
+
+    The role has one rule for each resource, with the names of all its objects.
+    """
     done = rbac(
         *("kube://job/a", "kube://job/b", "kube://cm/settings#key=x", "kube://shop/deploy/web"),
         *("--namespace", "front", "--service-account", "cart"),
@@ -49,11 +51,12 @@ def test_each_resource_has_one_rule() -> None:
 
 
 def test_accounts_do_not_replace_each_others_roles() -> None:
-    """The manifests for two service accounts never contain the same object. So you can apply both, and
-    neither replaces a role of the other.
+    """The manifests for two service accounts never contain the same object.
 
-    There is one exception: if you choose the same `--name` for two accounts in one namespace, their roles
-    in this namespace have the same name.
+    So you can apply both, and neither replaces a role of the other.
+
+    There is one exception: if you choose the same `--name` for two accounts in one namespace, their
+    roles in this namespace have the same name.
     """
     accounts = [
         *(("front", "cart"), ("front", "cart2"), ("shop", "cart"), ("shop", "front-cart")),
@@ -83,8 +86,10 @@ def test_accounts_do_not_replace_each_others_roles() -> None:
 
 
 def test_selector_needs_all_objects_of_the_kind() -> None:
-    """A selector needs the right to read all objects of its kind. So the rule contains no names, and
-    replaces rules for single objects."""
+    """A selector needs the right to read all objects of its kind.
+
+    So the rule contains no names, and replaces rules for single objects.
+    """
     done = rbac(
         "kube://pod#selector=app=x", "kube://pod/y", "kube://svc/z", "kube://ds/d#same-node"
     )
@@ -106,7 +111,8 @@ def test_cluster_wide_kind_needs_a_cluster_role() -> None:
 
 
 def test_all_objects_need_the_whole_resource() -> None:
-    """`all` needs a Role for all objects in the namespace, and `all-namespaces` needs a ClusterRole."""
+    """`all` needs a Role for all objects in the namespace, and `all-namespaces` needs a
+    ClusterRole."""
     done = rbac(
         "kube://shop/pod#all", "kube://job#all-namespaces", "kube://pod#selector=a#same-node"
     )
@@ -128,8 +134,10 @@ def test_all_objects_need_the_whole_resource() -> None:
 
 
 def test_custom_kind_is_looked_up(tmp_path: Path) -> None:
-    """For a custom kind, `precheck rbac` queries the API server for the resource's name. If that fails,
-    the exit status is 1."""
+    """For a custom kind, `precheck rbac` queries the API server for the resource's name.
+
+    If that fails, the exit status is 1.
+    """
     api = ApiServer()
     config = kubeconfig(tmp_path, f"http://127.0.0.1:{api.port}")
     api.paths["/apis/example.org"] = ok({"preferredVersion": {"version": "v1"}})

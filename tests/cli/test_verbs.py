@@ -81,7 +81,8 @@ def test_unknown_verb_names_the_nearest(
     ],
 )
 def test_a_target_instead_of_a_verb_runs_the_gate(words: tuple[str, ...]) -> None:
-    """People type the project's name first, so `precheck TARGET...` waits, as `service-precheck` does."""
+    """People type the project's name first, so `precheck TARGET...` waits, as `service-precheck`
+    does."""
     assert precheck(*words).status == 0
 
 
@@ -99,7 +100,8 @@ def test_mistakes_in_a_target_are_those_of_the_gate() -> None:
 
 
 def test_reader_that_leaves_is_no_error() -> None:
-    """If the reader closes the pipe early, as in `precheck causes | head -1`, there is no traceback."""
+    """If the reader closes the pipe early, as in `precheck causes | head -1`, there is no
+    traceback."""
     reading, writing = os.pipe()
     os.close(reading)
     done = subprocess.run(

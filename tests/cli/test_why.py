@@ -63,7 +63,10 @@ def test_options_reach_kubectl(tmp_path: Path) -> None:
         ("job/web", "there is no job web in the namespace shop; did you mean deployment/web?"),
         (
             "-n empty",
-            "there are no active workloads in the namespace empty; choose another with -n NAMESPACE",
+            (
+                "there are no active workloads in the namespace empty; choose another with -n "
+                "NAMESPACE"
+            ),
         ),
         ("-A", "this explains one namespace at a time; write -n NAMESPACE"),
         ("web api", "there is more than one name; write one, or none for the whole namespace"),

@@ -61,7 +61,10 @@ def test_wrong_options_reveal_no_secret(line: str) -> None:
 
 
 def test_an_open_gate_exits_with_0() -> None:
-    """When the gate opens, standard error says what the gate has proven. Standard output stays empty."""
+    """When the gate opens, standard error says what the gate has proven.
+
+    Standard output stays empty.
+    """
     done = run(READY)
     assert done.status == 0
     assert "127.0.0.1" in done.stderr
@@ -84,8 +87,10 @@ def test_a_note_about_a_command_without_dashes(tmp_path: Path) -> None:
 
 
 def test_a_time_limit_exits_with_124(closed: str) -> None:
-    """When the time limit passes, the exit status is 124. The output names the dependency that is not
-    ready, and the cause."""
+    """When the time limit passes, the exit status is 124.
+
+    The output names the dependency that is not ready, and the cause.
+    """
     done = run(closed, "--timeout", "300ms")
     assert done.status == 124
     assert closed in done.stderr
@@ -99,14 +104,19 @@ def test_a_time_limit_during_the_first_attempt(limit: str) -> None:
         target = f"http://{server.address}/"
         done = run(*((target, limit) if limit.startswith("--") else (target + limit,)))
     assert done.status == 124
-    seen = f"{re.escape(server.address)} accepted the connection, then sent nothing for (1|0[.][0-9]) s"
+    seen = (
+        f"{re.escape(server.address)} accepted the connection, then sent nothing for (1|0[.][0-9]) "
+        "s"
+    )
     assert re.search(seen, done.stderr), done.stderr
     assert "[no-reply]" in done.stderr
 
 
 def test_all_mistakes_are_reported_together() -> None:
-    """The output lists all mistakes, and shows where each of them is. The gate probes no target, and
-    exits with status 2."""
+    """The output lists all mistakes, and shows where each of them is.
+
+    The gate probes no target, and exits with status 2.
+    """
     done = run(
         "--timeot=5s",
         "--interval",
@@ -157,8 +167,8 @@ def test_mistakes_on_the_command_line(arguments: tuple[str, ...]) -> None:
     ],
 )
 def test_options_of_similar_tools(arguments: tuple[str, ...], right: str) -> None:
-    """If you use an option of a similar tool, like wait-for-it, the error message suggests our option for
-    the same purpose."""
+    """If you use an option of a similar tool, like wait-for-it, the error message suggests our
+    option for the same purpose."""
     assert right in error_for(*arguments)
 
 
@@ -174,8 +184,8 @@ def test_options_of_similar_tools(arguments: tuple[str, ...], right: str) -> Non
 def test_a_missing_variable_is_a_mistake(
     words: tuple[str, ...], value: str | None, why: str
 ) -> None:
-    """If a target needs an environment variable that is missing or unusable, the gate does not wait,
-    because the variable cannot change. `precheck explain` does not need the variable."""
+    """If a target needs an environment variable that is missing or unusable, the gate does not
+    wait, because the variable cannot change. `precheck explain` does not need the variable."""
     env = {} if value is None else {"DB_WORD": value}
     with Server(hang) as server:
         target = f"mysql://app@{server.address}#password-env=DB_WORD"
@@ -192,8 +202,8 @@ def test_a_missing_variable_is_a_mistake(
 
 
 def test_no_targets_at_all(tmp_path: Path) -> None:
-    """Without any targets, the exit status is 2. The output lists all places where the gate has looked
-    for targets."""
+    """Without any targets, the exit status is 2. The output lists all places where the gate has
+    looked for targets."""
     done = run()
     assert (done.status, "there is no target in the command line" in done.stderr) == (2, True)
     empty = tmp_path / "targets"
@@ -244,7 +254,8 @@ def with_probe(body: str, *arguments: str) -> Finished:
 
 
 def test_a_failed_dependency_exits_with_1(closed: str) -> None:
-    """A dependency that can never become ready ends the gate at once, except with `--keep-waiting`."""
+    """A dependency that can never become ready ends the gate at once, except with
+    `--keep-waiting`."""
     body = "return Verdict('failed', 'the job has failed', 'look at its log', final=True)"
     done = with_probe(body, "odd://x", closed)
     assert done.status == 1
@@ -255,8 +266,10 @@ def test_a_failed_dependency_exits_with_1(closed: str) -> None:
 
 @pytest.mark.parametrize("output", ["plain", "json"])
 def test_a_defect_in_a_probe(closed: str, output: str) -> None:
-    """An unexpected exception in a probe is a verdict on one target. The log contains the traceback once, and
-    the gate keeps waiting (fault 46d)."""
+    """An unexpected exception in a probe is a verdict on one target.
+
+    The log contains the traceback once, and the gate keeps waiting (fault 46d).
+    """
     words = ("odd://x", closed, "--timeout=500ms", "--interval=50ms", f"--output={output}")
     done = with_probe("1 / 0", *words)
     assert done.status == 124
@@ -328,8 +341,8 @@ def test_the_command_runs_only_if_the_gate_opens(closed: str) -> None:
 
 
 def test_help_and_version() -> None:
-    """`--help` and `--version` write to standard output and exit with 0, even if other arguments are
-    wrong."""
+    """`--help` and `--version` write to standard output and exit with 0, even if other arguments
+    are wrong."""
     done = run("--help", "--nonsense")
     assert (done.status, done.stderr) == (0, "")
     for option in GATE_OPTIONS:
@@ -448,8 +461,8 @@ def test_targets_from_all_sources(tmp_path: Path) -> None:
 
 
 def test_mistakes_have_a_line_number(tmp_path: Path) -> None:
-    """A message about a target from a file, from standard input or from the variable PRECHECK_TARGETS
-    contains the number of its line."""
+    """A message about a target from a file, from standard input or from the variable
+    PRECHECK_TARGETS contains the number of its line."""
     listed = tmp_path / "listed"
     listed.write_text("localhost\n# a comment\nhtp://x\n")
     done = run("--from", str(listed), env={"PRECHECK_TARGETS": "\nftp//x"})
@@ -472,8 +485,8 @@ def test_unreadable_sources(tmp_path: Path) -> None:
 
 
 def test_ten_megabytes_of_targets() -> None:
-    """If the list of targets is ten megabytes long, the gate reports a clear error and uses little memory
-    (fault 67)."""
+    """If the list of targets is ten megabytes long, the gate reports a clear error and uses little
+    memory (fault 67)."""
     with Gate("--from", "-", stdin=subprocess.PIPE, metered=True) as gate:
         try:
             for _ in range(160):
@@ -501,8 +514,10 @@ def test_ten_megabytes_of_targets() -> None:
     ],
 )
 def test_strange_targets(text: str) -> None:
-    """Control characters, deep nesting and very long texts in a target are mistakes. The output shows
-    such a target escaped and shortened (fault 67)."""
+    """Control characters, deep nesting and very long texts in a target are mistakes.
+
+    The output shows such a target escaped and shortened (fault 67).
+    """
     message = error_for(text)
     assert message.replace("\n", "").isprintable()
     assert len(message) < 20_000
@@ -537,7 +552,8 @@ def test_command_line_decides_between_verbose_and_quiet() -> None:
 
 
 def test_unknown_variables_are_ignored() -> None:
-    """The gate ignores environment variables that it does not know, even if they are not valid UTF-8."""
+    """The gate ignores environment variables that it does not know, even if they are not valid
+    UTF-8."""
     assert run(READY, env={"PRECHECK_NONSENSE": "1", "ODD": os.fsdecode(b"\xff")}).status == 0
 
 

@@ -12,8 +12,10 @@ SEQUENCE = re.compile(r"\x1b\[(\??)([0-9;]*)([A-Za-z])")
 
 
 class Screen:
-    """The screen of a terminal, which changes with a program's output. `scrolled` counts the lines that
-    have left the screen at the top."""
+    """The screen of a terminal, which changes with a program's output.
+
+    `scrolled` counts the lines that have left the screen at the top.
+    """
 
     def __init__(self, columns: int, rows: int) -> None:
         self.columns, self.rows = columns, rows

@@ -1,5 +1,7 @@
-"""Invented states of targets, and a fake gate that contains them. With these, tests of the reports need
-no real gate."""
+"""Invented states of targets, and a fake gate that contains them.
+
+With these, tests of the reports need no real gate.
+"""
 
 from __future__ import annotations
 

@@ -59,8 +59,8 @@ def test_schema_refuses_wrong_events() -> None:
 
 
 def test_run_that_opens() -> None:
-    """A gate that opens writes an event when it starts, one for each dependency that becomes ready, and
-    one when it ends. Standard error stays empty."""
+    """A gate that opens writes an event when it starts, one for each dependency that becomes ready,
+    and one when it ends. Standard error stays empty."""
     with Server(hang) as server:
         done = run(server.address, "localhost#name=here", "--output", "json")
     first, *changes, last = events(done.stdout)
@@ -75,8 +75,10 @@ def test_run_that_opens() -> None:
 
 
 def test_run_that_gives_up() -> None:
-    """With -v, the gate writes an event for each attempt. The last event names the dependencies that
-    are not ready, and the members of groups."""
+    """With -v, the gate writes an event for each attempt.
+
+    The last event names the dependencies that are not ready, and the members of groups.
+    """
     with Server(hang, opened=False) as server:
         target = f"any({server.address}, file:///nowhere#name=file)#name=one%20of%20them"
         done = run(target, "--output", "json", "-v", "--timeout", "500ms")
@@ -93,7 +95,10 @@ def test_run_that_gives_up() -> None:
 
 
 def test_optional_dependencies_have_their_own_list() -> None:
-    """An optional dependency that is not ready does not block. The last event lists it separately."""
+    """An optional dependency that is not ready does not block.
+
+    The last event lists it separately.
+    """
     with Server(hang) as server, Server(hang, opened=False) as cache:
         done = run(server.address, f"{cache.address}#optional#name=cache", "--output", "json")
     last = events(done.stdout)[-1]
@@ -141,8 +146,8 @@ def written(use: Callable[[JsonLines], None]) -> bytes:
 
 @pytest.mark.parametrize("character", ["x", '"', "\U0001f600", "\x1b", "\u202e"])
 def test_line_is_never_longer_than_a_pipe_takes_at_once(character: str) -> None:
-    """A line of the JSON output has at most 4 KiB, even for a thousand members with very long names and
-    texts."""
+    """A line of the JSON output has at most 4 KiB, even for a thousand members with very long names
+    and texts."""
     long = character * 5000
     members = [states.leaf(long, Cause.REFUSED, long, hint=long) for _ in range(1000)]
     crowd = states.group(long, *members, seen=long)
@@ -166,7 +171,10 @@ def test_line_is_never_longer_than_a_pipe_takes_at_once(character: str) -> None:
 
 
 def test_slow_reader_gets_complete_lines_and_a_gap_in_the_numbers() -> None:
-    """While a pipe is full, the report skips whole lines. The numbers of the events show the gap."""
+    """While a pipe is full, the report skips whole lines.
+
+    The numbers of the events show the gap.
+    """
     reading, writing = os.pipe()
     try:
         report = JsonLines(writing, True, False)

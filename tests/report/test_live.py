@@ -44,8 +44,10 @@ def screen_of(text: str, columns: int, rows: int) -> Screen:
 def test_table_is_redrawn_in_place_and_leaves_a_summary(
     gate: START, columns: int, rows: int
 ) -> None:
-    """The table never scrolls while the gate waits, and each line fits. In the end, a summary stays and
-    the cursor is visible again."""
+    """The table never scrolls while the gate waits, and each line fits.
+
+    In the end, a summary stays and the cursor is visible again.
+    """
     with Server(hang, opened=False) as late, Server(hang) as up:
         waiting = gate(f"{late.address}#name=late", f"{up.address}#name=up", tty=(columns, rows))
         text = whole(waiting, ", 2 s" if columns < 50 else "after 2 s")
@@ -69,8 +71,10 @@ def test_table_is_redrawn_in_place_and_leaves_a_summary(
 
 
 def test_table_fits_a_screen_with_too_few_rows(gate: START) -> None:
-    """The screen has 24 rows for 40 dependencies. So the table only counts the ready ones, and those that
-    do not fit."""
+    """The screen has 24 rows for 40 dependencies.
+
+    So the table only counts the ready ones, and those that do not fit.
+    """
     with Server(hang, opened=False) as late, Server(hang) as up:
         targets = [f"{late.address}#name=late-{number}" for number in range(30)]
         targets += [f"{up.address}#name=up-{number}" for number in range(10)]
@@ -117,7 +121,10 @@ def test_failure_is_explained_in_full(gate: START) -> None:
 
 
 def test_gate_that_opens_at_once_leaves_one_line(gate: START) -> None:
-    """If the gate opens at once, it writes only one line. No table appears, not even for a moment."""
+    """If the gate opens at once, it writes only one line.
+
+    No table appears, not even for a moment.
+    """
     with Server(hang) as up:
         done = gate(up.address, tty=(80, 24)).wait()
     assert done.status == 0
@@ -143,8 +150,8 @@ def test_table_follows_a_narrower_window(gate: START) -> None:
 
 
 def test_table_continues_after_ctrl_z(gate: START) -> None:
-    """The cursor is visible while the gate is suspended with Ctrl-Z. When the gate continues, it draws
-    a new table below."""
+    """The cursor is visible while the gate is suspended with Ctrl-Z. When the gate continues, it
+    draws a new table below."""
     with Server(hang, opened=False) as late:
         waiting = gate(late.address, tty=(80, 24))
         waiting.wait_output("waiting")
@@ -184,8 +191,10 @@ def test_suspended_terminal_does_not_delay_the_gate(gate: START) -> None:
 def test_colours_and_marks_suit_the_terminal(
     gate: START, env: dict[str, str], shown: str, missing: str
 ) -> None:
-    """With NO_COLOR, the table has no colours. If the terminal's encoding lacks our marks, the table has
-    ASCII characters instead."""
+    """With NO_COLOR, the table has no colours.
+
+    If the terminal's encoding lacks our marks, the table has ASCII characters instead.
+    """
     with Server(hang, opened=False) as late:
         waiting = gate(late.address, tty=(80, 24), env=env)
         waiting.wait_output("waiting")
@@ -204,7 +213,8 @@ def test_dumb_terminal_gets_lines(gate: START) -> None:
 
 
 def test_table_in_a_file_keeps_the_old_content(gate: START, tmp_path: Path) -> None:
-    """With `--output live` and a file instead of a terminal, the gate appends a summary of 80 columns."""
+    """With `--output live` and a file instead of a terminal, the gate appends a summary of 80
+    columns."""
     log = tmp_path / "log"
     log.write_text("before\n")
     with Server(hang) as up, log.open("ab") as file:
@@ -216,8 +226,10 @@ def test_table_in_a_file_keeps_the_old_content(gate: START, tmp_path: Path) -> N
 
 
 def test_table_without_standard_error_is_not_drawn(gate: START) -> None:
-    """If standard error is closed, a probe's socket may get its descriptor number. The gate must not
-    draw the table there (fault 44)."""
+    """If standard error is closed, a probe's socket may get its descriptor number.
+
+    The gate must not draw the table there (fault 44).
+    """
     with Server(echo) as up:
         shell = ["sh", "-c", 'exec "$@" 2>&-', "sh", *GATE]
         done = gate(up.address, "--output", "live", command=shell).wait()
@@ -226,8 +238,10 @@ def test_table_without_standard_error_is_not_drawn(gate: START) -> None:
 
 
 def test_bug_of_ours_restores_the_terminal(gate: START) -> None:
-    """If the gate crashes, the traceback appears below the table, and the cursor is visible. The exit
-    status is 70."""
+    """If the gate crashes, the traceback appears below the table, and the cursor is visible.
+
+    The exit status is 70.
+    """
     with Server(hang, opened=False) as late:
         code = (
             f"import sys; sys.path.insert(0, {str(SOURCE)!r})\n"
@@ -258,7 +272,10 @@ def test_a_job_in_the_background_writes_plain_lines(gate: START) -> None:
 
 
 def in_shell(script: str, flags: str = "-c") -> list[str]:
-    """Return a command that runs a script in a shell that controls the terminal. `"$@"` is the gate."""
+    """Return a command that runs a script in a shell that controls the terminal.
+
+    `"$@"` is the gate.
+    """
     return ["sh", "-c", f'exec 3<>/dev/stdout bash {flags} "$0" - "$@"', script, *GATE]
 
 
@@ -278,7 +295,8 @@ def in_shell(script: str, flags: str = "-c") -> list[str]:
 def test_table_needs_the_terminal_to_itself(
     gate: START, flags: str, script: str, has_table: bool
 ) -> None:
-    """If another program may write to the terminal while the gate waits, the gate writes plain lines."""
+    """If another program may write to the terminal while the gate waits, the gate writes plain
+    lines."""
     done = gate("localhost", command=in_shell(script, flags), tty=(80, 24)).wait()
     assert "resolves to" in done.stdout
     assert ("\x1b[" in done.stdout) == has_table, done.stdout
@@ -288,7 +306,8 @@ def test_table_needs_the_terminal_to_itself(
     ("then", "last"), [("bg", "gave up after"), ("kill %1; bg", "ended by SIGTERM")]
 )
 def test_table_ends_in_the_background(gate: START, then: str, last: str) -> None:
-    """After Ctrl-Z, a gate that continues in the background writes plain lines, which erase nothing."""
+    """After Ctrl-Z, a gate that continues in the background writes plain lines, which erase
+    nothing."""
     with Server(hang, opened=False) as late:
         shell = in_shell(f'"$@"; echo MINE; {then}; read -t 5 <> <(:)', "-mc")
         waiting = gate(late.address, "--timeout=3s", command=shell, tty=(80, 24))

@@ -43,7 +43,8 @@ def written(use: Callable[[Plain], None], gate: states.Gate, *, quiet: bool = Fa
 
 
 def test_single_target_that_is_ready_takes_one_line() -> None:
-    """If the only target is ready, the output is a single line, which says what the gate has proven."""
+    """If the only target is ready, the output is a single line, which says what the gate has
+    proven."""
     with Server(hang) as server:
         done = run(server.address, "--output", "plain")
     assert texts(done.stderr) == [f"ready: {server.address} accepts connections"]
@@ -73,7 +74,10 @@ def test_several_targets_end_with_a_summary() -> None:
     ],
 )
 def test_last_line_names_optional_dependencies_that_are_not_ready(text: str, seen: str) -> None:
-    """A gate can open although some optional dependencies are not ready. The last line names them."""
+    """A gate can open although some optional dependencies are not ready.
+
+    The last line names them.
+    """
     ready = {"db", "queue", "a?"}
     found = tuple(
         leaf(name.strip("?"), None if name in ready else Cause.REFUSED, optional="?" in name)
@@ -108,8 +112,8 @@ def test_reminder_and_explanation_leave_out_optional_dependencies() -> None:
 @pytest.mark.parametrize("options", [["--timeout", "300ms"], ["-q", "--timeout", "300ms"], []])
 @pytest.mark.parametrize("hint", [False, True])
 def test_single_target_that_fails_takes_three_lines(options: list[str], hint: bool) -> None:
-    """If the only target is not ready, the output has three lines: the reason, the end of the wait, and
-    a hint. None of them repeats another."""
+    """If the only target is not ready, the output has three lines: the reason, the end of the wait,
+    and a hint. None of them repeats another."""
     with Server(hang, opened=hint) as server:
         # PostgreSQL's probe has a hint for a server that stays silent.
         target = f"postgresql://{server.address}#user=app" if hint else server.address
@@ -139,8 +143,10 @@ def test_failure_explains_itself() -> None:
 
 
 def test_changes_have_a_line_and_attempts_have_none() -> None:
-    """Many refused attempts in a row produce only one line. With -v, each attempt has a line with its
-    number."""
+    """Many refused attempts in a row produce only one line.
+
+    With -v, each attempt has a line with its number.
+    """
     with Server(hang, opened=False) as server:
         brief = run(server.address, "--timeout", "1s", "--output", "plain")
         verbose = run(server.address, "--timeout", "1s", "--output", "plain", "-v")
@@ -173,8 +179,10 @@ def test_signal_leaves_a_line_with_what_blocked(gate: Callable[..., Gate]) -> No
 
 
 def test_group_is_explained_by_its_members() -> None:
-    """The line about a group counts its ready members. In a full explanation, a line for each member
-    follows."""
+    """The line about a group counts its ready members.
+
+    In a full explanation, a line for each member follows.
+    """
     members = leaf("a:1", Cause.REFUSED, "a:1 refused the connection"), unchecked("b:1")
     seen = "0 of 2 ready, 1 needed (a:1 refused the connection; b:1: no answer yet)"
     cache = group("cache", *members, seen=seen)
@@ -188,7 +196,8 @@ def test_group_is_explained_by_its_members() -> None:
 
 
 def test_failed_dependency_comes_first() -> None:
-    """The dependency that ended the wait comes first, even if there are too many to explain them all."""
+    """The dependency that ended the wait comes first, even if there are too many to explain them
+    all."""
     job = leaf("job", Cause.FAILED, "job has failed", failed=True)
     lines = reasons((*(unchecked(f"n{n}") for n in range(100)), job))
     assert lines[0].startswith("  job has failed")
@@ -205,8 +214,10 @@ def test_hint_is_below_its_reason() -> None:
 
 
 def test_reminder_gives_each_hint_once() -> None:
-    """While the gate waits, it regularly writes a reminder of the dependencies that are not ready. Each
-    hint appears only in the first reminder that needs it."""
+    """While the gate waits, it regularly writes a reminder of the dependencies that are not ready.
+
+    Each hint appears only in the first reminder that needs it.
+    """
     members = (
         leaf("a", Cause.REFUSED, "a refused"),
         leaf("b", Cause.NO_REPLY, "b is silent", hint="use TLS"),
@@ -239,13 +250,14 @@ def test_reminder_names_five_and_counts_the_others() -> None:
     gate = states.Gate(*(leaf(f"n{n}", Cause.REFUSED, f"n{n} refused") for n in range(1000)))
     (text,) = written(lambda report: report.tick(0.0), gate)
     assert text == (
-        "still waiting after 12 s, 1000 of 1000 not ready: n0 refused [refused]; n1 refused [refused]; "
-        "n2 refused [refused]; n3 refused [refused]; n4 refused [refused]; and 995 more"
+        "still waiting after 12 s, 1000 of 1000 not ready: n0 refused [refused]; n1 refused "
+        "[refused]; n2 refused [refused]; n3 refused [refused]; n4 refused [refused]; and 995 more"
     )
 
 
 def test_end_repeats_only_what_is_long_ago(monkeypatch: pytest.MonkeyPatch) -> None:
-    """At the end, the gate repeats a reason or a hint only if it is not among the most recent lines."""
+    """At the end, the gate repeats a reason or a hint only if it is not among the most recent
+    lines."""
     now = 100.0
     monkeypatch.setattr(clock, "monotonic", lambda: now)
     blocked = (
@@ -270,8 +282,10 @@ def test_end_repeats_only_what_is_long_ago(monkeypatch: pytest.MonkeyPatch) -> N
 
 
 def test_end_repeats_an_old_hint(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A reminder has just repeated the reason, but the hint appeared only once, long ago. So the last
-    lines repeat only the hint."""
+    """A reminder has just repeated the reason, but the hint appeared only once, long ago.
+
+    So the last lines repeat only the hint.
+    """
     now = 100.0
     monkeypatch.setattr(clock, "monotonic", lambda: now)
     blocked = leaf("b", Cause.NO_REPLY, "b is silent", hint="use TLS")
@@ -295,8 +309,10 @@ def test_end_repeats_an_old_hint(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_hint_comes_at_once_where_waiting_rarely_helps() -> None:
-    """If a permission is missing or the problem is local, the hint appears at once. Other problems may
-    solve themselves, so their hints appear later."""
+    """If a permission is missing or the problem is local, the hint appears at once.
+
+    Other problems may solve themselves, so their hints appear later.
+    """
 
     def use(report: Plain) -> None:
         for cause in (Cause.FORBIDDEN, Cause.LOCAL, Cause.REFUSED):
@@ -321,8 +337,10 @@ def test_names_cannot_break_out_of_a_line() -> None:
 
 
 def test_each_end_has_its_sentence() -> None:
-    """The last sentence says how the gate ended, and names the dependencies that were the reason. If the
-    gate ended at once, the sentence contains no time."""
+    """The last sentence says how the gate ended, and names the dependencies that were the reason.
+
+    If the gate ended at once, the sentence contains no time.
+    """
     good, bad = leaf("a"), leaf("b", Cause.REFUSED, "b refused")
     assert sentence(Outcome(ExitStatus.OPEN, 0.01, (good,))) == "open at once: a is ready"
     assert sentence(Outcome(ExitStatus.OPEN, 75.0, (good, good))) == (
@@ -347,23 +365,25 @@ def test_each_end_has_its_sentence() -> None:
 
 
 def test_time_runs_out_during_the_last_check() -> None:
-    """The gate checks all dependencies once more before it opens. If time runs out during this check, the
-    output says that all were ready before."""
+    """The gate checks all dependencies once more before it opens.
+
+    If time runs out during this check, the output says that all were ready before.
+    """
     outcome = Outcome(ExitStatus.TIMED_OUT, 2.0, (leaf("a"), leaf("b")))
     assert needs_advice(outcome)
     assert written(lambda report: report.end(outcome), states.Gate()) == [
         "gave up after 2 s: everything was ready, but the last check did not finish",
         (
-            "  service-precheck exits with status 124. What to do: raise --timeout, because the gate checks "
-            "targets once more before it opens"
+            "  service-precheck exits with status 124. What to do: raise --timeout, "
+            "because the gate checks targets once more before it opens"
         ),
     ]
 
 
 @pytest.mark.parametrize("more", [[], ["-v"]])
 def test_time_limit_of_a_target_is_named(more: list[str]) -> None:
-    """If a target fails because of its own time limit, the line with the last reason also mentions the
-    limit."""
+    """If a target fails because of its own time limit, the line with the last reason also mentions
+    the limit."""
     with Server(hang, opened=False) as server:
         done = run(f"{server.address}#timeout=300ms", "localhost", "--output", "plain", *more)
     assert done.status == 124
@@ -377,8 +397,8 @@ def test_time_limit_of_a_target_is_named(more: list[str]) -> None:
 
 
 def test_many_reasons_are_cut() -> None:
-    """If a thousand dependencies are not ready, the output has reasons for 40 of them, and counts the
-    others."""
+    """If a thousand dependencies are not ready, the output has reasons for 40 of them, and counts
+    the others."""
     lines = reasons(tuple(leaf(f"n{n}", Cause.REFUSED, "refused") for n in range(1000)))
     assert lines[0].startswith("  n0")
     assert lines[-1] == "  and 960 more"

@@ -67,7 +67,10 @@ def test_large_group_shows_its_first_members() -> None:
 
 
 def test_wide_row_has_everything_in_columns() -> None:
-    """On a wide screen, each column has a heading. The reason does not repeat the dependency's name."""
+    """On a wide screen, each column has a heading.
+
+    The reason does not repeat the dependency's name.
+    """
     db = leaf("db", Cause.REFUSED, "10.0.0.1:5432 refused the connection")
     assert frame((db, leaf("a:1", Cause.REFUSED, "a:1 refused the connection")), 80) == [
         "service-precheck: 0 of 2 ready after 12 s",
@@ -90,8 +93,8 @@ def test_optional_dependency_is_not_waiting() -> None:
 
 
 def test_heads_are_above_short_times() -> None:
-    """The heading `time` is right above its column, even if the times in the column are shorter than the
-    heading."""
+    """The heading `time` is right above its column, even if the times in the column are shorter
+    than the heading."""
     db = leaf("db", Cause.REFUSED, "10.0.0.1:5432 refused the connection")
     _, heads, row = frame((db,), 80, waited=0.4)
     assert heads.index("time") + len("time") == row.index(" 0 s") + len(" 0 s")
@@ -111,8 +114,10 @@ def test_long_name_leaves_room_for_reasons() -> None:
 
 
 def test_cause_yields_to_the_sentence() -> None:
-    """If a reason is too long for its row, the table omits the cause. If that is not enough, the table
-    also cuts the end of the reason."""
+    """If a reason is too long for its row, the table omits the cause.
+
+    If that is not enough, the table also cuts the end of the reason.
+    """
     db = leaf("db", Cause.REFUSED, "10.0.0.1:5432 refused the connection")
     assert frame((db,), 79)[2].endswith("refused the connection")
     assert frame((db,), 69)[2].endswith("refused the connecti…")
@@ -146,8 +151,8 @@ def test_time_of_a_ready_dependency_does_not_grow() -> None:
 
 
 def test_summary_of_very_many_is_short() -> None:
-    """The summary of a thousand dependencies lists the first ones that are not ready, and counts the
-    others."""
+    """The summary of a thousand dependencies lists the first ones that are not ready, and counts
+    the others."""
     states = (
         *(leaf(f"up{n}") for n in range(500)),
         *(leaf(f"n{n}", Cause.REFUSED, "no") for n in range(500)),

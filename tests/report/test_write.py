@@ -1,5 +1,7 @@
-"""Tests for writing to pipes, files and terminals. A report never waits for a reader, and never writes
-half a line."""
+"""Tests for writing to pipes, files and terminals.
+
+A report never waits for a reader, and never writes half a line.
+"""
 
 from __future__ import annotations
 
@@ -34,8 +36,10 @@ def filled_pipe() -> tuple[int, int]:
 
 
 def test_full_pipe_skips_whole_lines() -> None:
-    """If a pipe is full, the report skips the line instead of waiting. When the pipe has room again,
-    the next line arrives whole."""
+    """If a pipe is full, the report skips the line instead of waiting.
+
+    When the pipe has room again, the next line arrives whole.
+    """
     reading, writing = filled_pipe()
     try:
         output.write(writing, "lost\n")
@@ -86,7 +90,8 @@ def test_line_after_a_cut_one_starts_on_a_new_line(tmp_path: Path) -> None:
     file = tmp_path / "out"
     unlimited = resource.getrlimit(resource.RLIMIT_FSIZE)[1]
     with file.open("wb") as out:
-        # Python ignores SIGXFSZ, so a write beyond the limit does not end the process, but is cut short.
+        # Python ignores SIGXFSZ, so a write beyond the limit does not end the process, but is cut
+        # short.
         done = subprocess.run(
             [sys.executable, "-c", script, SOURCE],
             stdout=out,
@@ -112,8 +117,10 @@ def test_full_disk_and_closed_reader_are_ignored(text: str) -> None:
 
 
 def test_descriptor_that_was_closed_gets_no_text() -> None:
-    """If standard error is closed, a socket may get its descriptor number. We never write our text to
-    that socket (fault 44)."""
+    """If standard error is closed, a socket may get its descriptor number.
+
+    We never write our text to that socket (fault 44).
+    """
     script = (
         "import sys; sys.path.insert(0, sys.argv[1]); import os\n"
         "from service_precheck import report\n"

@@ -17,8 +17,8 @@ from typing import Self
 from .demo_certificates import server_context
 
 CONNECTION_TIMEOUT_SECONDS = 5.0
-# Parts of a DNS reply (RFC 1035, sections 4.1.1 and 4.1.3): the length of its header, its flags, and an A
-# record that is valid for 5 seconds and repeats the name in the query.
+# Parts of a DNS reply (RFC 1035, sections 4.1.1 and 4.1.3): the length of its header, its flags,
+# and an A record that is valid for 5 seconds and repeats the name in the query.
 _HEADER_BYTES = 12
 _FOUND, _UNKNOWN = b"\x85\x80", b"\x85\x83"
 _RECORD = b"\xc0\x0c\x00\x01\x00\x01\x00\x00\x00\x05\x00\x04" + socket.inet_aton("127.0.0.1")
@@ -28,8 +28,8 @@ _A = b"\x00\x01"
 class Services:
     """Four services that run inside `with`. None of them is ready until `start` is called.
 
-    `folder` contains their certificates. `ready_at` is the monotonic time at which the last one became
-    ready, or 0.
+    `folder` contains their certificates. `ready_at` is the monotonic time at which the last one
+    became ready, or 0.
     """
 
     def __init__(self, folder: Path) -> None:

@@ -1,4 +1,5 @@
-"""`precheck lint`: find mistakes about waiting in Kubernetes manifests, before anybody applies them."""
+"""`precheck lint`: find mistakes about waiting in Kubernetes manifests, before anybody applies
+them."""
 
 from __future__ import annotations
 
@@ -44,7 +45,8 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
         advice = "write precheck lint PATH..., or precheck lint - to read standard input"
         raise OperatorError((Mistake("", "there is no file to read", advice),))
     manifests = Manifests([path for path, _ in parsed.operands], options["namespace"])
-    # The gates will not run where lint runs. So the check of a `kube:` target must not see the pod of a CI job.
+    # The gates will not run where lint runs. So the check of a `kube:` target must not see the pod
+    # of a CI job.
     os.environ.pop("KUBERNETES_SERVICE_HOST", None)
     graph = Graph(manifests.stack)
     found = sorted(findings(graph), key=lambda one: one.level != ERROR)
@@ -71,7 +73,8 @@ def _notes(graph: Graph) -> Iterator[str]:
         outside.setdefault(namespace, set()).add(name)
     for namespace, names in sorted(outside.items()):
         reason = (
-            f"the files have no objects in the namespace {namespace}; if you apply them there, add -n {namespace}"
+            f"the files have no objects in the namespace {namespace}; if you apply them there, "
+            f"add -n {namespace}"
             if namespace
             else "not found in the files; for a name like SERVICE.NAMESPACE, add -n NAMESPACE"
         )

@@ -1,8 +1,8 @@
 """`precheck rbac`: print manifests that grant only the permissions that `kube:` targets need.
 
-Each namespace gets a Role and a RoleBinding. Only kinds without a namespace need a ClusterRole and its
-binding. For a kind that is not part of Kubernetes, this command requests the resource's name from the API
-server. Any logged-in user may do this.
+Each namespace gets a Role and a RoleBinding. Only kinds without a namespace need a ClusterRole and
+its binding. For a kind that is not part of Kubernetes, this command requests the resource's name
+from the API server. Any logged-in user may do this.
 """
 
 from __future__ import annotations
@@ -67,9 +67,10 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
             rules.append(_rule(target, namespace))
         except NotReady as error:
             sys.stderr.write(
-                f"precheck rbac: cannot look up the custom kind of {target.name}: {error.verdict.seen}\n"
-                "  hint: a Role needs the resource name of the kind, which only the API server knows; "
-                "use a kubeconfig file for a cluster that has this kind\n"
+                f"precheck rbac: cannot look up the custom kind of {target.name}: "
+                f"{error.verdict.seen}\n"
+                "  hint: a Role needs the resource name of the kind, which only the API server "
+                "knows; use a kubeconfig file for a cluster that has this kind\n"
             )
             return 1
     sys.stdout.write("---\n".join(manifests(rules, namespace, account, name)))

@@ -1,7 +1,7 @@
 """Describe what a target means, for `precheck explain`.
 
-All facts come from the code that the gate uses: the parser, the scheme's table, the schedule, and the
-resolver's plan for a name.
+All facts come from the code that the gate uses: the parser, the scheme's table, the schedule, and
+the resolver's plan for a name.
 """
 
 from __future__ import annotations
@@ -93,7 +93,8 @@ def _target(target: Target, files: Files) -> Iterator[str]:
     scheme = target.scheme
     yield str(target)
     yield _line("parts", ", ".join(_parts(target)))
-    # Both texts describe the scheme. An option can weaken or reverse them, as #insecure and #absent do.
+    # Both texts describe the scheme. An option can weaken or reverse them, as #insecure and #absent
+    # do.
     scope = "by default: " if target.given or target.query else ""
     yield _line("ready proves", f"{scope}{scheme.proves}")
     yield _line("does not prove", f"{scope}{scheme.not_proves}")

@@ -1,7 +1,8 @@
 """Choose a gate's reports: plain lines, a live table or JSON lines, and the termination log.
 
 Progress goes to standard error, which leaves standard output to `-- COMMAND`. JSON goes to standard
-output. A report never delays the gate or changes its exit status: it skips what it cannot write at once.
+output. A report never delays the gate or changes its exit status: it skips what it cannot write at
+once.
 """
 
 from __future__ import annotations

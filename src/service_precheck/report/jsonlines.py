@@ -1,7 +1,7 @@
 """JSON lines for programs: one object per line on standard output (docs/schemas/events-v1.json).
 
-On Linux, a pipe accepts a line of up to 4 KiB as a whole, so a reader never sees half an object. To stay within
-this limit, long texts and lists are cut.
+On Linux, a pipe accepts a line of up to 4 KiB as a whole, so a reader never sees half an object. To
+stay within this limit, long texts and lists are cut.
 """
 
 from __future__ import annotations
@@ -52,8 +52,8 @@ class JsonLines:
     def __init__(self, descriptor: int, verbose: bool, quiet: bool) -> None:
         self._descriptor = descriptor
         self._quiet = quiet
-        # The numbers of the next events. A reader that is too slow misses lines, and can tell this from a gap
-        # in the numbers.
+        # The numbers of the next events. A reader that is too slow misses lines, and can tell this
+        # from a gap in the numbers.
         self._numbers = itertools.count(1)
         self.verbose = verbose and not quiet
         self.wake = math.inf

@@ -26,7 +26,8 @@ from .words import advice, ended_by, needs_advice, sentence
 # If the gate opens within this many seconds, it shows only the summary.
 FIRST_FRAME_SECONDS = 0.15
 MIN_FRAME_SECONDS = 0.125
-# Drawing may use at most this share of the time, because a frame with a thousand targets takes long to draw.
+# Drawing may use at most this share of the time, because a frame with a thousand targets takes long
+# to draw.
 MAX_CPU_SHARE = 0.05
 
 
@@ -99,8 +100,8 @@ class Live:
             plain.end(outcome)
         else:
             self._finish(outcome.states, outcome.waited, closing)
-        # Remove these functions only now, because they must restore the terminal if a signal arrives
-        # earlier.
+        # Remove these functions only now, because they must restore the terminal if a signal
+        # arrives earlier.
         signals.before_exit.remove(self._ended_by)
         restores.remove(self._display.restore)
 

@@ -18,7 +18,8 @@ if sys.platform != "win32":
     # A writable pipe takes this many bytes at once (pipe(7)): 4096 on Linux, and 512 on macOS.
     ATOMIC_WRITE_BYTES = select.PIPE_BUF
 
-# Descriptors that were closed at the start. A socket may get their number, and must not get our text.
+# Descriptors that were closed at the start. A socket may get their number, and must not get our
+# text.
 _closed: set[int] = set()
 # Descriptors whose last line was cut, for example by a full disk.
 _torn: set[int] = set()
@@ -41,8 +42,8 @@ def is_closed(descriptor: int) -> bool:
 def write(descriptor: int, text: str) -> None:
     """Write lines, but drop them rather than wait. A full pipe or disk must not delay the gate.
 
-    A line of up to `ATOMIC_WRITE_BYTES` bytes is written whole or not at all, so the reader of a pipe never sees half a line,
-    or one with another process's text in it.
+    A line of up to `ATOMIC_WRITE_BYTES` bytes is written whole or not at all, so the reader of a
+    pipe never sees half a line, or one with another process's text in it.
     """
     if descriptor in _closed:
         return
@@ -86,8 +87,8 @@ def rfc3339(at: float) -> str:
 def reopened(terminal: int) -> int:
     """Return a new non-blocking descriptor for a terminal, or -1 if it cannot be opened.
 
-    A writable terminal may have room for a single character, and block for the rest. Making the shared
-    descriptor non-blocking would affect all processes that use it.
+    A writable terminal may have room for a single character, and block for the rest. Making the
+    shared descriptor non-blocking would affect all processes that use it.
     """
     if not os.isatty(terminal):
         return -1
@@ -107,7 +108,8 @@ restores: list[Callable[[], None]] = []
 def write_traceback(error: BaseException, *, in_attempt: bool = True) -> None:
     """Write the traceback of a defect to standard error, below the live table, without secrets.
 
-    Outside an attempt, nobody knows which secrets the exception's text contains, so the text is left out.
+    Outside an attempt, nobody knows which secrets the exception's text contains, so the text is
+    left out.
     """
     for restore in restores:
         restore()

@@ -1,6 +1,7 @@
 """Plain lines for logs: one for each change, and a reminder every 30 seconds.
 
-Hints follow the first reminder. They cannot wait until the end, because a gate in a pod may wait forever.
+Hints follow the first reminder. They cannot wait until the end, because a gate in a pod may wait
+forever.
 """
 
 from __future__ import annotations
@@ -30,8 +31,8 @@ from .words import (
 )
 
 REMINDER_SECONDS = 30.0
-# The gate's last message leaves out reasons that were logged in the last RECENT_SECONDS. So it never repeats
-# the last reminder.
+# The gate's last message leaves out reasons that were logged in the last RECENT_SECONDS. So it
+# never repeats the last reminder.
 RECENT_SECONDS = REMINDER_SECONDS + 1.0
 # A reminder names at most this many dependencies, and counts the others.
 MAX_NAMED = 5
@@ -65,8 +66,8 @@ class Plain:
         if has_expired(state) and self._is_single(state):
             # The gate is about to give up, and its last message contains this reason.
             return
-        # With `verbose`, `attempted` has already written a line about this verdict. But it writes no line
-        # for a group or an expired time limit.
+        # With `verbose`, `attempted` has already written a line about this verdict. But it writes
+        # no line for a group or an expired time limit.
         if not self.verbose or state.members or state.failed:
             self._explain(f"{word(state)}: {line(state, brief=True)}", [state])
         if _urgent_hint(state) or state.cause in URGENT_CAUSES:
@@ -133,8 +134,8 @@ class Plain:
     def _hints(self, states: list[State], since: float = 0.0) -> list[str]:
         """Return the hints that have not been written since the time `since`.
 
-        By default, return only hints that have never been written. If `states` has only one item, the hint
-        does not contain the name, because the line above it does.
+        By default, return only hints that have never been written. If `states` has only one item,
+        the hint does not contain the name, because the line above it does.
         """
         hints = []
         for state in states:

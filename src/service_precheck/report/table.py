@@ -225,5 +225,5 @@ def _next(state: State) -> str:
     if state.retry_in is None:
         return "now"
     if state.retry_in > 59:
-        return ">1 m"
+        return ">1m"
     return "<1 s" if state.retry_in < 1 else seconds(round(state.retry_in))

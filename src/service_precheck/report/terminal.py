@@ -20,7 +20,8 @@ def is_in_background(descriptor: int) -> bool:
 
 def is_shared() -> bool:
     """Return True if other programs may write to the terminal on standard error."""
-    # A script does not control jobs. It starts `COMMAND &` in its own process group, with SIGINT ignored (POSIX).
+    # A script does not control jobs. It starts `COMMAND &` in its own process group, with SIGINT
+    # ignored (POSIX).
     if is_in_background(STDERR) or signal.getsignal(signal.SIGINT) == signal.SIG_IGN:
         return True
     terminal = _file("self", STDERR)

@@ -1,8 +1,8 @@
 """The termination log, which shows in `kubectl describe pod` what blocks the gate.
 
-The kubelet reads `/dev/termination-log` when the container ends, even if a time limit, the OOM killer or an
-eviction ended it. So the file always contains what blocks the gate now, in at most 1 KiB. It is updated at
-most every 10 seconds, and is empty once the gate is open.
+The kubelet reads `/dev/termination-log` when the container ends, even if a time limit, the OOM
+killer or an eviction ended it. So the file always contains what blocks the gate now, in at most 1
+KiB. It is updated at most every 10 seconds, and is empty once the gate is open.
 """
 
 from __future__ import annotations
@@ -42,7 +42,8 @@ class TerminationLog:
         self._gate = gate
 
     def changed(self, state: State) -> None:
-        # Start to write when the gate's loop runs next, so that verdicts that arrive together need only one write.
+        # Start to write when the gate's loop runs next, so that verdicts that arrive together need
+        # only one write.
         if self.wake == math.inf:
             self.wake = clock.monotonic()
 

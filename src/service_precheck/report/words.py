@@ -1,7 +1,7 @@
 """The sentences that all reports share.
 
-This module shortens names, and escapes their invisible characters. The texts of verdicts are already safe to
-show.
+This module shortens names, and escapes their invisible characters. The texts of verdicts are
+already safe to show.
 """
 
 from __future__ import annotations
@@ -13,8 +13,8 @@ from service_precheck.core.text import escaped, seconds
 from service_precheck.engine.state import ExitStatus, Outcome, State, blocking, unready_optional
 
 MAX_NAME_LENGTH = 120
-# When a gate fails, its last message explains at most this many blocking dependencies, and counts the
-# others.
+# When a gate fails, its last message explains at most this many blocking dependencies, and counts
+# the others.
 MAX_EXPLAINED = 40
 # The sentence before these explanations names at most this many dependencies.
 MAX_NAMED = 3
@@ -54,7 +54,8 @@ def reason(state: State) -> str:
 def shown_members(state: State) -> tuple[State, ...]:
     """Return the members that explain why a group is not ready.
 
-    For `not(...)` there are none, because the text about the group already says that its member still exists.
+    For `not(...)` there are none, because the text about the group already says that its member
+    still exists.
     """
     return () if state.ready or state.target.startswith("not(") else state.members
 
