@@ -33,7 +33,6 @@ from __future__ import annotations
 import contextlib
 import functools
 import json
-import posix
 import select
 import socket
 import ssl
@@ -43,6 +42,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from random import Random
 from typing import Any
+from unittest import mock
 
 from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.net.attempt import Attempt, Shared
@@ -248,6 +248,9 @@ def replay(
     def behave(connection: Connection) -> None:
         with lock:
             steps = next(turns, [])
+        # Otherwise a reply after a TLS handshake can wait 40 ms for an acknowledgement.
+        with contextlib.suppress(OSError):
+            connection.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         own_port = connection.socket.getsockname()[1]
         for sender, part in steps:
             part = _replace_port(part, recording.port, own_port)
@@ -322,12 +325,8 @@ def _unread(channel: socket.socket) -> int:
 @contextlib.contextmanager
 def steady_random() -> Iterator[None]:
     """Replace the probe's random bytes with constants."""
-    before = posix.urandom
-    posix.urandom = lambda size: (b"service-precheck" * size)[:size]
-    try:
+    with mock.patch("secrets.token_bytes", lambda size: (b"service-precheck" * size)[:size]):
         yield
-    finally:
-        posix.urandom = before
 
 
 def record(name: str, text: str, host: str, port: int, token: str = "") -> Recording:

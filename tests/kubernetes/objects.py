@@ -85,9 +85,9 @@ READY_OBJECTS: dict[str, Object] = {
 Changes = dict[str, object]
 
 
-def changed(thing: Object, changes: Changes) -> Object:
+def changed(resource: Object, changes: Changes) -> Object:
     """Return a copy of an object with some fields changed."""
-    copy: Object = json.loads(json.dumps(thing))
+    copy: Object = json.loads(json.dumps(resource))
     for path, value in changes.items():
         *before, last = path.split(".")
         parent: Any = copy

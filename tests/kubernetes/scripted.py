@@ -49,9 +49,9 @@ def named(name: str, version: str = "1", **more: object) -> Object:
     return {"metadata": {"name": name, "resourceVersion": version}, **more}
 
 
-def event(kind: str, thing: Object) -> Object:
+def event(kind: str, resource: Object) -> Object:
     """Return one event of a watch, like "MODIFIED"."""
-    return {"type": kind, "object": thing}
+    return {"type": kind, "object": resource}
 
 
 class ApiServer:
@@ -179,10 +179,10 @@ def watching(text: str, timeout: float = 5.0) -> Iterator[Verdict]:
 def _fresh(monkeypatch: pytest.MonkeyPatch) -> None:
     """Forget the custom kinds and plugins of earlier tests, and allow watches without a pause between
     them."""
-    monkeypatch.setattr(probe, "LEAST", 0.0)
+    monkeypatch.setattr(probe, "MIN_WATCH_INTERVAL_SECONDS", 0.0)
     monkeypatch.setattr(discovery, "_found", {})
     monkeypatch.setattr(discovery, "_missing", {})
-    monkeypatch.setattr(plugin, "_known", {})
+    monkeypatch.setattr(plugin, "_plugins", {})
 
 
 @contextlib.contextmanager

@@ -69,8 +69,8 @@ def test_client_gives_up_an_overdue_watch(
     api: ApiServer, config: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """If the server does not end a watch in time, and sends nothing, the cause is `no-reply`."""
-    monkeypatch.setattr(client, "WATCH", 1)
-    monkeypatch.setattr(client, "LATE", -0.8)
+    monkeypatch.setattr(client, "MIN_WATCH_SECONDS", 1)
+    monkeypatch.setattr(client, "WATCH_GRACE_SECONDS", -0.8)
     api.lists = [listed("10")]
     verdicts = watching(f"kube://cm/a#kubeconfig={config}")
     assert next(verdicts).cause == "missing-object"
@@ -91,7 +91,7 @@ def test_client_refuses_objects_above_the_size_limit(
     api: ApiServer, config: Path, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """If an object is too large, the cause is `protocol`."""
-    monkeypatch.setattr(list_reader, "MOST", 1 << 20)
+    monkeypatch.setattr(list_reader, "MAX_OBJECT_BYTES", 1 << 20)
     api.lists = [listed("1", named("x", data={"a": "x" * (1 << 20)}))]
     verdict = ask(f"kube://cm/x#jsonpath=data.a#kubeconfig={config}")
     assert verdict.cause == "protocol"

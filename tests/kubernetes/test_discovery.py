@@ -23,7 +23,9 @@ def served(*kinds: str) -> Reply:
 
 def in_versions(*versions: str) -> Reply:
     """Return the server's description of a group with these versions. It prefers the first one."""
-    entries = [{"groupVersion": f"example.org/{one}", "version": one} for one in versions]
+    entries = [
+        {"groupVersion": f"example.org/{version}", "version": version} for version in versions
+    ]
     return ok({"preferredVersion": entries[0], "versions": entries[::-1]})
 
 

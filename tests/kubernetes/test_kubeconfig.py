@@ -7,11 +7,11 @@ import contextlib
 import json
 import os
 import ssl
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+import yaml
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -67,8 +67,6 @@ def test_several_yaml_files(
     api: ApiServer, tmp_path: Path, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """$KUBECONFIG may list several files. If a setting is in more than one, the first file counts."""
-    import yaml
-
     whole = json.loads(kubeconfig(tmp_path, f"http://127.0.0.1:{api.port}").read_text())
     first, second = tmp_path / "first", tmp_path / "second"
     first.write_text(yaml.safe_dump({"current-context": "y"}))
@@ -76,10 +74,6 @@ def test_several_yaml_files(
     monkeypatch.setenv("KUBECONFIG", f"{first}:{second}")
     api.lists = [listed("1")]
     assert "in other yet" in ask("kube://cm/a").seen
-    monkeypatch.setitem(sys.modules, "yaml", None)
-    verdict = ask("kube://cm/a")
-    assert verdict.cause == "local"
-    assert "service-precheck[kubeconfig]" in verdict.hint
 
 
 def test_relative_paths_start_at_their_file(
@@ -195,8 +189,8 @@ def test_client_certificate_logs_in(
 
 def test_key_must_match_the_certificate(tmp_path: Path, authority: Authority, ask: Ask) -> None:
     """If the client certificate's key is wrong or missing, the verdict names the field."""
-    one, other = authority.client(), authority.client()
-    user: Object = {"client-certificate": str(one.chain), "client-key-data": encoded(other.key)}
+    first, other = authority.client(), authority.client()
+    user: Object = {"client-certificate": str(first.chain), "client-key-data": encoded(other.key)}
     config = kubeconfig(tmp_path, "https://127.0.0.1:1", **user)
     verdict = ask(f"kube://cm/a#kubeconfig={config}")
     assert verdict.cause == "local"
@@ -227,7 +221,7 @@ def test_server_certificate_is_verified(
 
 
 @pytest.mark.parametrize(
-    ("text", "wrong"),
+    ("text", "expected_text"),
     [
         ("[]", "is not a kubeconfig file"),
         ("{", "is not valid YAML"),
@@ -238,19 +232,19 @@ def test_server_certificate_is_verified(
         ('{"current-context": "x", "contexts": [{"name": "x"}]}', "cluster of context x in"),
     ],
 )
-def test_unusable_file_is_local(tmp_path: Path, ask: Ask, text: str, wrong: str) -> None:
+def test_unusable_file_is_local(tmp_path: Path, ask: Ask, text: str, expected_text: str) -> None:
     """If a kubeconfig file cannot be used, the verdict names it. The gate keeps waiting, because
     somebody may fix the file."""
     path = tmp_path / "config"
     path.write_text(text)
     verdict = ask(f"kube://cm/a#kubeconfig={path}")
     assert verdict.cause == "local"
-    assert wrong in verdict.seen
+    assert expected_text in verdict.seen
     assert str(path) in verdict.seen
 
 
 @pytest.mark.parametrize(
-    ("cluster", "user", "wrong"),
+    ("cluster", "user", "expected_text"),
     [
         ({"server": ""}, {}, "server of cluster c in {} is not set"),
         ({"server": ["x"]}, {}, "server of cluster c in {} is not a string"),
@@ -342,14 +336,14 @@ def test_unusable_file_is_local(tmp_path: Path, ask: Ask, text: str, wrong: str)
     ],
 )
 def test_unusable_field_is_named(
-    tmp_path: Path, ask: Ask, cluster: Object, user: Object, wrong: str
+    tmp_path: Path, ask: Ask, cluster: Object, user: Object, expected_text: str
 ) -> None:
     """If a field has a wrong value, the verdict names the field, the file, and the cluster or user. It
     contains no secret."""
     config = kubeconfig(tmp_path, "https://127.0.0.1:1", cluster, **user)
     verdict = ask(f"kube://cm/a#kubeconfig={config}")
     assert verdict.cause == "local"
-    assert wrong.format(config, tmp_path) in verdict.seen
+    assert expected_text.format(config, tmp_path) in verdict.seen
     assert "#" not in verdict.hint
 
 

@@ -45,7 +45,7 @@ def test_any_list(
     text = stdlib.dumps(value, indent=indent, ensure_ascii=ascii_only).encode("utf-8", "replace")
     value = stdlib.loads(text)
     found = value["items"]
-    objects = [one for one in found if isinstance(one, dict)] if isinstance(found, list) else []
+    objects = [item for item in found if isinstance(item, dict)] if isinstance(found, list) else []
     assert read(text, size) == (objects, value.get("metadata"))
 
 

@@ -99,7 +99,7 @@ def test_plugin_receives_cluster_info(
 
 
 @pytest.mark.parametrize(
-    ("script", "wrong"),
+    ("script", "expected_text"),
     [
         ("echo no login >&2; exit 3", "exited with status 3: no login"),
         ("kill -9 $$", "was killed by signal 9"),
@@ -120,7 +120,7 @@ def test_plugin_receives_cluster_info(
     ],
 )
 def test_failed_plugin_runs_again_after_a_pause(
-    tmp_path: Path, ask: Ask, script: str, wrong: str
+    tmp_path: Path, ask: Ask, script: str, expected_text: str
 ) -> None:
     """If the plugin fails, all targets report it. The plugin does not run again for five seconds."""
     program = FakePlugin(tmp_path, script)
@@ -128,10 +128,10 @@ def test_failed_plugin_runs_again_after_a_pause(
     seen = []
     for name in ("a", "b", "c"):
         verdict = ask(f"kube://cm/{name}#kubeconfig={config}")
-        assert (verdict.cause, wrong in verdict.seen) == ("local", True), verdict
+        assert (verdict.cause, expected_text in verdict.seen) == ("local", True), verdict
         assert str(program.path) in verdict.seen
         seen.append(verdict.retry_after or 0.0)
-    assert 0 < seen[2] < seen[1] <= seen[0] == plugin.RETRY
+    assert 0 < seen[2] < seen[1] <= seen[0] == plugin.RETRY_SECONDS
     assert len(program.pids()) == 1
 
 
@@ -206,7 +206,7 @@ def test_slow_plugin_continues_between_attempts(api: ApiServer, tmp_path: Path) 
 
 def test_plugin_has_a_time_limit(tmp_path: Path, ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
     """If the plugin takes too long, the client kills it, even if the attempt has time left."""
-    monkeypatch.setattr(plugin, "PATIENCE", 0.2)
+    monkeypatch.setattr(plugin, "RUN_TIMEOUT_SECONDS", 0.2)
     program = FakePlugin(tmp_path, "exec sleep 1000")
     config = kubeconfig(tmp_path, "http://127.0.0.1:1", exec={"command": "./plugin"})
     verdict = ask(f"kube://cm/a#kubeconfig={config}")
@@ -290,7 +290,11 @@ def test_plugin_runs_again_before_the_token_expires(
     target = f"kube://cm/a#kubeconfig={config}"
     api.lists = [listed("1", named("a"))]
     now = time.time()
-    for later, runs in ((0, 1), (3600 - plugin.EARLY - 60, 1), (3600 - plugin.EARLY + 1, 2)):
+    for later, runs in (
+        (0, 1),
+        (3600 - plugin.REFRESH_MARGIN_SECONDS - 60, 1),
+        (3600 - plugin.REFRESH_MARGIN_SECONDS + 1, 2),
+    ):
         monkeypatch.setattr(time, "time", lambda later=later: now + later)
         assert ask(target).ready
         assert len(program.pids()) == runs

@@ -190,8 +190,8 @@ def test_table_covers_each_rule() -> None:
     """For each rule, `CASES` contains an object that is ready and one that is not."""
     judged = {kind.name for word in READY_OBJECTS if (kind := built_in(word)) is not None}
     assert set(rules._RULES) <= judged
-    wrong = {kind for kind, _, cause, _ in CASES if cause is not None}
-    assert {kind for kind, thing in READY_OBJECTS.items() if thing} <= wrong
+    kinds_with_failures = {kind for kind, _, cause, _ in CASES if cause is not None}
+    assert {kind for kind, resource in READY_OBJECTS.items() if resource} <= kinds_with_failures
 
 
 @pytest.mark.parametrize(("word", "changes", "cause", "seen"), CASES)
@@ -233,23 +233,23 @@ def test_outdated_condition_does_not_count(
     def known(**numbers: int | None) -> Object:
         return {name: number for name, number in numbers.items() if number is not None}
 
-    thing: Object = {
+    resource: Object = {
         "metadata": known(generation=newest),
         "status": {
             **known(observedGeneration=whole),
             "conditions": [condition("Available", **known(observedGeneration=seen))],
         },
     }
-    status, _ = rules.condition(thing, "Available")
+    status, _ = rules.condition(resource, "Available")
     assert status == ("True" if counts else rules.OUTDATED)
 
 
 @settings(max_examples=300, deadline=None)
 @given(ANY_OBJECT)
-def test_any_object_gets_a_verdict(thing: Object) -> None:
+def test_any_object_gets_a_verdict(resource: Object) -> None:
     """Whatever an object contains, its rule returns a verdict and raises nothing."""
     for name in names():
         kind = built_in(name)
         assert kind is not None
-        assert isinstance(rules.judge(kind, thing), Verdict)
-    assert isinstance(rules.judge(CUSTOM, thing), Verdict)
+        assert isinstance(rules.judge(kind, resource), Verdict)
+    assert isinstance(rules.judge(CUSTOM, resource), Verdict)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Iterator
+from unittest import mock
 
 import pytest
 from hypothesis import given
@@ -174,3 +175,13 @@ def test_salted_passwords_are_cached(monkeypatch: pytest.MonkeyPatch) -> None:
         client.final(b"r=nonce-and-more,s=c2FsdA==,i=%d" % (4096 + number))
     assert len(computed) == len(set(computed)) == 200
     assert scram._salted_password.cache_info().currsize < 200
+
+
+def test_openssl_refuses_the_parameters() -> None:
+    """In FIPS mode, a short salt ends the login with a cause."""
+    with (
+        mock.patch("hashlib.pbkdf2_hmac", side_effect=ValueError),
+        pytest.raises(NotReady) as caught,
+    ):
+        login("SCRAM-SHA-256", b"nonce").final(b"r=nonce-and-more,s=c2FsdA==,i=4096")
+    assert caught.value.verdict.cause == "unsupported"

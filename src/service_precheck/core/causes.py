@@ -49,3 +49,4 @@ class Cause(StrEnum):
 
 # An attempt with one of these causes cost nobody anything. NAME_NOT_FOUND costs a DNS query.
 NOT_REACHED = frozenset((Cause.REFUSED, Cause.MESH, Cause.UNREACHABLE, Cause.CONNECT_TIMEOUT))
+TLS_CAUSES = frozenset(cause for cause in Cause if cause.name.startswith("TLS_"))

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import ExitStack
+from dataclasses import dataclass, field
 from typing import Self
 
-from service_precheck.net.attempt import Kept
 from service_precheck.net.tls_settings import Settings
 
 
+@dataclass
 class Access:
     """The address of a Kubernetes API server, and the login for it.
 
@@ -21,26 +23,16 @@ class Access:
     certificates disappear.
     """
 
-    def __init__(
-        self,
-        host: str,
-        port: int,
-        namespace: str,
-        settings: Settings | None,
-        token: Callable[[str | None], str],
-        path: str = "",
-    ) -> None:
-        self.host = host
-        self.port = port
-        self.path = path
-        self.namespace = namespace
-        self.settings = settings
-        self.token = token
-        self.in_memory: list[Kept] = []
+    host: str
+    port: int
+    namespace: str
+    settings: Settings | None
+    token: Callable[[str | None], str]
+    path: str = ""
+    files: ExitStack = field(default_factory=ExitStack)
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
-        while self.in_memory:
-            self.in_memory.pop().close()
+        self.files.close()

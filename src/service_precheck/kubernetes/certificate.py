@@ -10,37 +10,33 @@ from __future__ import annotations
 import os
 import ssl
 import tempfile
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.system import cleanup
 
 
-class MemoryFile:
-    """A file in memory, which exists at `path` until `close` is called.
-
-    Creating the file raises NotReady (`local`) if the system does not allow it.
-    """
-
-    def __init__(self, data: bytes) -> None:
+@contextmanager
+def memory_file(data: bytes) -> Iterator[str]:
+    """Yield the path of a file with this data. Raises NotReady (`local`) if that is impossible."""
+    with ExitStack() as stack:
         try:
             if create := getattr(os, "memfd_create", None):
                 # By default, other programs do not inherit the descriptor.
-                self._descriptor = create("kubeconfig")
-                self.path = f"/proc/self/fd/{self._descriptor}"
+                descriptor = create("kubeconfig")
+                path = f"/proc/self/fd/{descriptor}"
             else:
-                self._descriptor, self.path = tempfile.mkstemp(prefix="service-precheck-")
-                cleanup.registry.files.add(self.path)
-            os.write(self._descriptor, data)
+                descriptor, path = tempfile.mkstemp(prefix="service-precheck-")
+                cleanup.registry.files.add(path)
+                stack.callback(cleanup.remove_file, path)
+            stack.callback(os.close, descriptor)
+            os.write(descriptor, data)
         except OSError as error:
-            why = os.strerror(error.errno or 0)
-            raise blocked(Cause.LOCAL, f"cannot keep a certificate in memory: {why}") from error
-
-    def close(self) -> None:
-        """Remove the file."""
-        os.close(self._descriptor)
-        if self.path in cleanup.registry.files:
-            cleanup.remove_file(self.path)
+            seen = f"cannot keep a certificate in memory: {error.strerror}"
+            raise blocked(Cause.LOCAL, seen) from error
+        yield path
 
 
 def certificate_error(path: str) -> str:

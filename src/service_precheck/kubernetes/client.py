@@ -25,17 +25,17 @@ from service_precheck.system import clock
 
 from .access import Access
 from .kinds import Query
-from .list_reader import MOST, ListReader, not_an_object
+from .list_reader import MAX_OBJECT_BYTES, ListReader, not_an_object
 from .objects import Json, number, part, text
 
 # The number of objects on a page of a list, and the most objects that a list may have.
-PAGE = 50
-MOST_OBJECTS = 10_000
+OBJECTS_PER_PAGE = 50
+MAX_OBJECTS = 10_000
 # Like client-go, ask the server to end a watch after a random time between this many seconds and twice as
 # many.
-WATCH = 300
+MIN_WATCH_SECONDS = 300
 # If the server does not end a watch in time, the client ends it this many seconds later.
-LATE = 30.0
+WATCH_GRACE_SECONDS = 30.0
 
 
 class Gone(Exception):
@@ -73,25 +73,27 @@ class Client:
 
         Only one object at a time is in memory.
         """
-        path = f"{query.path()}&limit={PAGE}"
+        path = f"{query.path()}&limit={OBJECTS_PER_PAGE}"
         accept = _accept(query, "PartialObjectMetadataList")
-        more = ""
+        next_page = ""
         count = 0
         while True:
-            head = self._request(path + (more and f"&continue={quote(more, safe='')}"), accept)
-            page = ListReader(self._peer, head.body())
-            for thing in page.items():
+            response = self._request(
+                path + (next_page and f"&continue={quote(next_page, safe='')}"), accept
+            )
+            page = ListReader(self._peer, response.body())
+            for resource in page.items():
                 count += 1
-                if count > MOST_OBJECTS:
-                    seen = f"{self._peer} has more than {MOST_OBJECTS} matching objects"
+                if count > MAX_OBJECTS:
+                    seen = f"{self._peer} has more than {MAX_OBJECTS} matching objects"
                     raise blocked(Cause.PROTOCOL, seen)
                 # In the list of a built-in kind, only the list itself has these two fields.
-                thing.setdefault("kind", text(page.fields, "kind").removesuffix("List"))
-                thing.setdefault("apiVersion", text(page.fields, "apiVersion"))
-                take(thing)
-            self._end_response(head)
-            more = text(page.fields, "metadata", "continue")
-            if not more:
+                resource.setdefault("kind", text(page.fields, "kind").removesuffix("List"))
+                resource.setdefault("apiVersion", text(page.fields, "apiVersion"))
+                take(resource)
+            self._end_response(response)
+            next_page = text(page.fields, "metadata", "continue")
+            if not next_page:
                 return text(page.fields, "metadata", "resourceVersion")
 
     def watch(self, query: Query, version: str) -> Iterator[Json]:
@@ -99,17 +101,17 @@ class Client:
 
         Raises Gone.
         """
-        duration = random.randrange(WATCH, 2 * WATCH)
+        duration = random.randrange(MIN_WATCH_SECONDS, 2 * MIN_WATCH_SECONDS)
         path = (
             f"{query.path()}&watch=true&allowWatchBookmarks=true&timeoutSeconds={duration}"
             f"&resourceVersion={quote(version, safe='')}"
         )
-        head = self._request(path, _accept(query, "PartialObjectMetadata"))
+        response = self._request(path, _accept(query, "PartialObjectMetadata"))
         assert self._stream is not None
         self._stream.keep_alive()
-        self._stream.deadline = clock.monotonic() + duration + LATE
+        self._stream.deadline = clock.monotonic() + duration + WATCH_GRACE_SECONDS
         line = bytearray()
-        for piece in head.body():
+        for piece in response.body():
             *ends, start = piece.split(b"\n")
             for end in ends:
                 line += end
@@ -117,9 +119,10 @@ class Client:
                     yield self._event(bytes(line))
                     line.clear()
             line += start
-            if len(line) > MOST:
+            if len(line) > MAX_OBJECT_BYTES:
                 raise blocked(
-                    Cause.PROTOCOL, f"{self._peer} sent an event of more than {MOST >> 20} MiB"
+                    Cause.PROTOCOL,
+                    f"{self._peer} sent an event of more than {MAX_OBJECT_BYTES >> 20} MiB",
                 )
 
     @property
@@ -145,40 +148,41 @@ class Client:
             raise not_an_object(self._peer, raw)
         return value
 
-    def _read_object(self, head: Response) -> Json:
-        raw, is_whole = head.read_body(MOST)
+    def _read_object(self, response: Response) -> Json:
+        raw, is_whole = response.read_body(MAX_OBJECT_BYTES)
         if not is_whole:
             raise blocked(
-                Cause.PROTOCOL, f"{self._peer} sent a reply of more than {MOST >> 20} MiB"
+                Cause.PROTOCOL,
+                f"{self._peer} sent a reply of more than {MAX_OBJECT_BYTES >> 20} MiB",
             )
-        self._end_response(head)
+        self._end_response(response)
         return self._parse(raw)
 
-    def _end_response(self, head: Response) -> None:
+    def _end_response(self, response: Response) -> None:
         """Close the connection if the server does not keep it open for the next request."""
-        if not head.reusable:
+        if not response.reusable:
             self._disconnect()
 
     def _request(self, path: str, accept: str) -> Response:
-        """Send a request and return the head of the successful response.
+        """Send a request and return the successful response.
 
         If the server refuses the token and there is a newer one, send the request again with the newer
         token.
         """
         self._token = self.access.token(None)
         while True:
-            head = self._send(path, accept)
-            if head.status == 200:
-                return head
-            if head.status == 401:
+            response = self._send(path, accept)
+            if response.status == 200:
+                return response
+            if response.status == 401:
                 refused, self._token = self._token, self.access.token(self._token)
                 if self._token != refused:
                     self._disconnect()
                     continue
-            if head.status == 410:
+            if response.status == 410:
                 raise Gone
-            error = self._refused(head, path)
-            self._end_response(head)
+            error = self._refused(response, path)
+            self._end_response(response)
             raise error
 
     def _send(self, path: str, accept: str) -> Response:
@@ -214,28 +218,28 @@ class Client:
             self._stream.close()
             self._stream = None
 
-    def _refused(self, head: Response, path: str) -> NotReady:
+    def _refused(self, response: Response, path: str) -> NotReady:
         """Return the error for a response whose status is not 200."""
-        raw = head.read_start(65_536)
+        raw = response.read_start(65_536)
         try:
             body = json.parse(raw)
         except ValueError:
             body = raw[:200].decode("utf-8", "replace").strip()
         status = body if isinstance(body, dict) else {"message": body}
-        if head.status == 404:
+        if response.status == 404:
             full_path = f"{self.access.path}{path}".partition("?")[0]
             message = printable(text(status, "message"), 300)
-            seen = f"{self._peer} returned {head} for {printable(full_path, 300)}{message and f': {message}'}"
+            seen = f"{self._peer} returned {response} for {printable(full_path, 300)}{message and f': {message}'}"
             return blocked(Cause.MISSING_OBJECT, seen)
-        return self._error(head.status, status, head)
+        return self._error(response.status, status, response)
 
-    def _error(self, code: int, status: Json, head: Response | None) -> NotReady:
+    def _error(self, code: int, status: Json, response: Response | None) -> NotReady:
         """Return the error that a Status object describes.
 
         The object comes from a watch event or a response.
         """
         message = printable(text(status, "message"), 300)
-        seen = f"{self._peer} returned {head or code}{message and f': {message}'}"
+        seen = f"{self._peer} returned {response or code}{message and f': {message}'}"
         settings = self.access.settings
         logged_in = bool(self._token or (settings is not None and settings.cert))
         cause = http1.cause_of(code, logged_in=logged_in)
@@ -245,10 +249,10 @@ class Client:
             return blocked(cause, seen, retry_after=5.0)
         if cause not in (Cause.OVERLOADED, Cause.NOT_READY):
             return blocked(cause, seen)
-        retry_after = None if head is None else head.retry_after()
+        retry_after = None if response is None else response.retry_after()
         if retry_after is None and (seconds := number(status, "details", "retryAfterSeconds")):
-            longest = http1.max_retry_seconds(code)
-            retry_after = min(float(seconds), longest)
+            max_seconds = http1.max_retry_seconds(code)
+            retry_after = min(float(seconds), max_seconds)
         if retry_after is None and cause == Cause.OVERLOADED:
             retry_after = 1.0
         return blocked(cause, seen, retry_after=retry_after)

@@ -165,8 +165,8 @@ def _defect(resource: Json) -> str:
         return "phase is not a string"
     if not isinstance(status.get("observedGeneration"), int | str | None):
         return "observedGeneration is not a number"
-    wrong = (name for name in _COUNTS if not isinstance(status.get(name), int | None))
-    return next((f"{name} is not a number" for name in wrong), "")
+    invalid = (name for name in _COUNTS if not isinstance(status.get(name), int | None))
+    return next((f"{name} is not a number" for name in invalid), "")
 
 
 def _general_signals(kind: Kind, resource: Json, ignored: tuple[str, ...]) -> Iterator[Signal]:

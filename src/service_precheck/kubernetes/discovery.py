@@ -23,7 +23,7 @@ from .client import Client
 from .kinds import Kind, built_in
 from .objects import Json, parts, text
 
-RETRY = 10.0
+RETRY_SECONDS = 10.0
 
 _found: dict[tuple[str, int, str], Kind] = {}
 # The time of the last search for each missing kind, and the error that the search returned.
@@ -43,7 +43,7 @@ def kind_of(word: str, client: Client) -> Kind:
     with _lock:
         if key not in _found:
             since, missing = _missing.get(key, (0.0, None))
-            left = since + RETRY - clock.monotonic()
+            left = since + RETRY_SECONDS - clock.monotonic()
             if missing is not None and left > 0:
                 raise NotReady(missing.verdict.replace(retry_after=left))
             try:
@@ -67,7 +67,7 @@ def missing_kind(word: str) -> NotReady:
     """Return the error for a kind that the API server does not have."""
     seen = f"the API server has no kind {printable(word, 200)}"
     hint = "install its CustomResourceDefinition"
-    return NotReady(Verdict(Cause.MISSING_OBJECT, seen, hint, RETRY))
+    return NotReady(Verdict(Cause.MISSING_OBJECT, seen, hint, RETRY_SECONDS))
 
 
 def _key(word: str, client: Client) -> tuple[str, int, str]:
@@ -103,18 +103,18 @@ def _get(client: Client, path: str) -> Json:
 def _versions(group: Json) -> list[str]:
     """Return the names of a group's versions, starting with the preferred one."""
     preferred = text(group, "preferredVersion", "version")
-    others = [text(one, "version") for one in parts(group, "versions")]
+    others = [text(version, "version") for version in parts(group, "versions")]
     return list(dict.fromkeys(filter(None, [preferred, *others])))
 
 
 def _find(name: str, group: str, version: str, listed: Json) -> Kind | None:
     """Return the kind called `name` if a version's list of resources contains it, else None."""
     resources = parts(listed, "resources")
-    for one in resources:
-        plural = text(one, "name")
-        if "/" not in plural and plural and name in _names(one):
-            singular = text(one, "singularName") or text(one, "kind").lower()
-            namespaced = one.get("namespaced") is True
+    for resource in resources:
+        plural = text(resource, "name")
+        if "/" not in plural and plural and name in _names(resource):
+            singular = text(resource, "singularName") or text(resource, "kind").lower()
+            namespaced = resource.get("namespaced") is True
             return Kind(printable(singular, 63), plural, group, version, namespaced)
     return None
 
@@ -126,7 +126,7 @@ def _names(resource: Json) -> set[str]:
         text(resource, "name"),
         text(resource, "singularName"),
         text(resource, "kind").lower(),
-        *(one for one in (short if isinstance(short, list) else ()) if isinstance(one, str)),
+        *(name for name in (short if isinstance(short, list) else ()) if isinstance(name, str)),
     }
 
 

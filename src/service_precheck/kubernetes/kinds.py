@@ -6,8 +6,13 @@ is written `KIND.GROUP` or `KIND.VERSION.GROUP`, as in kubectl. The module `disc
 
 from __future__ import annotations
 
+import re
 from dataclasses import KW_ONLY, dataclass
 from urllib.parse import quote
+
+# The patterns for names of RFC 1123, in lower case.
+_DNS_LABEL = r"[a-z0-9](?:[a-z0-9-]*[a-z0-9])?"
+DNS_SUBDOMAIN = rf"{_DNS_LABEL}(?:\.{_DNS_LABEL})*"
 
 
 @dataclass(frozen=True)
@@ -106,10 +111,7 @@ _CLUSTER_WIDE = (
     ("storageclass", "storageclasses", "sc", "storage.k8s.io", "v1"),
     ("clusterrole", "clusterroles", "", _RBAC, "v1"),
     ("clusterrolebinding", "clusterrolebindings", "", _RBAC, "v1"),
-    (
-        *("customresourcedefinition", "customresourcedefinitions", "crd"),
-        *("apiextensions.k8s.io", "v1"),
-    ),
+    ("customresourcedefinition", "customresourcedefinitions", "crd", "apiextensions.k8s.io", "v1"),
 )
 
 
@@ -120,10 +122,10 @@ def built_in(word: str) -> Kind | None:
     """
     bare, _, group = word.lower().partition(".")
     for namespaced, rows in ((True, _NAMESPACED), (False, _CLUSTER_WIDE)):
-        for name, plural, short, of, version in rows:
+        for name, plural, short, kind_group, version in rows:
             known = bare in (name, plural) or (bare == short and bare)
-            if known and group in ("", of, f"{version}.{of}".removesuffix(".")):
-                return Kind(name, plural, of, version, namespaced)
+            if known and group in ("", kind_group, f"{version}.{kind_group}".removesuffix(".")):
+                return Kind(name, plural, kind_group, version, namespaced)
     return None
 
 
@@ -140,18 +142,9 @@ def is_always_served(kind: Kind) -> bool:
 def is_object_name(kind: Kind, name: str) -> bool:
     """Return whether an object of a built-in kind may have this name."""
     # Roles and their bindings may have other names, too. For example, there is a ClusterRole `system:node`.
-    return kind.group == _RBAC or _is_subdomain(name)
+    return kind.group == _RBAC or bool(re.fullmatch(DNS_SUBDOMAIN, name))
 
 
 def is_namespace(name: str) -> bool:
     """Return whether a namespace may have this name (a lower-case label of RFC 1123)."""
-    plain = name.isascii() and all(c.isalnum() or c == "-" for c in name)
-    return plain and _is_subdomain(name) and len(name) <= 63
-
-
-def _is_subdomain(name: str) -> bool:
-    """Return whether a name is a lower-case subdomain as RFC 1123 defines it."""
-    return all(
-        label.strip("-") == label != "" and label.lower() == label and not set(label) & set("_:")
-        for label in name.split(".")
-    )
+    return len(name) <= 63 and bool(re.fullmatch(_DNS_LABEL, name))

@@ -2,9 +2,6 @@
 
 See "Organizing Cluster Access Using kubeconfig Files" in the Kubernetes documentation. An unsupported
 setting is an error if the gate would otherwise use another server or another user than kubectl.
-
-Laptops and pipelines have such files, but pods usually do not. A pod without one never loads this module,
-so the module may import anything from the standard library.
 """
 
 from __future__ import annotations
@@ -24,11 +21,11 @@ from service_precheck.net.tls_settings import Settings
 from service_precheck.system.files import read_secret, read_whole
 
 from .access import Access
-from .certificate import MemoryFile, certificate_error, key_error
+from .certificate import certificate_error, key_error, memory_file
 from .kinds import is_namespace
-from .kubeconfig_fields import MOST, Entry, Files
+from .kubeconfig_fields import MAX_FILE_BYTES, Entry, Files
 from .objects import Json
-from .plugin import INFO, Login, Plugin, plugin
+from .plugin import INFO_VARIABLE, Login, Plugin, plugin
 
 _UNSUPPORTED = ("as", "username", "auth-provider")
 _SUPPORTED = "use a token, a client certificate or an exec plugin"
@@ -43,20 +40,20 @@ def read_access(files: list[str], context: str, attempt: Attempt) -> Access:
     config = Files(files)
     chosen = config.context(context)
     if not chosen.has("cluster"):
-        raise chosen.wrong("cluster", "is not set")
+        raise chosen.error("cluster", "is not set")
     cluster = config.entry("cluster", chosen.text("cluster"))
     name = chosen.text("user")
     user = config.entry("user", name) if name else Entry({}, "no user", Path(files[0]))
     if cluster.has("proxy-url"):
-        raise cluster.wrong("proxy-url", "is not supported", cause=Cause.UNSUPPORTED)
+        raise cluster.error("proxy-url", "is not supported", cause=Cause.UNSUPPORTED)
     for name in _UNSUPPORTED:
         if user.has(name):
-            raise user.wrong(
-                name, "is a login method that is not supported", _SUPPORTED, "unsupported"
+            raise user.error(
+                name, "is a login method that is not supported", _SUPPORTED, Cause.UNSUPPORTED
             )
     namespace = chosen.text("namespace") or "default"
     if not is_namespace(namespace):
-        raise chosen.wrong("namespace", "is not a valid name for a namespace")
+        raise chosen.error("namespace", "is not a valid name for a namespace")
     server = _server(cluster, user)
     path = server.path.partition("?")[0].rstrip("/")
     program = _plugin(user, cluster)
@@ -67,7 +64,7 @@ def read_access(files: list[str], context: str, attempt: Attempt) -> Access:
             login = program.login(attempt) if program else None
             access.settings = _tls_settings(access, cluster, user, login)
     except BaseException:
-        access.__exit__()
+        access.files.close()
         raise
     return access
 
@@ -76,24 +73,28 @@ def _server(cluster: Entry, user: Entry) -> http1.Location:
     """Return the address of the API server."""
     server = cluster.text("server")
     if not server:
-        raise cluster.wrong("server", "is not set")
+        raise cluster.error("server", "is not set")
     address = server
     if "://" not in server:
         # Like client-go, use TLS if any setting of the cluster or the user is about TLS.
         settings = ("certificate-authority", "insecure-skip-tls-verify", "client-certificate")
         secure = any(
-            one.has(name) or one.has(f"{name}-data") for one in (cluster, user) for name in settings
+            entry.has(name) or entry.has(f"{name}-data")
+            for entry in (cluster, user)
+            for name in settings
         )
         address = f"{'https' if secure else 'http'}://{server}"
     authority = address.partition("://")[2].partition("/")[0]
     if "@" in authority:
-        raise cluster.wrong("server", "contains a login before the @", _SUPPORTED, "unsupported")
+        raise cluster.error(
+            "server", "contains a login before the @", _SUPPORTED, Cause.UNSUPPORTED
+        )
     place = follow(http1.Location("https", "", 443, "/"), address)
     # `follow` returns no host for `://HOST`. In `https:/HOST`, the host would be `https`.
     if place is None or not place.host or authority.endswith(":") or " " in server:
         hint = "" if server.isascii() else _ASCII
         shown = f": {printable(server, 100)}" if _is_harmless(server) else ""
-        raise cluster.wrong("server", f"is neither https://HOST:PORT nor HOST:PORT{shown}", hint)
+        raise cluster.error("server", f"is neither https://HOST:PORT nor HOST:PORT{shown}", hint)
     return place
 
 
@@ -109,22 +110,22 @@ def _tls_settings(access: Access, cluster: Entry, user: Entry, login: Login | No
     server_name = cluster.text("tls-server-name")
     if server_name and not (is_name(server_name) or is_address(server_name)):
         hint = "" if server_name.isascii() else _ASCII
-        raise cluster.wrong("tls-server-name", "is not a host name", hint)
+        raise cluster.error("tls-server-name", "is not a host name", hint)
     insecure = cluster.flag("insecure-skip-tls-verify")
     if insecure and (
         cluster.has("certificate-authority") or cluster.has("certificate-authority-data")
     ):
         hint = "remove one of them; kubectl refuses both together"
         why = "contradicts certificate-authority"
-        raise cluster.wrong("insecure-skip-tls-verify", why, hint)
+        raise cluster.error("insecure-skip-tls-verify", why, hint)
     ca = _file(access, cluster, "certificate-authority", certificate_error)
     if login is not None and login.certificate:
-        cert, key = (_hold(access, one.encode()) for one in (login.certificate, login.key))
+        cert, key = (_hold(access, pem.encode()) for pem in (login.certificate, login.key))
     else:
         cert = _file(access, user, "client-certificate", certificate_error)
         key = _file(access, user, "client-key", lambda key: key_error(cert, key))
         if cert and not key:
-            raise user.wrong("client-key", "is not set, but client-certificate is")
+            raise user.error("client-key", "is not set, but client-certificate is")
     return Settings(
         ca=ca,
         server_name=server_name,
@@ -136,21 +137,21 @@ def _tls_settings(access: Access, cluster: Entry, user: Entry, login: Login | No
     )
 
 
-def _file(access: Access, entry: Entry, name: str, fault: Callable[[str], str]) -> str:
+def _file(access: Access, entry: Entry, name: str, find_error: Callable[[str], str]) -> str:
     """Return the path of a certificate or key, or an empty text if the entry has none.
 
-    The entry contains either the path of a file or the data itself. `fault(path)` returns the reason why a
+    The entry contains either the path of a file or the data itself. `find_error(path)` returns the reason why a
     file is unusable, or an empty text if it is usable.
     """
     data = f"{name}-data"
     if entry.has(data):
         path = _hold(access, entry.data(data))
-        if found := fault(path):
-            raise entry.wrong(data, found)
+        if found := find_error(path):
+            raise entry.error(data, found)
         return path
     path = entry.path(name)
-    if path and (found := fault(path)):
-        raise entry.wrong(name, f"names {path}, which {found}")
+    if path and (found := find_error(path)):
+        raise entry.error(name, f"names {path}, which {found}")
     return path
 
 
@@ -159,9 +160,7 @@ def _hold(access: Access, data: bytes) -> str:
 
     The file disappears at the end of the `with` block of `access`.
     """
-    held = MemoryFile(data)
-    access.in_memory.append(held)
-    return held.path
+    return access.files.enter_context(memory_file(data))
 
 
 def _token(user: Entry, attempt: Attempt, program: Plugin | None) -> Callable[[str | None], str]:
@@ -182,7 +181,7 @@ def _plugin(user: Entry, cluster: Entry) -> Plugin | None:
         return None
     command = spec.text("command")
     if not command:
-        raise spec.wrong("command", "is not set")
+        raise spec.error("command", "is not set")
     settings: Json = {"interactive": False}
     if spec.flag("provideClusterInfo"):
         settings["cluster"] = _cluster_info(cluster)
@@ -191,7 +190,7 @@ def _plugin(user: Entry, cluster: Entry) -> Plugin | None:
         "kind": "ExecCredential",
         "spec": settings,
     }
-    variable = (INFO, json.dumps(info))
+    variable = (INFO_VARIABLE, json.dumps(info))
     # Like kubectl, resolve a path relative to the kubeconfig file, but look for a bare name in PATH.
     path = spec.path("command") if "/" in command else command
     hint = printable(" ".join(spec.lines("installHint").split()), 200)
@@ -205,7 +204,7 @@ def _cluster_info(cluster: Entry) -> Json:
     """
     ca = cluster.data("certificate-authority-data")
     if not ca and (path := cluster.path("certificate-authority")):
-        ca = read_whole(path, MOST).encode()
+        ca = read_whole(path, MAX_FILE_BYTES).encode()
     info = {
         "server": cluster.text("server"),
         "tls-server-name": cluster.text("tls-server-name"),

@@ -7,6 +7,7 @@ unusable field and its file. It is not final, because somebody may fix the file 
 from __future__ import annotations
 
 import base64
+import re
 from pathlib import Path
 
 from service_precheck.core.causes import Cause
@@ -19,7 +20,7 @@ from .yaml import read
 
 # The most bytes that a kubeconfig file may have. Even one with hundreds of clusters and their certificates
 # has only about 1 MiB.
-MOST = 8 << 20
+MAX_FILE_BYTES = 8 << 20
 
 
 class Entry:
@@ -34,7 +35,7 @@ class Entry:
         self._what = what
         self._file = file
 
-    def wrong(self, name: str, why: str, hint: str = "", cause: Cause = "local") -> NotReady:
+    def error(self, name: str, why: str, hint: str = "", cause: Cause = Cause.LOCAL) -> NotReady:
         """Return the error for an unusable field."""
         return blocked(cause, f"{name} of {self._what} in {self._file} {why}", hint)
 
@@ -51,31 +52,31 @@ class Entry:
         """Return the text of a field that must have only one line."""
         found = self.lines(name)
         if not found.isprintable():
-            raise self.wrong(name, "contains a line break or another control character")
+            raise self.error(name, "contains a line break or another control character")
         return found
 
     def texts(self, name: str) -> tuple[str, ...]:
         """Return the list of texts in a field."""
         value = self._fields.get(name)
         if value is not None and not isinstance(value, list):
-            raise self.wrong(name, "is not a list")
-        return tuple(self._string(name, one) for one in value or ())
+            raise self.error(name, "is not a list")
+        return tuple(self._string(name, item) for item in value or ())
 
     def pairs(self, name: str) -> tuple[tuple[str, str], ...]:
         """Return the environment variables that a field lists, as pairs of a name and a value."""
         found = []
-        for one in parts(self._fields, name):
-            variable = self._string(name, one.get("name"))
+        for item in parts(self._fields, name):
+            variable = self._string(name, item.get("name"))
             if not variable or "=" in variable:
-                raise self.wrong(name, "has a variable without a name, or with a = in its name")
-            found.append((variable, self._string(name, one.get("value") or "")))
+                raise self.error(name, "has a variable without a name, or with a = in its name")
+            found.append((variable, self._string(name, item.get("value") or "")))
         return tuple(found)
 
     def flag(self, name: str) -> bool:
         """Return the boolean in a field, or False if the field is missing."""
         value = self._fields.get(name)
         if value is not None and not isinstance(value, bool):
-            raise self.wrong(name, "is neither true nor false")
+            raise self.error(name, "is neither true nor false")
         return value is True
 
     def data(self, name: str) -> bytes:
@@ -85,7 +86,7 @@ class Entry:
         try:
             return base64.b64decode(encoded, validate=True)
         except ValueError as error:
-            raise self.wrong(name, "is not valid base64") from error
+            raise self.error(name, "is not valid base64") from error
 
     def path(self, name: str) -> str:
         """Return the path in a field. A relative path starts at the folder of the kubeconfig file."""
@@ -96,24 +97,24 @@ class Entry:
         """Return the object in a field, or None if the field is missing or empty."""
         value = self._fields.get(name)
         if value is not None and not isinstance(value, dict):
-            raise self.wrong(name, "is not an object")
+            raise self.error(name, "is not an object")
         return Entry(value, f"{name} of {self._what}", self._file) if value else None
 
     def extension(self, name: str) -> object:
         """Return the content of the extension called `name`, or None if there is none."""
-        for one in parts(self._fields, "extensions"):
-            if text(one, "name") == name:
-                return one.get("extension")
+        for item in parts(self._fields, "extensions"):
+            if text(item, "name") == name:
+                return item.get("extension")
         return None
 
     def _string(self, name: str, value: object) -> str:
         if isinstance(value, int) and not isinstance(value, bool):
             return str(value)
         if not isinstance(value, str):
-            raise self.wrong(name, "is not a string")
+            raise self.error(name, "is not a string")
         # The parser for JSON has replaced incomplete characters with U+FFFD, unlike the one for YAML.
-        if "\0" in value or any("\ud800" <= c <= "\udfff" or c == "\ufffd" for c in value):
-            raise self.wrong(name, "contains a NUL or an incomplete character")
+        if re.search(r"[\0\ud800-\udfff\ufffd]", value):
+            raise self.error(name, "contains a NUL or an incomplete character")
         return value
 
 
@@ -133,7 +134,7 @@ class Files:
         name = name or next(filter(None, current), "")
         if not name:
             known = [
-                text(one, "name") for file, _ in self._contents for one in parts(file, "contexts")
+                text(item, "name") for file, _ in self._contents for item in parts(file, "contexts")
             ]
             names = printable(", ".join(filter(None, known)), 200)
             hint = f"choose one of the contexts: {names}" if names else ""
@@ -143,14 +144,14 @@ class Files:
     def entry(self, what: str, name: str) -> Entry:
         """Return the entry called `name`. `what` is its type: `context`, `cluster` or `user`."""
         for file, path in self._contents:
-            for one in parts(file, f"{what}s"):
-                if str(one.get("name", "")) == name:
-                    return Entry(part(one, what), f"{what} {printable(name, 100)}", path)
+            for item in parts(file, f"{what}s"):
+                if str(item.get("name", "")) == name:
+                    return Entry(part(item, what), f"{what} {printable(name, 100)}", path)
         raise blocked(Cause.LOCAL, f"there is no {what} {printable(name, 100)!r} in {self._paths}")
 
 
 def _read(path: str) -> Json:
-    value = read(read_whole(path, MOST), path)
+    value = read(read_whole(path, MAX_FILE_BYTES), path)
     if value is None:
         return {}
     if not isinstance(value, dict):

@@ -1,7 +1,7 @@
 """Read the objects of a list one at a time, while the list arrives.
 
-A whole page of objects needs too much memory: 50 pods in a service mesh are 1.2 MB of JSON, but more than 10
-MiB of Python objects.
+The server limits the number of objects on a page, but not its size. A page of 50 large ConfigMaps
+has 50 MiB, so only a limit for each object can bound the memory.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from service_precheck.net import json
 from .objects import Json
 
 # The most bytes that an object may have. etcd stores none above 1.5 MiB.
-MOST = 4 << 20
+MAX_OBJECT_BYTES = 4 << 20
 _SPACE = b" \t\r\n"
 
 
@@ -41,7 +41,7 @@ class ListReader:
         # The bytes that have arrived, but were not parsed yet.
         self._buffer = bytearray()
         # The size of the last value. The next one is probably similar.
-        self._last = 0
+        self._last_size = 0
         self.fields: dict[str, object] = {}
 
     def items(self) -> Iterator[Json]:
@@ -62,7 +62,6 @@ class ListReader:
                     value = self._value()
                     if isinstance(value, dict):
                         yield value
-                    del value
             elif name in ("kind", "apiVersion", "metadata"):
                 self.fields[name] = self._value()
             else:
@@ -97,14 +96,14 @@ class ListReader:
     def _value(self) -> object:
         """Return the next value, and remove it from the buffer."""
         self._next()
-        size = self._last + self._last // 4 + 256
-        while (found := self._parse(min(size, MOST))) is None:
-            if size >= MOST:
-                limit = f"{MOST >> 20} MiB"
+        size = self._last_size + self._last_size // 4 + 256
+        while (found := self._parse(min(size, MAX_OBJECT_BYTES))) is None:
+            if size >= MAX_OBJECT_BYTES:
+                limit = f"{MAX_OBJECT_BYTES >> 20} MiB"
                 raise blocked(Cause.PROTOCOL, f"{self._peer} sent an object of more than {limit}")
             size *= 2
-        value, self._last = found
-        del self._buffer[: self._last]
+        value, self._last_size = found
+        del self._buffer[: self._last_size]
         return value
 
     def _parse(self, size: int) -> tuple[object, int] | None:

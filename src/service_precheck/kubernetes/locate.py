@@ -8,7 +8,6 @@ $KUBECONFIG, the file ~/.kube/config, and the pod's service account. See "Access
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
@@ -29,9 +28,8 @@ def locate(attempt: Attempt, kubeconfig: str = "", context: str = "") -> Access:
     `kubeconfig` is the path of the kubeconfig file to use, and `context` is the name of a context. If one
     of them is empty, kubectl's default applies.
     """
-    environment = os.environ
-    files = [kubeconfig] if kubeconfig else _default_files(environment)
-    host = environment.get("KUBERNETES_SERVICE_HOST", "")
+    files = [kubeconfig] if kubeconfig else _default_files()
+    host = os.environ.get("KUBERNETES_SERVICE_HOST", "")
     if files:
         from .kubeconfig import read_access
 
@@ -39,19 +37,18 @@ def locate(attempt: Attempt, kubeconfig: str = "", context: str = "") -> Access:
     if context:
         raise blocked(Cause.LOCAL, f"there is no kubeconfig file with the context {context}", _HINT)
     if host and file_version(f"{ACCOUNT}/token") is not None:
-        return _in_pod(host, environment)
+        return _in_pod(host)
     if host:
         hint = "set automountServiceAccountToken: true in the pod's spec"
         raise blocked(Cause.LOCAL, "this pod has no token of a service account", hint)
-    listed = environment.get("KUBECONFIG", "")
+    listed = os.environ.get("KUBECONFIG", "")
     missing = f"{listed} in $KUBECONFIG does not exist" if listed else "there is no kubeconfig file"
     raise blocked(Cause.LOCAL, f"{missing}, and this is not a pod", _HINT)
 
 
 def own_namespace() -> str:
     """Return the namespace of this pod, or "" if the gate does not log in with the pod's service account."""
-    environment = os.environ
-    if "KUBERNETES_SERVICE_HOST" not in environment or _default_files(environment):
+    if "KUBERNETES_SERVICE_HOST" not in os.environ or _default_files():
         return ""
     try:
         return read_text(f"{ACCOUNT}/namespace")
@@ -59,11 +56,11 @@ def own_namespace() -> str:
         return ""
 
 
-def _default_files(environment: Mapping[str, str]) -> list[str]:
+def _default_files() -> list[str]:
     """Return the paths of the kubeconfig files that kubectl uses by default, if they exist."""
-    if listed := environment.get("KUBECONFIG"):
+    if listed := os.environ.get("KUBECONFIG"):
         return [path for path in listed.split(":") if path and not _is_missing(path)]
-    home = environment.get("HOME")
+    home = os.environ.get("HOME")
     path = f"{home}/.kube/config"
     # In a pod, HOME may come from the image and be unreadable for the pod's user. That is not an error.
     return [path] if home and file_version(path) is not None else []
@@ -80,10 +77,10 @@ def _is_missing(path: str) -> bool:
     return False
 
 
-def _in_pod(host: str, environment: Mapping[str, str]) -> Access:
+def _in_pod(host: str) -> Access:
     # Kubernetes writes IPv6 addresses with or without brackets.
     host = host.removeprefix("[").removesuffix("]")
-    port = read_port(environment.get("KUBERNETES_SERVICE_PORT", "443"))
+    port = read_port(os.environ.get("KUBERNETES_SERVICE_PORT", "443"))
     if port is None:
         raise blocked(Cause.LOCAL, "KUBERNETES_SERVICE_PORT is not a port number")
     namespace = read_text(f"{ACCOUNT}/namespace")

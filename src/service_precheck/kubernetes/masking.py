@@ -159,7 +159,7 @@ def _following(found: re.Match[str]) -> str:
     is_name = found["name"].lower().startswith("key") and not re.search(r"\d|[A-Za-z]{20}", value)
     is_name |= bool(_MISSING_SECRET.match(found.string, found.start()))
     # The gate and the monitor end a line with its cause: `refused the credentials [auth-refused]`.
-    is_cause = found.end() == len(found.string) and value in (f"[{one}]" for one in tuple(Cause))
+    is_cause = found.end() == len(found.string) and value in (f"[{cause}]" for cause in Cause)
     if is_name or is_cause or _PROSE.match(value):
         return found[0]
     return _without_value(found)

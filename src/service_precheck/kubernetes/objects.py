@@ -15,7 +15,7 @@ def part(value: object, *names: str) -> Json:
 def parts(value: object, *names: str) -> list[Json]:
     """Return the JSON objects in the list at the path `names`."""
     found = part(value, *names[:-1]).get(names[-1])
-    return [one for one in found if isinstance(one, dict)] if isinstance(found, list) else []
+    return [item for item in found if isinstance(item, dict)] if isinstance(found, list) else []
 
 
 def text(value: object, *names: str) -> str:

@@ -14,7 +14,6 @@ import os
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import closing
 from dataclasses import dataclass, field
 from datetime import datetime
 
@@ -28,19 +27,19 @@ from service_precheck.system import clock
 from service_precheck.system.command import Command, keep_variables
 from service_precheck.system.environment import child_environment
 
-from .certificate import MemoryFile, certificate_error, key_error
+from .certificate import certificate_error, key_error, memory_file
 from .objects import part, text
 
 Environment = tuple[tuple[str, str], ...]
 
 # The variable that describes the cluster to a plugin.
-INFO = "KUBERNETES_EXEC_INFO"
+INFO_VARIABLE = "KUBERNETES_EXEC_INFO"
 # Kill a plugin that has not returned a login after this many seconds.
-PATIENCE = 60.0
+RUN_TIMEOUT_SECONDS = 60.0
 # Run the plugin again this many seconds before its login expires.
-EARLY = 10.0
+REFRESH_MARGIN_SECONDS = 10.0
 # Wait this many seconds before the next run if the last run failed, or if its login was expired or refused.
-RETRY = 5.0
+RETRY_SECONDS = 5.0
 
 
 @dataclass(frozen=True)
@@ -89,7 +88,7 @@ class Plugin:
         self._login: Login | None = None
         # The time at which to replace the login. It is wall-clock time, because plugins report the expiry
         # that way.
-        self._until = 0.0
+        self._refresh_at = 0.0
         # The time of the last failure, and the error that it caused.
         self._failed: tuple[float, NotReady] | None = None
         # `_replaces` is true if the current run replaces a refused login. `_replaced` is the time when the
@@ -132,10 +131,10 @@ class Plugin:
     def _wait(self, attempt: Attempt, refused: str | None) -> Login:
         while True:
             now = clock.monotonic()
-            look = min(attempt.deadline, now + CANCEL_CHECK_SECONDS)
-            if self._turn.acquire(timeout=max(0.0, look - now)):
+            next_check = min(attempt.deadline, now + CANCEL_CHECK_SECONDS)
+            if self._turn.acquire(timeout=max(0.0, next_check - now)):
                 try:
-                    login = self._take_turn(look, refused)
+                    login = self._take_turn(next_check, refused)
                 finally:
                     self._turn.release()
                 if login is not None:
@@ -154,14 +153,14 @@ class Plugin:
         """
         if self._run is None:
             login = self._login
-            if login is not None and time.time() < self._until:
+            if login is not None and time.time() < self._refresh_at:
                 # Replace a refused login only if the last replacement was long enough ago.
-                if login.token != refused or clock.monotonic() < self._replaced + RETRY:
+                if login.token != refused or clock.monotonic() < self._replaced + RETRY_SECONDS:
                     return login
                 self._replaces = True
             self._start()
         assert self._run is not None
-        end = self._began + PATIENCE
+        end = self._began + RUN_TIMEOUT_SECONDS
         ended = self._run.wait(min(until, end))
         if not ended and clock.monotonic() < end:
             return None
@@ -169,17 +168,17 @@ class Plugin:
         status = run.end()
         try:
             if not ended:
-                raise self._error(f"returned no login within {seconds(PATIENCE)}")
+                raise self._error(f"returned no login within {seconds(RUN_TIMEOUT_SECONDS)}")
             self._read(run, status)
         except NotReady as error:
             self._failed = clock.monotonic(), error
-            raise NotReady(error.verdict.replace(retry_after=RETRY)) from error
+            raise NotReady(error.verdict.replace(retry_after=RETRY_SECONDS)) from error
         return self._login
 
     def _start(self) -> None:
         if self._failed is not None:
             since, failure = self._failed
-            left = since + RETRY - clock.monotonic()
+            left = since + RETRY_SECONDS - clock.monotonic()
             if left > 0:
                 raise NotReady(failure.verdict.replace(retry_after=left))
         self._login = self._failed = None
@@ -190,7 +189,7 @@ class Plugin:
                 self._path,
                 self._arguments,
                 environment,
-                self._began + PATIENCE,
+                self._began + RUN_TIMEOUT_SECONDS,
                 self._hint,
                 separate_errors=True,
             )
@@ -216,12 +215,12 @@ class Plugin:
         if not (token or certificate) or bool(certificate) != bool(key):
             needed = "it needs a token, or a certificate and its key"
             raise self._error(f"printed an incomplete ExecCredential: {needed}")
-        if fault := _fault(token, certificate, key):
+        if fault := _login_error(token, certificate, key):
             raise self._error(f"printed an unusable ExecCredential: {fault}")
         self._login = Login(token, certificate, key)
         # Try a login for a short time even if it seems to have expired, because clocks differ.
-        ends = _moment(text(login, "expirationTimestamp"))
-        self._until = max(ends - EARLY, time.time() + RETRY)
+        ends = _timestamp(text(login, "expirationTimestamp"))
+        self._refresh_at = max(ends - REFRESH_MARGIN_SECONDS, time.time() + RETRY_SECONDS)
         if self._replaces:
             self._replaces = False
             self._replaced = clock.monotonic()
@@ -230,7 +229,7 @@ class Plugin:
         return blocked(Cause.LOCAL, f"the exec plugin {self._path} {problem}")
 
 
-_known: dict[tuple[str, tuple[str, ...], Environment], Plugin] = {}
+_plugins: dict[tuple[str, tuple[str, ...], Environment], Plugin] = {}
 
 
 def plugin(path: str, arguments: tuple[str, ...], environment: Environment, hint: str) -> Plugin:
@@ -238,8 +237,8 @@ def plugin(path: str, arguments: tuple[str, ...], environment: Environment, hint
 
     `hint` explains how to install the program.
     """
-    made = Plugin(path, arguments, environment, hint)
-    return _known.setdefault((path, arguments, environment), made)
+    new_plugin = Plugin(path, arguments, environment, hint)
+    return _plugins.setdefault((path, arguments, environment), new_plugin)
 
 
 def _secrets(arguments: tuple[str, ...], environment: Environment) -> Iterator[str]:
@@ -256,7 +255,7 @@ def _secrets(arguments: tuple[str, ...], environment: Environment) -> Iterator[s
         elif has_options or not argument.replace("-", "").isalpha():
             yield argument
     for name, value in environment:
-        if name != INFO:
+        if name != INFO_VARIABLE:
             yield value
             continue
         # Of the description of the cluster, only the plugin's own settings can contain secrets.
@@ -265,30 +264,30 @@ def _secrets(arguments: tuple[str, ...], environment: Environment) -> Iterator[s
         except ValueError:
             left = [value]
         while left:
-            one = left.pop()
-            if isinstance(one, str):
-                yield one
-            elif isinstance(one, dict | list):
-                left += one.values() if isinstance(one, dict) else one
+            setting = left.pop()
+            if isinstance(setting, str):
+                yield setting
+            elif isinstance(setting, dict | list):
+                left += setting.values() if isinstance(setting, dict) else setting
 
 
-def _fault(token: str, certificate: str, key: str) -> str:
+def _login_error(token: str, certificate: str, key: str) -> str:
     """Return the reason why a login is unusable, or an empty text if it is usable."""
     if token and (fault := http1.check_header("Authorization", token)):
         return fault
     if not certificate:
         return ""
     with (
-        closing(MemoryFile(certificate.encode())) as one,
-        closing(MemoryFile(key.encode())) as other,
+        memory_file(certificate.encode()) as certificate_path,
+        memory_file(key.encode()) as key_path,
     ):
-        if fault := certificate_error(one.path):
+        if fault := certificate_error(certificate_path):
             return f"clientCertificateData {fault}"
-        fault = key_error(one.path, other.path)
+        fault = key_error(certificate_path, key_path)
         return fault and f"clientKeyData {fault}"
 
 
-def _moment(text: str) -> float:
+def _timestamp(text: str) -> float:
     """Return an RFC 3339 time as seconds since the epoch.
 
     If `text` is not a valid time, return infinity.

@@ -7,6 +7,7 @@ for all objects of the kind.
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 
 from service_precheck.core.errors import for_shell
@@ -15,9 +16,8 @@ from .kinds import Query
 
 VERBS = ("list", "watch")
 NAME = "service-precheck"
-# The characters of a user's name that the name of a role may contain, too. The API server uses a role's
-# name as a segment of a path.
-_IN_NAMES = frozenset("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._:@")
+# The API server uses a role's name as a segment of a path, so it must not contain these characters.
+_UNSAFE_IN_NAMES = re.compile(r"[^A-Za-z0-9._:@-]")
 
 
 @dataclass(frozen=True)
@@ -71,7 +71,7 @@ def commands(missing: Rule, user: str) -> str:
         owner = role_name(missing.namespace, namespace, bare)
     else:
         subject = f"--user={user}"
-        owner = f"{NAME}-{''.join(c if c in _IN_NAMES else '-' for c in user)}"
+        owner = f"{NAME}-{_UNSAFE_IN_NAMES.sub('-', user)}"
     name = for_shell(":".join(filter(None, (owner, resource, missing.name))))
     resource, subject = for_shell(resource), for_shell(subject)
     return (

@@ -58,27 +58,31 @@ def has_rule(kind: Kind) -> bool:
     return known is None or known.name in _RULES
 
 
-def judge(kind: Kind, thing: Json) -> Verdict:
+def judge(kind: Kind, resource: Json) -> Verdict:
     """Return the verdict on an object. Only a job that has ended has a final verdict."""
     known = built_in(f"{kind.plural}.{kind.group}")
-    if known is None and (kind.group not in _BUILT_IN_GROUPS or "status" in thing):
-        return custom_resources.judge(kind, thing)
+    if known is None and (kind.group not in _BUILT_IN_GROUPS or "status" in resource):
+        return custom_resources.judge(kind, resource)
     rule = _RULES.get(kind.name)
-    return rule(thing) if rule else ready("exists")
+    return rule(resource) if rule else ready("exists")
 
 
 def is_past_deadline(deployment: Json) -> bool:
     """Return True if the newest rollout has made no progress for `progressDeadlineSeconds`."""
-    status, reason = condition(deployment, "Progressing")
-    return status == "False" and reason.startswith("ProgressDeadlineExceeded")
+    return any(
+        (item.type, item.status, item.reason)
+        == ("Progressing", "False", "ProgressDeadlineExceeded")
+        for item in conditions(deployment)
+        if not item.is_outdated
+    )
 
 
-def condition(thing: Json, name: str) -> tuple[str, str]:
+def condition(resource: Json, name: str) -> tuple[str, str]:
     """Return the status of a condition and its "Reason: message", or two empty texts.
 
     The status is `OUTDATED` or `MALFORMED` if the condition does not count.
     """
-    for found in conditions(thing):
+    for found in conditions(resource):
         if found.type.lower() == name.lower():
             if found.is_outdated:
                 return OUTDATED, "the condition describes an older version of the object"
@@ -88,140 +92,145 @@ def condition(thing: Json, name: str) -> tuple[str, str]:
     return "", ""
 
 
-def _not(seen: str) -> Verdict:
+def _not_ready(seen: str) -> Verdict:
     return Verdict(Cause.NOT_READY, seen)
 
 
-def _behind(thing: Json) -> Verdict | None:
+def _behind(resource: Json) -> Verdict | None:
     """Return "not ready" if the controller has not processed the newest version of an object, else None."""
-    if number(thing, "metadata", "generation") > number(thing, "status", "observedGeneration"):
-        return _not("has changes that its controller has not processed yet")
+    if number(resource, "metadata", "generation") > number(
+        resource, "status", "observedGeneration"
+    ):
+        return _not_ready("has changes that its controller has not processed yet")
     return None
 
 
-def _pod(thing: Json) -> Verdict:
-    phase = text(thing, "status", "phase")
+def _pod(pod: Json) -> Verdict:
+    phase = text(pod, "status", "phase")
     if phase == "Succeeded":
-        for owner in parts(thing, "metadata", "ownerReferences"):
+        for owner in parts(pod, "metadata", "ownerReferences"):
             if (kind := text(owner, "kind")) in _KEEP_RUNNING:
-                return _not(f"has stopped, so its {kind} must replace it")
+                return _not_ready(f"has stopped, so its {kind} must replace it")
         return ready("has succeeded")
     if phase == "Failed":
-        why = text(thing, "status", "message") or text(thing, "status", "reason")
-        return _not(f"has failed{why and f': {printable(why, MAX_REASON_LENGTH)}'}")
-    status, reason = condition(thing, "Ready")
+        why = text(pod, "status", "message") or text(pod, "status", "reason")
+        return _not_ready(f"has failed{why and f': {printable(why, MAX_REASON_LENGTH)}'}")
+    status, reason = condition(pod, "Ready")
     if status == "True":
         return ready("is ready")
     waiting = ""
     for kind in ("initContainerStatuses", "containerStatuses"):
-        for each in parts(thing, "status", kind):
-            why = text(each, "state", "waiting", "reason")
+        for container in parts(pod, "status", kind):
+            why = text(container, "state", "waiting", "reason")
             if why and not waiting:
-                waiting = f"; container {printable(text(each, 'name'), 63)} is waiting: {printable(why, 60)}"
+                waiting = f"; container {printable(text(container, 'name'), 63)} is waiting: {printable(why, 60)}"
     state = "Running, but not ready" if phase == "Running" else printable(phase, 60) or "new"
-    return _not(f"is {state}{reason and f' ({reason})'}{waiting}")
+    return _not_ready(f"is {state}{reason and f' ({reason})'}{waiting}")
 
 
-def _deployment(thing: Json) -> Verdict:
-    if behind := _behind(thing):
+def _deployment(deployment: Json) -> Verdict:
+    if behind := _behind(deployment):
         return behind
-    wanted = number(thing, "spec", "replicas", default=1)
+    wanted = number(deployment, "spec", "replicas", default=1)
     total, updated, available = (
-        number(thing, "status", name)
+        number(deployment, "status", name)
         for name in ("replicas", "updatedReplicas", "availableReplicas")
     )
-    status, reason = condition(thing, "Progressing")
+    status, reason = condition(deployment, "Progressing")
     why = f" ({reason})" if status == "False" else ""
     if updated < wanted:
-        return _not(f"is rolling out, with {updated} of {wanted} replicas updated{why}")
+        return _not_ready(f"is rolling out, with {updated} of {wanted} replicas updated{why}")
     # Some replicas are old, or there are too many after scaling down.
     if total > wanted:
-        return _not(f"is rolling out, with {total} replicas instead of {wanted}{why}")
+        return _not_ready(f"is rolling out, with {total} replicas instead of {wanted}{why}")
     if available < updated:
-        return _not(f"is rolling out, with {available} of {updated} replicas available{why}")
+        return _not_ready(f"is rolling out, with {available} of {updated} replicas available{why}")
     if why:
-        return _not(f"has all its replicas, but reports no progress{why}")
+        return _not_ready(f"has all its replicas, but reports no progress{why}")
     return ready(f"is rolled out, with {available} of {wanted} replicas available")
 
 
-def _statefulset(thing: Json) -> Verdict:
-    if behind := _behind(thing):
+def _statefulset(statefulset: Json) -> Verdict:
+    if behind := _behind(statefulset):
         return behind
-    wanted = number(thing, "spec", "replicas", default=1)
-    total, able, updated = (
-        number(thing, "status", name) for name in ("replicas", "readyReplicas", "updatedReplicas")
+    wanted = number(statefulset, "spec", "replicas", default=1)
+    total, ready_count, updated = (
+        number(statefulset, "status", name)
+        for name in ("replicas", "readyReplicas", "updatedReplicas")
     )
-    if able < wanted:
-        return _not(f"is rolling out, with {able} of {wanted} replicas ready")
+    if ready_count < wanted:
+        return _not_ready(f"is rolling out, with {ready_count} of {wanted} replicas ready")
     # Without `minReadySeconds`, every ready replica is available. Old clusters have neither field.
-    available = number(thing, "status", "availableReplicas")
-    if number(thing, "spec", "minReadySeconds") and available < wanted:
-        return _not(f"is rolling out, with {available} of {wanted} replicas available")
+    available = number(statefulset, "status", "availableReplicas")
+    if number(statefulset, "spec", "minReadySeconds") and available < wanted:
+        return _not_ready(f"is rolling out, with {available} of {wanted} replicas available")
     if total > wanted:
-        return _not(f"is rolling out, with {total} replicas instead of {wanted}")
-    if text(thing, "spec", "updateStrategy", "type") == "OnDelete":
-        return ready(f"has {able} of {wanted} replicas ready")
-    kept = number(thing, "spec", "updateStrategy", "rollingUpdate", "partition")
+        return _not_ready(f"is rolling out, with {total} replicas instead of {wanted}")
+    if text(statefulset, "spec", "updateStrategy", "type") == "OnDelete":
+        return ready(f"has {ready_count} of {wanted} replicas ready")
+    kept = number(statefulset, "spec", "updateStrategy", "rollingUpdate", "partition")
     if updated < wanted - kept:
-        return _not(f"is rolling out, with {updated} of {wanted - kept} replicas updated")
-    newest, now = (text(thing, "status", n) for n in ("updateRevision", "currentRevision"))
+        return _not_ready(f"is rolling out, with {updated} of {wanted - kept} replicas updated")
+    newest, now = (text(statefulset, "status", n) for n in ("updateRevision", "currentRevision"))
     if not kept and newest != now:
-        return _not(f"is rolling out from revision {printable(now, 80)} to {printable(newest, 80)}")
-    return ready(f"is rolled out, with {able} of {wanted} replicas ready")
+        return _not_ready(
+            f"is rolling out from revision {printable(now, 80)} to {printable(newest, 80)}"
+        )
+    return ready(f"is rolled out, with {ready_count} of {wanted} replicas ready")
 
 
-def _daemonset(thing: Json) -> Verdict:
-    if behind := _behind(thing):
+def _daemonset(daemonset: Json) -> Verdict:
+    if behind := _behind(daemonset):
         return behind
     wanted, updated, available = (
-        number(thing, "status", name)
+        number(daemonset, "status", name)
         for name in ("desiredNumberScheduled", "updatedNumberScheduled", "numberAvailable")
     )
-    if text(thing, "spec", "updateStrategy", "type") != "OnDelete" and updated < wanted:
-        return _not(f"is rolling out, with {updated} of {wanted} pods updated")
+    if text(daemonset, "spec", "updateStrategy", "type") != "OnDelete" and updated < wanted:
+        return _not_ready(f"is rolling out, with {updated} of {wanted} pods updated")
     if available < wanted:
-        return _not(f"is rolling out, with {available} of {wanted} pods available")
+        return _not_ready(f"is rolling out, with {available} of {wanted} pods available")
     return ready(f"is rolled out, with {available} of {wanted} pods available")
 
 
-def _replicaset(thing: Json) -> Verdict:
-    if behind := _behind(thing):
+def _replicaset(replicaset: Json) -> Verdict:
+    if behind := _behind(replicaset):
         return behind
-    wanted = number(thing, "spec", "replicas", default=1)
+    wanted = number(replicaset, "spec", "replicas", default=1)
     total, labeled, available = (
-        number(thing, "status", name)
+        number(replicaset, "status", name)
         for name in ("replicas", "fullyLabeledReplicas", "availableReplicas")
     )
-    status, reason = condition(thing, "ReplicaFailure")
+    status, reason = condition(replicaset, "ReplicaFailure")
     if status == "True":
-        return _not(f"cannot create or delete replicas ({reason})")
+        return _not_ready(f"cannot create or delete replicas ({reason})")
     if labeled < wanted:
-        return _not(f"has {labeled} of {wanted} replicas with the labels of its template")
+        return _not_ready(f"has {labeled} of {wanted} replicas with the labels of its template")
     if available < wanted:
-        return _not(f"has {available} of {wanted} replicas available")
+        return _not_ready(f"has {available} of {wanted} replicas available")
     if total > wanted:
-        return _not(f"has {total} replicas instead of {wanted}")
+        return _not_ready(f"has {total} replicas instead of {wanted}")
     return ready(f"has {available} of {wanted} replicas available")
 
 
-def _job(thing: Json) -> Verdict:
-    lifetime = number(thing, "spec", "ttlSecondsAfterFinished", default=-1)
-    if condition(thing, "Complete")[0] == "True":
+def _job(job: Json) -> Verdict:
+    lifetime = number(job, "spec", "ttlSecondsAfterFinished", default=-1)
+    if condition(job, "Complete")[0] == "True":
         until = f", but Kubernetes deletes it {seconds(lifetime)} after its end"
         return Verdict(None, f"is complete{until if lifetime >= 0 else ''}", final=True)
     # FailureTarget means that the job has failed, but its pods are still being terminated.
     for name, final in (("Failed", True), ("FailureTarget", False)):
-        status, reason = condition(thing, name)
+        status, reason = condition(job, name)
         if status == "True":
             return Verdict(Cause.FAILED, f"has failed ({reason})", final=final)
-    if part(thing, "spec").get("suspend") is True:
-        return _not("is suspended")
-    active, failed = (number(thing, "status", name) for name in ("active", "failed"))
+    if part(job, "spec").get("suspend") is True:
+        return _not_ready("is suspended")
+    active, failed = (number(job, "status", name) for name in ("active", "failed"))
     seen = f"is running, with {active} active and {failed} failed pods"
     if not (active or failed):
-        done = number(thing, "status", "succeeded")
+        done = number(job, "status", "succeeded")
         # The controller lists a pod here for a moment, before it counts the pod.
-        uncounted = any(part(thing, "status", "uncountedTerminatedPods").values())
+        uncounted = any(part(job, "status", "uncountedTerminatedPods").values())
         seen = (
             "is not complete yet, and has no active pods"
             if done or uncounted
@@ -231,59 +240,69 @@ def _job(thing: Json) -> Verdict:
     return Verdict(Cause.NOT_READY, seen, hint if lifetime >= 0 else "")
 
 
-def _claim(thing: Json) -> Verdict:
-    phase = text(thing, "status", "phase")
+def _claim(claim: Json) -> Verdict:
+    phase = text(claim, "status", "phase")
     if phase == "Bound":
         return ready("is bound")
-    return _not(f"is {printable(phase, 60) or 'new'}, not bound")
+    return _not_ready(f"is {printable(phase, 60) or 'new'}, not bound")
 
 
-def _volume(thing: Json) -> Verdict:
-    phase = text(thing, "status", "phase")
-    return ready("is available") if phase == "Available" else _claim(thing)
+def _volume(volume: Json) -> Verdict:
+    phase = text(volume, "status", "phase")
+    return ready("is available") if phase == "Available" else _claim(volume)
 
 
 def _addresses(found: list[str], reason: str = "") -> Verdict:
     if found:
         return ready(f"has the address {printable(', '.join(found[:3]), MAX_REASON_LENGTH)}")
-    return _not(f"has no address yet{reason and f' ({reason})'}")
+    return _not_ready(f"has no address yet{reason and f' ({reason})'}")
 
 
-def _ingress(thing: Json) -> Verdict:
-    points = parts(thing, "status", "loadBalancer", "ingress")
+def _ingress(ingress: Json) -> Verdict:
+    addresses = parts(ingress, "status", "loadBalancer", "ingress")
     return _addresses(
-        [found for one in points if (found := text(one, "ip") or text(one, "hostname"))]
+        [
+            found
+            for address in addresses
+            if (found := text(address, "ip") or text(address, "hostname"))
+        ]
     )
 
 
-def _gateway(thing: Json) -> Verdict:
-    status, reason = condition(thing, "Programmed")
+def _gateway(gateway: Json) -> Verdict:
+    status, reason = condition(gateway, "Programmed")
     if status not in ("True", ""):
-        return _not(f"is not programmed{reason and f' ({reason})'}")
-    points = parts(thing, "status", "addresses")
-    return _addresses([found for one in points if (found := text(one, "value"))], reason)
+        return _not_ready(f"is not programmed{reason and f' ({reason})'}")
+    addresses = parts(gateway, "status", "addresses")
+    return _addresses([found for address in addresses if (found := text(address, "value"))], reason)
 
 
-def _definition(thing: Json) -> Verdict:
-    status, reason = condition(thing, "NamesAccepted")
+def _definition(resource: Json) -> Verdict:
+    status, reason = condition(resource, "NamesAccepted")
     if status == "False":
-        return _not(f"has names that the API server does not accept{reason and f' ({reason})'}")
-    status, reason = condition(thing, "Established")
+        return _not_ready(
+            f"has names that the API server does not accept{reason and f' ({reason})'}"
+        )
+    status, reason = condition(resource, "Established")
     if status == "True":
         return ready("is established")
-    return _not(f"is not established{reason and f' ({reason})'}")
+    return _not_ready(f"is not established{reason and f' ({reason})'}")
 
 
-def _namespace(thing: Json) -> Verdict:
-    phase = text(thing, "status", "phase")
-    return ready("is active") if phase == "Active" else _not(f"is {printable(phase, 60) or 'new'}")
+def _namespace(resource: Json) -> Verdict:
+    phase = text(resource, "status", "phase")
+    return (
+        ready("is active")
+        if phase == "Active"
+        else _not_ready(f"is {printable(phase, 60) or 'new'}")
+    )
 
 
-def _node(thing: Json) -> Verdict:
-    status, reason = condition(thing, "Ready")
+def _node(node: Json) -> Verdict:
+    status, reason = condition(node, "Ready")
     if status == "True":
         return ready("is ready")
-    return _not(f"is not ready{reason and f' ({reason})'}")
+    return _not_ready(f"is not ready{reason and f' ({reason})'}")
 
 
 _RULES: dict[str, Callable[[Json], Verdict]] = {

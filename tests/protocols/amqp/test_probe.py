@@ -309,7 +309,7 @@ def test_any_fields(raw: bytes) -> None:
         messages.Fields.pairs,
         messages.Fields.short,
         messages.Fields.long,
-        messages.Broker,
+        messages.Broker.from_start,
     ):
         try:
             read(messages.Fields(raw, "mq:5672"))

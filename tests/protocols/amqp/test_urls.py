@@ -25,7 +25,7 @@ def test_a_url_and_its_target(url: str, same: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("url", "wrong"),
+    ("url", "expected_text"),
     [
         ("pyamqp://a//;pyamqp://b//", "these are several targets"),
         ("amqp://u:pw@a//;amqp://u:pw@b//", r"only one of the URLs .* write any\(A, B\)"),
@@ -36,7 +36,7 @@ def test_a_url_and_its_target(url: str, same: str) -> None:
         ("amqp://guest@mq", "the user needs a password"),
     ],
 )
-def test_mistakes(url: str, wrong: str) -> None:
+def test_mistakes(url: str, expected_text: str) -> None:
     """The default login hides no mistake, and applies only to Celery's schemes."""
-    with pytest.raises(OperatorError, match=wrong):
+    with pytest.raises(OperatorError, match=expected_text):
         parse(url)

@@ -14,7 +14,7 @@ from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.fields import blob, text
 from service_precheck.protocols.cassandra import frames
-from service_precheck.protocols.cassandra.probe import MOST_PARTS
+from service_precheck.protocols.cassandra.probe import MAX_PARTS
 from service_precheck.targets.grammar import parse
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
@@ -42,7 +42,9 @@ def rows(*values: Sequence[bytes], state: bytes = b"") -> Reply:
 
 def tokens(*numbers: object) -> bytes:
     """Return an encoded set of tokens."""
-    return struct.pack(">i", len(numbers)) + b"".join(blob(str(one).encode()) for one in numbers)
+    return struct.pack(">i", len(numbers)) + b"".join(
+        blob(str(number).encode()) for number in numbers
+    )
 
 
 LOCAL = rows((b"4.0", b"dc1", tokens(1, 2, 3)), state=b"next")
@@ -82,9 +84,9 @@ class Node(Server):
                 statement = body[4 : 4 + int.from_bytes(body[:4], "big")].decode()
                 self.statements.append(statement)
                 key = next(
-                    one
-                    for one in self._replies
-                    if isinstance(one, str) and statement.startswith(one)
+                    prefix
+                    for prefix in self._replies
+                    if isinstance(prefix, str) and statement.startswith(prefix)
                 )
             reply, content = self._replies[key]
             if version != self._version:
@@ -208,15 +210,15 @@ def test_one_part_is_missing(ask: Ask) -> None:
     assert "(2 replicas required, 1 up)" in verdict.seen
 
 
-@pytest.mark.parametrize(("count", "reads"), [(0, 1), (MOST_PARTS, 48), (MOST_PARTS + 1, 25)])
+@pytest.mark.parametrize(("count", "reads"), [(0, 1), (MAX_PARTS, 48), (MAX_PARTS + 1, 25)])
 def test_number_of_reads(count: int, reads: int, ask: Ask) -> None:
-    """However many parts a table has, an attempt reads at most MOST_PARTS of them, and reports a sample."""
+    """However many parts a table has, an attempt reads at most MAX_PARTS of them, and reports a sample."""
     local = rows((b"4.0", b"dc1", tokens(*range(count))))
     with Node({"SELECT release": local, "SELECT tokens": VOID}) as node:
         verdict = ask(f"cassandra://{node.address}/shop#table=orders")
         assert verdict.ready
-        assert ("can read a sample of shop.orders" in verdict.seen) == (count > MOST_PARTS)
-        assert sum("token(" in one for one in node.statements) == reads
+        assert ("can read a sample of shop.orders" in verdict.seen) == (count > MAX_PARTS)
+        assert sum("token(" in statement for statement in node.statements) == reads
 
 
 def test_warnings_and_wrong_numbers(ask: Ask) -> None:

@@ -29,6 +29,7 @@ import pytest
 from tests.bed.daemon import Daemon
 from tests.bed.ports import free_port
 from tests.bed.process import need
+from tests.protocols.kafka.driver import kafka
 from tools.servers import maven
 
 if TYPE_CHECKING:
@@ -141,18 +142,14 @@ class Kafka:
 
     def account(self, user: str, password: str, *mechanisms: str) -> None:
         """Create an account for SCRAM-SHA-256, SCRAM-SHA-512 or both."""
-        from tests.protocols.kafka.driver import kafka
-
         kinds = [kafka.admin.ScramMechanism[name.replace("-", "_")] for name in mechanisms]
         wanted = [kafka.admin.UserScramCredentialUpsertion(user, kind, password) for kind in kinds]
         with self.admin() as admin:
-            for one in wanted:
-                assert admin.alter_user_scram_credentials([one]) == {user: None}
+            for credential in wanted:
+                assert admin.alter_user_scram_credentials([credential]) == {user: None}
 
     def allow(self, user: str, operation: str, topic: str) -> None:
         """Give a user the permission for an operation on a topic, such as DESCRIBE or WRITE."""
-        from tests.protocols.kafka.driver import kafka
-
         of = kafka.admin
         where = of.ResourcePattern(of.ResourceType.TOPIC, topic)
         right = of.ACL(
@@ -172,9 +169,12 @@ class Kafka:
                 time.sleep(0.05)
 
     def _is_complete(self, admin: Any) -> bool:  # noqa: ANN401 the driver has no types
-        partitions = [one for topic in admin.describe_topics() for one in topic["partitions"]]
+        partitions = [
+            partition for topic in admin.describe_topics() for partition in topic["partitions"]
+        ]
         return len(admin.describe_cluster()["brokers"]) == len(self.nodes) and all(
-            len(one["isr_nodes"]) == len(one["replica_nodes"]) for one in partitions
+            len(partition["isr_nodes"]) == len(partition["replica_nodes"])
+            for partition in partitions
         )
 
     def log(self, node: int = 1) -> str:
@@ -184,8 +184,6 @@ class Kafka:
     @contextlib.contextmanager
     def admin(self) -> Iterator[Any]:
         """Open the driver's admin client."""
-        from tests.protocols.kafka.driver import kafka
-
         client = kafka.KafkaAdminClient(bootstrap_servers=self.place)
         try:
             yield client

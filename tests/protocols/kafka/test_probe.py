@@ -15,9 +15,10 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net import fields
 from service_precheck.net.attempt import Attempt
 from service_precheck.protocols.kafka import messages
-from service_precheck.protocols.kafka.client import MOST_REPLY, Client
+from service_precheck.protocols.kafka.client import MAX_REPLY_BYTES, Client
 from service_precheck.protocols.kafka.login import Connector
-from service_precheck.protocols.kafka.probe import MOST_FAILED
+from service_precheck.protocols.kafka.messages import Api
+from service_precheck.protocols.kafka.probe import MAX_FAILED_BROKERS
 from service_precheck.targets.grammar import parse
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
@@ -101,7 +102,7 @@ class Broker(Server):
         while head := connection.read(4):
             request = connection.read(int.from_bytes(head, "big"))
             api, _, number = struct.unpack(">hhi", request[:8])
-            name = messages.NAMES[api]
+            name = Api(api).label
             self.requests.append(name)
             reply = struct.pack(">i", number) + (defaults | self.replies)[name]
             connection.write(struct.pack(">i", len(reply)) + reply)
@@ -289,7 +290,7 @@ def test_required_brokers(stopped: int, options: str, is_ready: bool, ask: Ask) 
     """
     with ExitStack() as stack:
         others = [stack.enter_context(Broker()) for _ in range(3)]
-        listed = [(node, one.host, one.port) for node, one in enumerate(others)]
+        listed = [(node, member.host, member.port) for node, member in enumerate(others)]
         for node in range(stopped):
             others[node].shut()
         first = stack.enter_context(Broker({"Metadata": metadata(listed)}))
@@ -321,12 +322,12 @@ def test_in_sync_replicas(
     """Only in-sync replicas that answer count. The probe connects to no more of them than it needs."""
     with ExitStack() as stack:
         brokers = {node: stack.enter_context(Broker()) for node in (1, 2, 3, 4)}
-        listed = [(node, one.host, one.port) for node, one in brokers.items()]
+        listed = [(node, member.host, member.port) for node, member in brokers.items()]
         brokers[1].replies["Metadata"] = metadata(listed, topic("orders", partition(0, isr=isr)))
         for node in stopped:
             brokers[node].shut()
         verdict = ask(f"kafka://{brokers[1].address}#topic=orders#min-isr={least}")
-        assert [len(one.connections) for one in brokers.values()] == [1, *connections]
+        assert [len(member.connections) for member in brokers.values()] == [1, *connections]
     assert verdict.cause == ("too-few" if words else None), verdict
     assert words in verdict.seen
 
@@ -356,7 +357,7 @@ def test_shared_address(options: str, is_ready: bool, ask: Ask) -> None:
 
 @pytest.mark.parametrize(
     ("listed", "options", "tried"),
-    [(40_000, "", MOST_FAILED), (40_000, "#brokers=12", 12), (5, "", 5)],
+    [(40_000, "", MAX_FAILED_BROKERS), (40_000, "#brokers=12", 12), (5, "", 5)],
 )
 def test_many_stopped_brokers(listed: int, options: str, tried: int, ask: Ask) -> None:
     """The probe gives up after a few brokers that do not reply, even if the cluster lists thousands."""
@@ -453,11 +454,11 @@ def test_refused_login_with_several_hosts(ask: Ask) -> None:
     """After a refused login, the probe tries no other host, because the cluster might lock the account."""
     refused = struct.pack(">hhi", 58, -1, -1)
     replies = {"SaslHandshake": LOGIN, "SaslAuthenticate": refused}
-    with Broker(replies) as one, Broker(replies) as two, Server(close) as dead:
-        hosts = f"{dead.address},{one.address},{two.address}"
+    with Broker(replies) as first, Broker(replies) as two, Server(close) as dead:
+        hosts = f"{dead.address},{first.address},{two.address}"
         verdict = ask(f"kafka://a:secret@{hosts}#mechanism=PLAIN")
         assert verdict.cause == "auth-refused"
-        assert len(one.connections) == 1
+        assert len(first.connections) == 1
         assert not two.connections
 
 
@@ -477,10 +478,10 @@ REFUSES = {"SaslHandshake": LOGIN, "SaslAuthenticate": struct.pack(">hhi", 58, -
 )
 def test_refused_login_at_an_advertised_broker(options: str, cause: str | None, ask: Ask) -> None:
     """A refused login ends the attempt. A broker that the probe does not need gets no login."""
-    with Broker(ACCEPTS) as one, Broker(REFUSES) as two, Broker(ACCEPTS) as three:
-        listed = [(node, at.host, at.port) for node, at in enumerate((one, two, three), 1)]
-        one.replies["Metadata"] = metadata(listed, topic("orders", partition(0, isr=(1, 2, 3))))
-        verdict = ask(f"kafka://a:secret@{one.address}#mechanism=PLAIN{options}")
+    with Broker(ACCEPTS) as first, Broker(REFUSES) as two, Broker(ACCEPTS) as three:
+        listed = [(node, at.host, at.port) for node, at in enumerate((first, two, three), 1)]
+        first.replies["Metadata"] = metadata(listed, topic("orders", partition(0, isr=(1, 2, 3))))
+        verdict = ask(f"kafka://a:secret@{first.address}#mechanism=PLAIN{options}")
         assert verdict.cause == cause, verdict
         assert len(two.connections) == (1 if cause else 0)
         assert not three.connections
@@ -527,7 +528,7 @@ def test_long_replies(ask: Ask) -> None:
         broker.replies["Metadata"] = metadata([(1, broker.host, broker.port)], many)
         verdict = ask(f"kafka://{broker.address}#topic=orders#partitions=5000")
         assert "orders has 5000 partitions" in verdict.seen
-        broker.replies["Metadata"] = bytes(MOST_REPLY)
+        broker.replies["Metadata"] = bytes(MAX_REPLY_BYTES)
         assert ask(f"kafka://{broker.address}#topic=orders").cause == "protocol"
 
 
@@ -576,7 +577,7 @@ RECORDED = [
         st.binary(max_size=200),
         st.tuples(
             st.sampled_from(RECORDED), st.integers(0, 800), st.integers(0, 9), st.binary(max_size=9)
-        ).map(lambda one: one[0][: one[1]] + one[3] + one[0][one[1] + one[2] :]),
+        ).map(lambda edit: edit[0][: edit[1]] + edit[3] + edit[0][edit[1] + edit[2] :]),
     ),
 )
 def test_any_reply(name: str, reply: bytes) -> None:
@@ -594,9 +595,7 @@ def test_metadata_request() -> None:
 
     It does not allow the broker to create topics.
     """
-    request = messages.request(
-        messages.METADATA, 5, 7, "me", messages.metadata_request(("a", "bc"))
-    )
+    request = messages.request(Api.METADATA, 5, 7, "me", messages.metadata_request(("a", "bc")))
     assert request == (
         b"\0\0\0\x18" + b"\0\3" + b"\0\5" + b"\0\0\0\7" + b"\0\2me"
         b"\0\0\0\2" + b"\0\1a" + b"\0\2bc" + b"\0"

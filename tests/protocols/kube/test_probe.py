@@ -360,16 +360,16 @@ def test_only_the_same_index_replaces_a_failed_pod(
 
 def test_all_namespaces(api: ApiServer, config: Path, ask: Ask) -> None:
     """With `all-namespaces`, objects with the same name in two namespaces count as two."""
-    one, other = (
+    first, other = (
         changed(READY_OBJECTS["pod"], {"metadata.name": "web", "metadata.namespace": space})
         for space in ("a", "b")
     )
     other["status"] = {"phase": "Pending"}
-    api.lists = [listed("1", one, other)]
+    api.lists = [listed("1", first, other)]
     verdict = ask(f"kube://pod#all-namespaces#selector=x#kubeconfig={config}")
     assert verdict.seen == "1 of 2 pods with x in all namespaces are ready; b/web is Pending"
     assert api.requests[-1].startswith("/api/v1/pods?labelSelector=x&")
-    api.lists = [listed("1", one)]
+    api.lists = [listed("1", first)]
     assert ask(f"kube://pod#all-namespaces#kubeconfig={config}").ready
 
 

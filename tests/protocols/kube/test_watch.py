@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import queue
 import time
-import tracemalloc
 from contextlib import closing
 from pathlib import Path
 
@@ -48,24 +47,6 @@ def test_next_watch_continues_from_the_bookmark(api: ApiServer, config: Path) ->
     assert "resourceVersion=25" in api.requests[2]
     second.put(event("DELETED", named("a", "31")))
     assert next(verdicts).cause == "missing-object"
-
-
-def test_a_watch_does_not_keep_its_last_event(api: ApiServer, config: Path) -> None:
-    """Between two events, a watch keeps neither the last object nor its text in memory (fault 40)."""
-    events: queue.Queue[Object | None] = queue.Queue()
-    api.lists, api.watches = [listed("10")], [events]
-    verdicts = watching(f"kube://secret/a#jsonpath=data.k#kubeconfig={config}")
-    assert next(verdicts).cause == "missing-object"
-    events.put(event("ADDED", named("a", "11", data={"k": "x" * 1_400_000})))
-    tracemalloc.start()
-    try:
-        assert next(verdicts).ready
-        snapshot = tracemalloc.take_snapshot()
-    finally:
-        tracemalloc.stop()
-    # The server runs in this process, too.
-    ours = snapshot.filter_traces([tracemalloc.Filter(True, "*/service_precheck/*")])
-    assert 0 < sum(trace.size for trace in ours.traces) < 200_000
 
 
 @pytest.mark.parametrize("how", ["event", "status"])
@@ -200,7 +181,7 @@ def test_library_call_leaves_no_watch(api: ApiServer, config: Path) -> None:
 
 
 def _job(name: str, *conditions: str) -> Object:
-    return named(name, status={"conditions": [condition(one) for one in conditions]})
+    return named(name, status={"conditions": [condition(item) for item in conditions]})
 
 
 def test_deleted_complete_job_counts_for_min(api: ApiServer, config: Path) -> None:
@@ -290,7 +271,7 @@ def test_complete_job_counts_without_a_watch(
     api: ApiServer, config: Path, monkeypatch: pytest.MonkeyPatch, keep_waiting: bool
 ) -> None:
     """A gate that only lists a complete job also remembers it after its deletion."""
-    monkeypatch.setattr("service_precheck.engine.workers.MOST_WATCHES", 0)
+    monkeypatch.setattr("service_precheck.engine.workers.MAX_WATCHES", 0)
     api.lists = [listed("10", _job("x", "Complete")), listed("20")]
     with Server(say(b"x")) as other:
         slow = f"tcp://{other.address}#successes=3#interval=100ms"

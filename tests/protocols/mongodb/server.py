@@ -145,10 +145,10 @@ class MongoDB(Daemon):
 def initiate(*servers: MongoDB) -> None:
     """Make these servers a replica set whose primary is the first one."""
     first = servers[0]
-    members = [{"_id": number, "host": one.place} for number, one in enumerate(servers)]
+    members = [{"_id": number, "host": node.place} for number, node in enumerate(servers)]
     first.run("replSetInitiate", {"_id": first.set_name, "members": members})
-    for one in servers[1:]:
-        one.wait_until(lambda one=one: one.run("hello")["secondary"])  # type: ignore[misc]
+    for node in servers[1:]:
+        node.wait_until(lambda node=node: node.run("hello")["secondary"])  # type: ignore[misc]
     first.elect()
 
 

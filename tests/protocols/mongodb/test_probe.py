@@ -17,7 +17,7 @@ from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.protocols.mongodb import bson
 from service_precheck.protocols.mongodb.client import ServerError
 from service_precheck.protocols.mongodb.errors import explain
-from service_precheck.protocols.mongodb.member import MOST_MEMBERS, Member
+from service_precheck.protocols.mongodb.member import MAX_MEMBERS, Member
 from service_precheck.protocols.mongodb.options import Spec
 from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
@@ -224,7 +224,7 @@ def test_long_lists_are_cut(ask: Ask) -> None:
     hosts = [f"127.0.0.1:{port}" for port in range(1, 400)]
     reply = oracle.encode({"setName": "rs0", "hosts": hosts, "secondary": True, "ok": 1.0})
     member = Member.from_hello("db:27017", ("db", 27017), bson.decode(reply))
-    assert len(member.listed) == MOST_MEMBERS
+    assert len(member.listed) == MAX_MEMBERS
     with Server(say(message(reply))) as server:
         verdict = ask(f"mongodb://{server.address}/#role=primary", timeout=2)
     assert not verdict.ready
@@ -349,7 +349,7 @@ def test_connection_strings(rest: str, expected: dict[str, Any]) -> None:
 
 
 @pytest.mark.parametrize(
-    ("text", "wrong"),
+    ("text", "expected_text"),
     [
         ("mongodb://app@db", "the user needs a password"),
         ("mongodb://:some-secret@db", "the password needs a user"),
@@ -390,11 +390,11 @@ def test_connection_strings(rest: str, expected: dict[str, Any]) -> None:
         ("mongodb://a/#role=arbiter", "use primary or secondary"),
     ],
 )
-def test_mistakes(text: str, wrong: str) -> None:
+def test_mistakes(text: str, expected_text: str) -> None:
     """The parser rejects a target that cannot work, and shows what to write instead."""
     with pytest.raises(OperatorError) as caught:
         grammar.parse(text)
-    assert reports(caught.value, wrong)
+    assert reports(caught.value, expected_text)
 
 
 def test_only_known_parameters_are_shown() -> None:

@@ -21,8 +21,10 @@ SRV = f"_mongodb._tcp.{NAME}"
 POD = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local")
 
 
-def look_up(names: ScriptedDNS, text: str) -> tuple[bool, str]:
-    verdict = probe(text, Shared(Resolver(Set("shop.svc.cluster.local", servers=(names.address,)))))
+def look_up(names: ScriptedDNS, text: str, timeout: float = 5.0) -> tuple[bool, str]:
+    verdict = probe(
+        text, Shared(Resolver(Set("shop.svc.cluster.local", servers=(names.address,)))), timeout
+    )
     return verdict.ready, verdict.seen
 
 
@@ -48,7 +50,7 @@ def test_a_replica_set_from_dns(names: ScriptedDNS) -> None:
         text = f"mongodb+srv://{NAME}/?tls=false#role=primary"
         assert "no such name" in look_up(names, text)[1]
         names.add(
-            SRV, "SRV", *(f"0 0 {one.port} {x}.shop.example." for x, one in (("a", a), ("b", b)))
+            SRV, "SRV", *(f"0 0 {node.port} {x}.shop.example." for x, node in (("a", a), ("b", b)))
         )
         for name in ("a", "b"):
             names.add(f"{name}.shop.example", "A", "127.0.0.1")
@@ -67,7 +69,7 @@ def test_tls_is_the_default(names: ScriptedDNS) -> None:
         names.add(SRV, "SRV", f"0 0 {server.port} a.shop.example.")
         names.add("a.shop.example", "A", "127.0.0.1")
         names.add(NAME, "TXT", "authSource=admin")
-        assert not look_up(names, f"mongodb+srv://{NAME}")[0]
+        assert not look_up(names, f"mongodb+srv://{NAME}", timeout=1.0)[0]
         assert look_up(names, f"mongodb+srv://{NAME}/?ssl=false")[0]
 
 
@@ -124,9 +126,9 @@ def test_a_name_that_a_service_could_have(names: ScriptedDNS, name: str, full: s
     files = Set(*POD, servers=(names.address,))
     pod = Shared(Resolver(files))
     with Member() as server:
-        for one in (name, full):
-            names.add(f"_mongodb._tcp.{one}", "SRV", f"0 0 {server.port} a.{one}.")
-            names.add(f"a.{one}", "A", "127.0.0.1")
+        for domain in (name, full):
+            names.add(f"_mongodb._tcp.{domain}", "SRV", f"0 0 {server.port} a.{domain}.")
+            names.add(f"a.{domain}", "A", "127.0.0.1")
         text = f"mongodb+srv://app:S3cretPw9@{name}/?tls=false"
         verdict = probe(text, pod)
         assert (verdict.cause, names.count()) == ("ambiguous-name", 0)

@@ -6,6 +6,7 @@ PyMongo must agree with the verdicts. This shows that the probe understands the 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from unittest import mock
 
 import pytest
 
@@ -35,17 +36,17 @@ class Three:
 
     def __init__(self, members: Sequence[Member]) -> None:
         self.a, self.b, self.c = self.members = tuple(members)
-        self.places = [one.address for one in members]
+        self.places = [node.address for node in members]
         self.url = f"mongodb://{','.join(self.places)}/"
 
     def elect(self, number: int | None) -> None:
         """Make one member the primary and the others its secondaries. With None, the set has no primary."""
         leader = "" if number is None else self.places[number]
-        for place, one in zip(self.places, self.members, strict=True):
+        for place, node in zip(self.places, self.members, strict=True):
             if place == leader:
-                one.hello = primary(place, self.places)
+                node.hello = primary(place, self.places)
             else:
-                one.hello = secondary(place, self.places, of=leader)
+                node.hello = secondary(place, self.places, of=leader)
 
 
 @pytest.fixture
@@ -89,7 +90,7 @@ def test_fewest_connections(three: Three, ask: Ask) -> None:
     """The probe connects only to the member in the target and to the primary."""
     three.elect(2)
     assert ask(f"mongodb://{three.places[0]}/#role=primary").ready
-    assert [len(one.connections) for one in three.members] == [1, 0, 1]
+    assert [len(node.connections) for node in three.members] == [1, 0, 1]
     assert three.c.commands == ["hello", "ping"]
 
 
@@ -175,8 +176,8 @@ def test_a_silent_member_leaves_time_for_others(three: Three, ask: Ask) -> None:
     three.elect(2)
     three.a.behaviour = hang
     assert ask(f"{three.url}?replicaSet=rs0#role=primary", timeout=3).ready
-    assert [len(one.connections) for one in three.members] == [1, 1, 1]
-    assert [one.commands for one in three.members] == [[], ["hello"], ["hello", "ping"]]
+    assert [len(node.connections) for node in three.members] == [1, 1, 1]
+    assert [node.commands for node in three.members] == [[], ["hello"], ["hello", "ping"]]
     three.elect(0)
     verdict = ask(f"{three.url}?replicaSet=rs0#role=primary", timeout=1)
     assert verdict.cause == "no-reply"
@@ -249,10 +250,10 @@ def test_login_errors(guarded: Member, ask: Ask, reply: Document, cause: str) ->
 
 def test_a_refused_login_is_not_repeated(three: Three, ask: Ask) -> None:
     """After a refused login, the probe tries no other member, because that might lock the account."""
-    for one in three.members:
-        one.replies["saslStart"] = error(18, "AuthenticationFailed", "Authentication failed.")
+    for node in three.members:
+        node.replies["saslStart"] = error(18, "AuthenticationFailed", "Authentication failed.")
     assert ask(f"mongodb://app:app-secret@{','.join(three.places)}/").cause == "auth-refused"
-    assert sum(one.commands.count("saslStart") for one in three.members) == 1
+    assert sum(node.commands.count("saslStart") for node in three.members) == 1
 
 
 @pytest.mark.parametrize("offered", [["MONGODB-X509"], ["GSSAPI", "PLAIN"], []])
@@ -278,6 +279,14 @@ def test_login_with_plain(authority: Authority, ask: Ask, enter: Enter) -> None:
     assert server.commands == ["hello", "saslStart", "saslContinue", "ping"]
     assert writes(client(url, tlsCAFile=str(authority.file)))
     logins = [request for request in server.requests if "saslStart" in request]
-    assert [(one["$db"], one["mechanism"], one["payload"]) for one in logins] == [
+    assert [(sent["$db"], sent["mechanism"], sent["payload"]) for sent in logins] == [
         ("$external", "PLAIN", b"\0me\0some-secret")
     ] * 2
+
+
+def test_a_python_without_md5(guarded: Member, ask: Ask) -> None:
+    """In FIPS mode, SCRAM-SHA-1 ends with a cause before the login starts."""
+    with mock.patch("hashlib.md5", side_effect=ValueError):
+        verdict = ask(f"mongodb://app:app-secret@{guarded.address}/?authMechanism=SCRAM-SHA-1")
+    assert verdict.cause == "unsupported"
+    assert guarded.commands == ["hello"]

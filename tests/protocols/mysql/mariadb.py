@@ -100,8 +100,8 @@ class MariaDB:
         (self.folder / "data").mkdir()
         (self.folder / "tmp").mkdir()
         if os.geteuid() == 0:
-            for each in ("", "data", "tmp"):
-                shutil.chown(self.folder / each, "nobody", "nogroup")
+            for subfolder in ("", "data", "tmp"):
+                shutil.chown(self.folder / subfolder, "nobody", "nogroup")
         install = need("mariadb-install-db", self.package)
         done = subprocess.run(
             [

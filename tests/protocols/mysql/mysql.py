@@ -48,8 +48,8 @@ def _new_folder() -> Path:
 
 def _own(folder: Path) -> None:
     owner = (chroot.folder() / "var/lib/mysql").stat()
-    for each in (folder, *folder.rglob("*")):
-        os.chown(each, owner.st_uid, owner.st_gid)
+    for entry in (folder, *folder.rglob("*")):
+        os.chown(entry, owner.st_uid, owner.st_gid)
 
 
 @cache

@@ -168,7 +168,7 @@ def test_the_password_is_never_sent_as_it_is(ask: Ask, plugin: bytes, more: byte
         for options in ("", "#tls=off"):
             verdict = ask(target(server, options=options))
             assert verdict.cause in ("unsupported", "auth-refused", "closed-early", "protocol")
-        received = b"".join(bytes(each.received) for each in server.connections)
+        received = b"".join(bytes(client.received) for client in server.connections)
     assert PASSWORD.encode() not in received
 
 
@@ -409,7 +409,7 @@ def result(number: int, columns: tuple[bytes, ...], *rows: bytes) -> bytes:
     named = [b"\x03def\0\0\0" + bytes((len(name),)) + name for name in columns]
     end = b"\xfe\0\0\2\0"
     payloads = (bytes((len(columns),)), *named, end, *rows, end)
-    return b"".join(packet(at, each) for at, each in enumerate(payloads, number))
+    return b"".join(packet(at, payload) for at, payload in enumerate(payloads, number))
 
 
 WRITES = (
@@ -424,7 +424,7 @@ WRITES = (
 def shown(values: dict[bytes, bytes | None]) -> bytes:
     """Return the result of SHOW VARIABLES."""
     rows = (
-        b"".join(b"\xfb" if each is None else bytes((len(each),)) + each for each in pair)
+        b"".join(b"\xfb" if cell is None else bytes((len(cell),)) + cell for cell in pair)
         for pair in values.items()
     )
     return result(1, (b"Variable_name", b"Value"), *rows)

@@ -6,6 +6,7 @@ The folder `real` has the tests with real servers.
 from __future__ import annotations
 
 import socket
+from unittest import mock
 
 import pytest
 from hypothesis import given
@@ -19,7 +20,7 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.stream import Stream
 from service_precheck.protocols.postgresql import errors
 from service_precheck.protocols.postgresql import state as postgresql_state
-from service_precheck.protocols.postgresql.client import MAX_ROW, Client, ServerError
+from service_precheck.protocols.postgresql.client import MAX_ROW_BYTES, Client, ServerError
 from service_precheck.protocols.postgresql.options import Spec
 from service_precheck.system import clock
 from service_precheck.targets.grammar import parse
@@ -98,8 +99,8 @@ def test_long_rows() -> None:
     """
     assert read_rows(message(b"D", bytes(70_000)) + READY) == [()]
     for kind, length in (
-        (b"D", MAX_ROW + 1),
-        (b"N", MAX_ROW + 1),
+        (b"D", MAX_ROW_BYTES + 1),
+        (b"N", MAX_ROW_BYTES + 1),
         (b"T", 70_000),
         (b"R", 0x7FFFFFFF),
     ):
@@ -431,3 +432,12 @@ def test_errors_of_pgpool(
     with Server(say(error("XX000", text, **more))) as server:
         assert ask(f"postgresql://app:pw@{server.address}/shop#tls=off").cause == with_user
         assert ask(f"postgresql://{server.address}#tls=off").cause == without_user
+
+
+def test_a_python_without_md5(ask: Ask) -> None:
+    """In FIPS mode, the login method `md5` ends with a cause."""
+    request = message(b"R", b"\0\0\0\5salt")
+    with Server(say(request)) as server, mock.patch("hashlib.md5", side_effect=ValueError):
+        verdict = ask(f"postgresql://app:app-secret@{server.address}#tls=off")
+    assert verdict.cause == "unsupported"
+    assert "MD5" in verdict.seen

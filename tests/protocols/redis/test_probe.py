@@ -356,7 +356,7 @@ def test_unexpected_replies(ask: Ask) -> None:
 
 
 @pytest.mark.parametrize(
-    ("text", "wrong"),
+    ("text", "expected_text"),
     [
         ("redis://a/cache", "the database is not a number; use a number, as in redis://cache/3"),
         ("redis://a/hubot", "or remove the path if it is a prefix for keys"),
@@ -374,11 +374,11 @@ def test_unexpected_replies(ask: Ask) -> None:
         ("redis://a#ca=/b", "no option #ca"),
     ],
 )
-def test_mistakes(text: str, wrong: str) -> None:
+def test_mistakes(text: str, expected_text: str) -> None:
     """The parser rejects targets that can never be ready, and shows what to write instead."""
     with pytest.raises(OperatorError) as caught:
         grammar.parse(text)
-    assert reports(caught.value, wrong)
+    assert reports(caught.value, expected_text)
 
 
 @pytest.mark.parametrize(

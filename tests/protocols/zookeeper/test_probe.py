@@ -62,7 +62,7 @@ def server(
 
 
 @pytest.mark.parametrize(
-    ("text", "wrong"),
+    ("text", "expected_text"),
     [
         ("zk/a#path=/b", "the target has two paths"),
         ("zk#path=hbase", "the path must start at the root; write /hbase"),
@@ -82,11 +82,11 @@ def server(
         ("zk#mode=master", "use any, leader"),
     ],
 )
-def test_mistakes(text: str, wrong: str) -> None:
+def test_mistakes(text: str, expected_text: str) -> None:
     """The parser rejects targets that cannot work, and shows what to write instead."""
     with pytest.raises(OperatorError) as caught:
         grammar.parse(f"zookeeper://{text}")
-    assert reports(caught.value, wrong)
+    assert reports(caught.value, expected_text)
 
 
 def test_no_session_without_the_password(ask: Ask) -> None:
@@ -94,9 +94,9 @@ def test_no_session_without_the_password(ask: Ask) -> None:
 
     Opening a session would be useless, and all servers of the ensemble would have to record the session.
     """
-    with Server(server()) as one:
-        verdict = ask(f"zookeeper://{one.address}/a#user=me#password-file=/none/there")
-        assert one.connections == []
+    with Server(server()) as node:
+        verdict = ask(f"zookeeper://{node.address}/a#user=me#password-file=/none/there")
+        assert node.connections == []
     assert verdict.cause == "local"
     assert "/none/there cannot be read" in verdict.seen
 
@@ -146,8 +146,8 @@ def test_path(text: str, path: str) -> None:
 )
 def test_replies(behaviour: Behaviour, cause: str | None, seen: str, ask: Ask) -> None:
     """Each reply of the server leads to the right cause."""
-    with Server(behaviour) as one:
-        verdict = ask(f"zookeeper://{one.address}", 2)
+    with Server(behaviour) as node:
+        verdict = ask(f"zookeeper://{node.address}", 2)
     assert verdict.cause == cause, verdict
     assert seen in verdict.seen
 
@@ -170,12 +170,12 @@ def test_error_codes(user: str, codes: tuple[int, ...], cause: str, ask: Ask) ->
 
     The probe still closes its session.
     """
-    with Server(server(b"Mode: leader\n", opened(), *codes)) as one:
-        verdict = ask(f"zookeeper://{user}{one.address}/a", 2)
+    with Server(server(b"Mode: leader\n", opened(), *codes)) as node:
+        verdict = ask(f"zookeeper://{user}{node.address}/a", 2)
     assert verdict.cause == cause
     assert str(ServerError(next(filter(None, codes)))) in verdict.seen
     assert "secret" not in f"{verdict.seen} {verdict.hint}"
-    assert bytes(one.connections[-1].received[-12:]) == code(8) + code(2) + code(-11)
+    assert bytes(node.connections[-1].received[-12:]) == code(8) + code(2) + code(-11)
     # All servers of the ensemble record each session, so the gate waits longer before the next attempt.
     assert verdict.retry_after == 0.5
 
@@ -195,8 +195,8 @@ def test_several_hosts(enter: Enter, ask: Ask) -> None:
     )
     verdict = ask(f"zookeeper://{refusing},{hung.address},{lost.address}", 1.0)
     assert verdict.cause == "no-quorum"
-    for one in (refusing, hung.address, lost.address):
-        assert one in verdict.seen
+    for host in (refusing, hung.address, lost.address):
+        assert host in verdict.seen
 
 
 def test_server_names(enter: Enter, ask: Ask) -> None:
@@ -217,8 +217,8 @@ def test_connection_stays_open(ask: Ask) -> None:
         connection.write(b"This ZooKeeper instance is not currently serving requests\n")
         hang(connection)
 
-    with Server(behave) as one:
-        assert ask(f"zookeeper://{one.address}", 600).cause == "no-quorum"
+    with Server(behave) as node:
+        assert ask(f"zookeeper://{node.address}", 600).cause == "no-quorum"
 
 
 def test_voters_of_different_ensembles(enter: Enter, ask: Ask) -> None:
@@ -256,14 +256,14 @@ def test_no_session_before_enough_serve(enter: Enter, ask: Ask) -> None:
     assert verdict.seen == (
         f"1 of 2 voters serve clients: {first.address} (leader); {refusing} refused the connection"
     )
-    assert [bytes(one.received) for one in first.connections] == [b"srvr"]
+    assert [bytes(client.received) for client in first.connections] == [b"srvr"]
 
 
 def test_session_timeout(ask: Ask) -> None:
     """The probe never requests a session timeout of more than one minute, even if the attempt may take longer."""
-    with Server(server(b"Mode: leader\n", opened(), 0)) as one:
-        assert ask(f"zookeeper://{one.address}", 1e8).ready
-        request = one.connections[-1].received
+    with Server(server(b"Mode: leader\n", opened(), 0)) as node:
+        assert ask(f"zookeeper://{node.address}", 1e8).ready
+        request = node.connections[-1].received
     assert 59_000 <= int.from_bytes(request[16:20], "big") <= 60_000
 
 
@@ -281,7 +281,7 @@ def test_any_reply_to_srvr(pieces: list[bytes]) -> None:
     A server can be ready only if it reports its mode, or if it refuses the command.
     """
     reply = b"".join(pieces)
-    with Server(server(reply, opened(), 0)) as one:
-        verdict = probe(f"zookeeper://{one.address}", Shared(), 2)
+    with Server(server(reply, opened(), 0)) as node:
+        verdict = probe(f"zookeeper://{node.address}", Shared(), 2)
     assert not verdict.ready or b"Mode: leader" in reply or b"not in the whitelist" in reply
     assert verdict.seen.isprintable()

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import struct
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -12,7 +14,7 @@ from . import messages
 from .messages import Broker, Fields
 
 # The most bytes that a frame may have. The client announces this limit in the handshake.
-MOST_FRAME = 65_536
+MAX_FRAME_BYTES = 65_536
 # The number of the client's only channel.
 CHANNEL = 1
 # The request that each of the broker's methods answers, as messages name it.
@@ -63,7 +65,7 @@ class Client:
         """Request AMQP 0-9-1, and return the broker's description of itself."""
         self.stream.write(messages.HEADER)
         _, fields = self.expect(messages.START)
-        return Broker(fields)
+        return Broker.from_start(fields)
 
     def open_channel(self) -> None:
         """Open the channel, unless it is already open.
@@ -98,7 +100,7 @@ class Client:
                 self.send(messages.method(0, messages.CLOSE_OK))
                 raise ServerError(fields)
             if method not in (messages.BLOCKED, messages.UNBLOCKED):
-                expected = " or ".join("{}.{}".format(*one) for one in methods)
+                expected = " or ".join("{}.{}".format(*wanted) for wanted in methods)
                 sent = "{}.{}".format(*method)
                 seen = f"{self.peer} sent method {sent} instead of {expected}"
                 raise blocked(Cause.PROTOCOL, seen)
@@ -107,11 +109,11 @@ class Client:
         """Read the next method, and return it with its fields. Heartbeats are skipped."""
         while True:
             head = self.stream.read_exactly(7, what)
-            kind, length = head[0], int.from_bytes(head[3:], "big")
+            kind, _, length = struct.unpack(">BHI", head)
             if kind not in (messages.METHOD, messages.HEARTBEAT):
                 raise self._another_protocol(head)
-            if length > MOST_FRAME:
-                seen = f"{self.peer} announced a frame of {length} bytes; at most {MOST_FRAME} are allowed"
+            if length > MAX_FRAME_BYTES:
+                seen = f"{self.peer} announced a frame of {length} bytes; at most {MAX_FRAME_BYTES} are allowed"
                 raise blocked(Cause.PROTOCOL, seen)
             payload = self.stream.read_exactly(length + 1, "the whole frame")
             if payload[-1:] != messages.END:

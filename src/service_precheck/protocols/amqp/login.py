@@ -6,6 +6,7 @@ Connection.Start-Ok to Connection.Tune-Ok.
 
 from __future__ import annotations
 
+import struct
 from dataclasses import dataclass, field
 
 from service_precheck.core.causes import Cause
@@ -16,7 +17,7 @@ from service_precheck.targets import credentials
 from service_precheck.targets.target import Target
 
 from . import messages
-from .client import MOST_FRAME, Client
+from .client import MAX_FRAME_BYTES, Client
 from .messages import Broker
 from .options import Spec
 
@@ -61,8 +62,11 @@ def log_in(client: Client, broker: Broker, login: Login) -> None:
     }
     client.send(
         messages.method(
-            *(0, messages.START_OK, messages.table(properties)),
-            *(messages.short(login.mechanism), messages.long(login.response)),
+            0,
+            messages.START_OK,
+            messages.table(properties),
+            messages.short(login.mechanism),
+            messages.long(login.response),
             messages.short("en_US"),
         )
     )
@@ -76,13 +80,9 @@ def log_in(client: Client, broker: Broker, login: Login) -> None:
         seen = f"{verdict.seen}, which means that it refused the login"
         raise NotReady(verdict.replace(cause=Cause.AUTH_REFUSED, seen=seen)) from error
     channels, frame = tune.number(2), tune.number(4)
-    frame = min(frame or MOST_FRAME, MOST_FRAME)
-    client.send(
-        messages.method(
-            *(0, messages.TUNE_OK, messages.number(channels, 2), messages.number(frame, 4)),
-            messages.number(_heartbeat(client), 2),
-        )
-    )
+    frame = min(frame or MAX_FRAME_BYTES, MAX_FRAME_BYTES)
+    limits = struct.pack(">HIH", channels, frame, _heartbeat(client))
+    client.send(messages.method(0, messages.TUNE_OK, limits))
 
 
 def _heartbeat(client: Client) -> int:
@@ -93,4 +93,4 @@ def _heartbeat(client: Client) -> int:
     two intervals must last longer than the attempt.
     """
     left = client.stream.deadline - clock.monotonic()
-    return min(int(left / 2) + 1, 60)
+    return min(int(max(0.0, left) / 2) + 1, 60)

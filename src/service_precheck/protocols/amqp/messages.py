@@ -10,6 +10,10 @@ time, so a deeply nested table cannot exhaust the memory.
 
 from __future__ import annotations
 
+import struct
+from dataclasses import dataclass
+from typing import Self
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import printable
@@ -50,35 +54,40 @@ _SIZES = {
 _WITH_LENGTH = "SAFx"
 
 
+@dataclass(frozen=True)
 class Broker:
     """The name, the login mechanisms and the extensions that a broker lists in Connection.Start."""
 
-    def __init__(self, fields: Fields) -> None:
-        fields.take(2)
+    name: str
+    mechanisms: list[str]
+    capabilities: list[str]
+
+    @classmethod
+    def from_start(cls, fields: Fields) -> Self:
+        """Read the fields of Connection.Start."""
+        fields.take(2)  # the version
         properties = Fields(fields.long(), fields.peer).pairs()
-        self.mechanisms = fields.long().decode("utf-8", "replace").split()
-        names = [
-            properties.get(key, b"").decode("utf-8", "replace") for key in ("product", "version")
-        ]
-        self.name = printable(" ".join(names).strip(), 60) or "unnamed broker"
+        name = b" ".join(properties.get(key, b"") for key in ("product", "version"))
         capabilities = Fields(properties.get("capabilities", b""), fields.peer).pairs()
-        self.capabilities = [name for name, value in capabilities.items() if value == b"\x01"]
+        return cls(
+            name=printable(name.decode("utf-8", "replace").strip(), 60) or "unnamed broker",
+            mechanisms=fields.long().decode("utf-8", "replace").split(),
+            capabilities=[key for key, value in capabilities.items() if value == b"\x01"],
+        )
 
 
-def method(channel: int, which: tuple[int, int], *arguments: bytes) -> bytes:
+def method(channel: int, method_id: tuple[int, int], *arguments: bytes) -> bytes:
     """Return a frame that contains one method."""
-    return _frame(METHOD, channel, number(which[0], 2) + number(which[1], 2) + b"".join(arguments))
+    return _frame(METHOD, channel, struct.pack(">HH", *method_id) + b"".join(arguments))
 
 
 def content_header(channel: int, length: int) -> bytes:
     """Return the frame that announces the content of a Basic.Publish. The content has no properties."""
-    return _frame(
-        CONTENT_HEADER, channel, number(PUBLISH[0], 2) + bytes(2) + number(length, 8) + bytes(2)
-    )
+    return _frame(CONTENT_HEADER, channel, struct.pack(">H2xQ2x", PUBLISH[0], length))
 
 
 def _frame(kind: int, channel: int, payload: bytes) -> bytes:
-    return number(kind, 1) + number(channel, 2) + number(len(payload), 4) + payload + END
+    return struct.pack(">BHI", kind, channel, len(payload)) + payload + END
 
 
 def number(value: int, size: int) -> bytes:
@@ -127,15 +136,15 @@ class Fields:
 
     def __init__(self, raw: bytes, peer: str) -> None:
         self._raw = raw
-        self._at = 0
+        self._position = 0
         self.peer = peer
 
     def take(self, size: int) -> bytes:
         """Read the next `size` bytes."""
-        taken = self._raw[self._at : self._at + size]
+        taken = self._raw[self._position : self._position + size]
         if len(taken) < size:
             raise blocked(Cause.PROTOCOL, f"{self.peer} sent a method that ends too early")
-        self._at += size
+        self._position += size
         return taken
 
     def number(self, size: int) -> int:
@@ -156,7 +165,7 @@ class Fields:
     def pairs(self) -> dict[str, bytes]:
         """Read the remaining fields as a table. Return the name and the encoded value of each."""
         values = {}
-        while self._at < len(self._raw):
+        while self._position < len(self._raw):
             name = self.short()
             kind = chr(self.number(1))
             if kind not in _SIZES and kind not in _WITH_LENGTH:

@@ -19,6 +19,8 @@ to Connection.Close arrives there.
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -36,15 +38,15 @@ from .login import Login, log_in, read_login
 from .messages import Broker
 from .options import OPTIONS, QUERY, TLS_ONLY, Spec, check
 
-GOODBYE = messages.method(
+CONNECTION_CLOSE = messages.method(
     0, messages.CLOSE, messages.number(200, 2), messages.short("done"), bytes(4)
 )
-# If the verdict is already known, wait this many seconds for the reply to GOODBYE.
-PATIENCE = 0.2
-# Keep the connection open for this many seconds after the broker's reply to GOODBYE. RabbitMQ logs an error
+# If the verdict is already known, wait this many seconds for the reply to CONNECTION_CLOSE.
+CLOSE_TIMEOUT_SECONDS = 0.2
+# Keep the connection open for this many seconds after the broker's reply to CONNECTION_CLOSE. RabbitMQ logs an error
 # if a connection ends while it closes the channel. That happened once in 2,000 attempts without a pause,
 # and never in 4,000 attempts with a pause of a millisecond.
-LINGER = 0.002
+LINGER_SECONDS = 0.002
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -101,7 +103,7 @@ def _check(client: Client, broker: Broker, spec: Spec, login: Login | None) -> V
         found = [_find(client, "queue", name, opened) for name in spec.queues]
         found += [_find(client, "exchange", name, opened) for name in spec.exchanges]
     except (NotReady, ServerError):
-        _hang_up(client)
+        _close_quietly(client)
         raise
     return ready(", ".join((opened, *found, *_check_alarm(client, broker, spec, opened))))
 
@@ -116,9 +118,7 @@ def _find(client: Client, kind: str, name: str, opened: str) -> str:
         # A passive Declare must contain the type of the exchange, but the broker ignores it.
         arguments += messages.short("direct")
     client.send(
-        messages.method(
-            *(CHANNEL, declare, bytes(2), arguments, messages.PASSIVE, messages.table({}))
-        )
+        messages.method(CHANNEL, declare, bytes(2), arguments, messages.PASSIVE, messages.table({}))
     )
     try:
         method, fields = client.expect(declared, messages.CHANNEL_CLOSE)
@@ -169,32 +169,28 @@ def _leave(client: Client, broker: Broker) -> str | None:
     Return "" if there is no alarm, and None if the broker does not report alarms.
     """
     if messages.REPORTS_ALARMS not in broker.capabilities:
-        client.send(GOODBYE)
+        client.send(CONNECTION_CLOSE)
         client.expect(messages.CLOSE_OK)
         return None
     client.open_channel()
     arguments = bytes(2), messages.short(""), messages.short(""), bytes(1)
     publish = messages.method(CHANNEL, messages.PUBLISH, *arguments)
-    client.send(publish, messages.content_header(CHANNEL, 1), GOODBYE)
+    client.send(publish, messages.content_header(CHANNEL, 1), CONNECTION_CLOSE)
     method, fields = client.expect(messages.CLOSE_OK, messages.BLOCKED)
     if method == messages.BLOCKED:
         return printable(fields.short(), 200) or "the broker gives no reason"
-    client.stream.deadline = min(client.stream.deadline, clock.monotonic() + LINGER)
-    try:
+    client.stream.deadline = min(client.stream.deadline, clock.monotonic() + LINGER_SECONDS)
+    with suppress(NotReady):
         client.stream.read_some()
-    except NotReady:
-        pass
     return ""
 
 
-def _hang_up(client: Client) -> None:
+def _close_quietly(client: Client) -> None:
     """Close the AMQP connection. Ignore any error, because the verdict is already known."""
-    client.stream.deadline = min(client.stream.deadline, clock.monotonic() + PATIENCE)
-    try:
-        client.send(GOODBYE)
+    client.stream.deadline = min(client.stream.deadline, clock.monotonic() + CLOSE_TIMEOUT_SECONDS)
+    with suppress(NotReady, ServerError):
+        client.send(CONNECTION_CLOSE)
         client.expect(messages.CLOSE_OK)
-    except (NotReady, ServerError):
-        pass
 
 
 _AMQP = Scheme(

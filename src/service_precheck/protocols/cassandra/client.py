@@ -7,7 +7,9 @@ the connection.
 
 from __future__ import annotations
 
+import struct
 from collections.abc import Sequence
+from enum import IntEnum
 from typing import Self
 
 from service_precheck.core.causes import Cause
@@ -21,13 +23,26 @@ from .frames import Frames
 
 # The supported versions of the protocol. Every server in use supports version 4, unless its operator has
 # disabled all old versions.
-OLDEST, USUAL, NEWEST = 3, 4, 5
+MIN_VERSION, DEFAULT_VERSION, MAX_VERSION = 3, 4, 5
 # The most bytes that a reply may have. This is enough for a table with thousands of columns.
-MOST_REPLY = 1 << 18
-# The types of messages.
-ERROR, STARTUP, READY, AUTHENTICATE, QUERY, RESULT = 0, 1, 2, 3, 7, 8
-AUTH_CHALLENGE, AUTH_RESPONSE, AUTH_SUCCESS = 14, 15, 16
-_REPLIES = (ERROR, READY, AUTHENTICATE, RESULT, AUTH_CHALLENGE, AUTH_SUCCESS)
+MAX_REPLY_BYTES = 1 << 18
+
+
+class Opcode(IntEnum):
+    """The types of messages."""
+
+    ERROR = 0
+    STARTUP = 1
+    READY = 2
+    AUTHENTICATE = 3
+    QUERY = 7
+    RESULT = 8
+    AUTH_CHALLENGE = 14
+    AUTH_RESPONSE = 15
+    AUTH_SUCCESS = 16
+
+
+_REPLIES = set(Opcode) - {Opcode.STARTUP, Opcode.QUERY, Opcode.AUTH_RESPONSE}
 # The first byte of a reply is its version plus this number.
 _REPLY = 0x80
 # The flags of a reply that has warnings or a payload before its body.
@@ -38,10 +53,21 @@ _SAME_TABLE, _MORE_PAGES, _NO_METADATA = 1, 2, 4
 # Types of columns that contain another type.
 _LIST, _SET = 0x20, 0x22
 
-PROTOCOL_ERROR, BAD_CREDENTIALS = 0x000A, 0x0100
-UNAVAILABLE, OVERLOADED, BOOTSTRAPPING = 0x1000, 0x1001, 0x1002
-READ_TIMEOUT, READ_FAILURE = 0x1200, 0x1300
-UNAUTHORIZED, INVALID = 0x2100, 0x2200
+
+class ErrorCode(IntEnum):
+    """The errors that have a cause or fields of their own."""
+
+    PROTOCOL_ERROR = 0x000A
+    BAD_CREDENTIALS = 0x0100
+    UNAVAILABLE = 0x1000
+    OVERLOADED = 0x1001
+    BOOTSTRAPPING = 0x1002
+    READ_TIMEOUT = 0x1200
+    READ_FAILURE = 0x1300
+    UNAUTHORIZED = 0x2100
+    INVALID = 0x2200
+
+
 # The consistency levels of reads, by their number in the protocol.
 LEVELS = {
     "one": 1,
@@ -69,10 +95,10 @@ class ServerError(Exception):
         self.code = body.integer(4)
         self.message = body.text()
         self.replicas = self.required = 0
-        if self.code in (UNAVAILABLE, READ_TIMEOUT, READ_FAILURE):
+        if self.code in (ErrorCode.UNAVAILABLE, ErrorCode.READ_TIMEOUT, ErrorCode.READ_FAILURE):
             body.integer(2)  # the consistency level
             self.replicas, self.required = body.integer(4), body.integer(4)
-        if self.code == UNAVAILABLE:
+        if self.code == ErrorCode.UNAVAILABLE:
             self.replicas, self.required = self.required, self.replicas
         super().__init__(self.code)
 
@@ -108,13 +134,13 @@ class Client:
         """Open the session. Return the class that checks logins, or "" if the node requires no login."""
         options = {"CQL_VERSION": "3.0.0", "DRIVER_NAME": "service-precheck"}
         pairs = b"".join(text(name) + text(value) for name, value in options.items())
-        self._send(STARTUP, integer(len(options), 2) + pairs)
+        self._send(Opcode.STARTUP, integer(len(options), 2) + pairs)
         kind, body = self._receive({0})
-        if self._version >= NEWEST:
+        if self._version >= MAX_VERSION:
             self._connection = Frames(self._stream)
-        if kind == READY:
+        if kind == Opcode.READY:
             return ""
-        if kind != AUTHENTICATE:
+        if kind != Opcode.AUTHENTICATE:
             raise self._unexpected(kind)
         try:
             return body.text() or "an unnamed class"
@@ -123,17 +149,17 @@ class Client:
 
     def log_in(self, user: str, password: str) -> bool:
         """Log in with the mechanism PLAIN (RFC 4616). Return False if the node requires another one."""
-        self._send(AUTH_RESPONSE, blob(f"\0{user}\0{password}".encode()))
+        self._send(Opcode.AUTH_RESPONSE, blob(f"\0{user}\0{password}".encode()))
         kind, _ = self._receive({0})
-        if kind not in (AUTH_SUCCESS, AUTH_CHALLENGE):
+        if kind not in (Opcode.AUTH_SUCCESS, Opcode.AUTH_CHALLENGE):
             raise self._unexpected(kind)
-        return kind == AUTH_SUCCESS
+        return kind == Opcode.AUTH_SUCCESS
 
     def query(self, statement: str, columns: int = 0) -> list[list[bytes]]:
         """Run a statement, and return the encoded values of each row, which must have so many columns."""
-        self._send(QUERY, self._statement(statement, LEVELS["one"]))
+        self._send(Opcode.QUERY, self._statement(statement, LEVELS["one"]))
         kind, body = self._receive({0})
-        if kind != RESULT:
+        if kind != Opcode.RESULT:
             raise self._unexpected(kind)
         try:
             return _rows(body, columns)
@@ -142,9 +168,11 @@ class Client:
 
     def try_all(self, statements: Sequence[str], level: str) -> list[ServerError]:
         """Run all statements at the same time, with a consistency level. Return the errors."""
-        bodies = [self._statement(each, LEVELS[level]) for each in statements]
+        bodies = [self._statement(statement, LEVELS[level]) for statement in statements]
         self._connection.write(
-            b"".join(self._message(QUERY, body, number) for number, body in enumerate(bodies))
+            b"".join(
+                self._message(Opcode.QUERY, body, number) for number, body in enumerate(bodies)
+            )
         )
         errors = []
         waiting = set(range(len(bodies)))
@@ -154,21 +182,20 @@ class Client:
             except ServerError as error:
                 errors.append(error)
                 continue
-            if kind != RESULT:
+            if kind != Opcode.RESULT:
                 raise self._unexpected(kind)
         return errors
 
     def _statement(self, statement: str, level: int) -> bytes:
         """Return the body of a QUERY message without values and flags."""
-        flags = integer(0, 4 if self._version >= NEWEST else 1)
+        flags = integer(0, 4 if self._version >= MAX_VERSION else 1)
         return blob(statement.encode()) + integer(level, 2) + flags
 
-    def _send(self, kind: int, body: bytes) -> None:
+    def _send(self, kind: Opcode, body: bytes) -> None:
         self._connection.write(self._message(kind, body, 0))
 
-    def _message(self, kind: int, body: bytes, number: int) -> bytes:
-        header = integer(self._version, 1) + b"\0" + integer(number, 2) + integer(kind, 1)
-        return header + blob(body)
+    def _message(self, kind: Opcode, body: bytes, number: int) -> bytes:
+        return struct.pack(">BxhB", self._version, number, kind) + blob(body)
 
     def _receive(self, waiting: set[int]) -> tuple[int, Reader]:
         """Return the type and the body of the next reply.
@@ -177,11 +204,11 @@ class Client:
         """
         first = self._connection.read_exactly(1, "a reply")
         version = first[0] - _REPLY
-        if not OLDEST <= version <= NEWEST:
+        if not MIN_VERSION <= version <= MAX_VERSION:
             raise unexpected.explain(self._stream, first, "Cassandra", "add #tls")
-        head = Reader(self._connection.read_exactly(8, "the whole reply"))
-        flags, number, kind, length = (head.integer(size) for size in (1, 2, 1, 4))
-        if kind not in _REPLIES or number not in waiting or not 0 <= length <= MOST_REPLY:
+        head = self._connection.read_exactly(8, "the whole reply")
+        flags, number, kind, length = struct.unpack(">BhBi", head)
+        if kind not in _REPLIES or number not in waiting or not 0 <= length <= MAX_REPLY_BYTES:
             raise self._invalid(f"type {kind}, request {number}, {length} bytes")
         body = Reader(self._connection.read_exactly(length, "the whole reply"))
         waiting.remove(number)
@@ -193,7 +220,7 @@ class Client:
                 for _ in range(body.integer(2)):
                     body.text()
                     body.blob()
-            if kind == ERROR:
+            if kind == Opcode.ERROR:
                 raise ServerError(self.peer, version, body)
         except ValueError as error:
             raise self._invalid(error) from error

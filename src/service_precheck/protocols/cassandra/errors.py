@@ -10,28 +10,21 @@ from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
 
 from .client import (
-    BAD_CREDENTIALS,
-    BOOTSTRAPPING,
-    INVALID,
-    OVERLOADED,
-    PROTOCOL_ERROR,
-    READ_TIMEOUT,
-    UNAUTHORIZED,
-    UNAVAILABLE,
+    ErrorCode,
     ServerError,
 )
 from .options import Spec
 
 # The cause for each error. All other errors mean that the node does not work properly.
-_CAUSES = {
-    PROTOCOL_ERROR: Cause.UNSUPPORTED,
-    BAD_CREDENTIALS: Cause.AUTH_REFUSED,
-    UNAVAILABLE: Cause.NO_QUORUM,
-    OVERLOADED: Cause.OVERLOADED,
-    BOOTSTRAPPING: Cause.STARTING,
-    READ_TIMEOUT: Cause.NO_QUORUM,
-    UNAUTHORIZED: Cause.FORBIDDEN,
-    INVALID: Cause.MISSING_OBJECT,
+_CAUSES: dict[int, Cause] = {
+    ErrorCode.PROTOCOL_ERROR: Cause.UNSUPPORTED,
+    ErrorCode.BAD_CREDENTIALS: Cause.AUTH_REFUSED,
+    ErrorCode.UNAVAILABLE: Cause.NO_QUORUM,
+    ErrorCode.OVERLOADED: Cause.OVERLOADED,
+    ErrorCode.BOOTSTRAPPING: Cause.STARTING,
+    ErrorCode.READ_TIMEOUT: Cause.NO_QUORUM,
+    ErrorCode.UNAUTHORIZED: Cause.FORBIDDEN,
+    ErrorCode.INVALID: Cause.MISSING_OBJECT,
 }
 
 
@@ -44,10 +37,12 @@ def explain(error: ServerError, spec: Spec, doing: str = "") -> NotReady:
     cause, hint = _CAUSES.get(error.code, Cause.NOT_READY), ""
     seen = f"{error.peer} cannot {doing}: {error}" if doing else f"{error.peer} returned {error}"
     if error.required:
-        state = "up" if error.code == UNAVAILABLE else "replied"
+        state = "up" if error.code == ErrorCode.UNAVAILABLE else "replied"
         seen = f"{seen} ({error.required} replicas required, {error.replicas} {state})"
     # Besides the target's table, only the accounts and the permissions need replicas on other nodes.
-    if "Unable to perform auth" in error.message or (error.code == UNAVAILABLE and not doing):
+    if "Unable to perform auth" in error.message or (
+        error.code == ErrorCode.UNAVAILABLE and not doing
+    ):
         # The node could not read the accounts or the permissions. They are in the keyspace system_auth.
         cause = Cause.NO_QUORUM
         hint = "start the missing nodes: `nodetool status system_auth` lists them"
@@ -58,4 +53,4 @@ def explain(error: ServerError, spec: Spec, doing: str = "") -> NotReady:
     elif cause == Cause.FORBIDDEN and spec.table:
         hint = f"GRANT SELECT ON {spec.keyspace}.{spec.table} TO {spec.user}"
     # A query can be invalid although its table exists. Only the schema proves that a table is gone.
-    return NotReady(Verdict(cause, seen, hint, inconclusive=error.code == INVALID))
+    return NotReady(Verdict(cause, seen, hint, inconclusive=error.code == ErrorCode.INVALID))

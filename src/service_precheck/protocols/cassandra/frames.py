@@ -13,7 +13,8 @@ from service_precheck.core.errors import blocked
 from service_precheck.net.stream import Stream
 
 # The longest payload of a frame. The bit after the 17 bits of the length marks a frame with whole messages.
-_LONGEST, _WHOLE = (1 << 17) - 1, 1 << 17
+_MAX_PAYLOAD_BYTES = (1 << 17) - 1
+_SELF_CONTAINED = 1 << 17
 _CRC24_START, _CRC24_POLYNOMIAL = 0x875060, 0x1974F0B
 _CRC32_START = crc32(b"\xfa\x2d\x55\xca")
 
@@ -28,9 +29,9 @@ class Frames:
     def write(self, data: bytes) -> None:
         """Send whole messages."""
         frames = []
-        for start in range(0, len(data), _LONGEST):
-            payload = data[start : start + _LONGEST]
-            whole = _WHOLE if len(data) <= _LONGEST else 0
+        for start in range(0, len(data), _MAX_PAYLOAD_BYTES):
+            payload = data[start : start + _MAX_PAYLOAD_BYTES]
+            whole = _SELF_CONTAINED if len(data) <= _MAX_PAYLOAD_BYTES else 0
             head = (len(payload) | whole).to_bytes(3, "little")
             frames += [head, _crc24(head), payload, _crc32(payload)]
         self._stream.write(b"".join(frames))
@@ -49,7 +50,7 @@ class Frames:
     def _read(self, what: str) -> bytes:
         """Return the payload of the next frame."""
         head = self._stream.read_exactly(6, what)
-        length = int.from_bytes(head[:3], "little") & _LONGEST
+        length = int.from_bytes(head[:3], "little") & _MAX_PAYLOAD_BYTES
         rest = self._stream.read_exactly(length + 4, what)
         payload = rest[:length]
         if head[3:] != _crc24(head[:3]) or rest[length:] != _crc32(payload) or not payload:

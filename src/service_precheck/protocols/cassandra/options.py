@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from typing import Self
 
@@ -22,7 +23,7 @@ _NAME = "use letters, digits and underscores"
 
 
 def _is_name(text: str) -> bool:
-    return text.isascii() and text.replace("_", "a").isalnum()
+    return bool(re.fullmatch(r"[A-Za-z0-9_]+", text))
 
 
 def _read_table(text: str) -> str:

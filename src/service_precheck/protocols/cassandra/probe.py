@@ -11,6 +11,8 @@ this token. There is rarely such a row, so the reads are cheap, but each of them
 
 from __future__ import annotations
 
+import math
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -20,16 +22,22 @@ from service_precheck.targets import credentials, hosts
 from service_precheck.targets.security import NO_LOGIN, connect, try_tls_files, wants_tls
 from service_precheck.targets.target import NOBODY, Scheme, Target
 
-from .client import INVALID, PROTOCOL_ERROR, USUAL, Client, ServerError, elements
+from .client import (
+    DEFAULT_VERSION,
+    Client,
+    ErrorCode,
+    ServerError,
+    elements,
+)
 from .errors import explain
 from .options import OPTIONS, Spec, check
 
 # The most parts of a table that one attempt reads. A cluster of three nodes with Cassandra's default settings has
 # this many parts.
-MOST_PARTS = 48
-_MOST_PEERS = 20
+MAX_PARTS = 48
+_MAX_PEERS = 20
 # Every node would report these causes. So after the first such reply, the probe does not try the other hosts.
-_OF_THE_CLUSTER = (
+_CLUSTER_WIDE_CAUSES = (
     Cause.AUTH_REQUIRED,
     Cause.AUTH_REFUSED,
     Cause.FORBIDDEN,
@@ -54,20 +62,29 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
                 Cause.NOT_READY,
                 Cause.NO_REPLY,
             ),
-            final=_OF_THE_CLUSTER,
+            final=_CLUSTER_WIDE_CAUSES,
         )
     )
 
 
 def _check_host(
-    target: Target, spec: Spec, host: str, port: int, attempt: Attempt, version: int = USUAL
+    target: Target,
+    spec: Spec,
+    host: str,
+    port: int,
+    attempt: Attempt,
+    version: int = DEFAULT_VERSION,
 ) -> str:
     """Check the node at a host, and return a description of the results. Raises NotReady."""
     with Client(connect(target, attempt, host, port), version) as client:
         try:
             return _check(target, spec, client)
         except ServerError as error:
-            if error.code != PROTOCOL_ERROR or version != USUAL or error.version == version:
+            if (
+                error.code != ErrorCode.PROTOCOL_ERROR
+                or version != DEFAULT_VERSION
+                or error.version == version
+            ):
                 raise explain(error, spec) from error
             # The node has refused this version of the protocol, and replied in one that it supports.
             other = error.version
@@ -80,15 +97,15 @@ def _check_host(
 
 
 def _check(target: Target, spec: Spec, client: Client) -> str:
-    checker = client.start()
-    if checker and not spec.user:
+    authenticator = client.start()
+    if authenticator and not spec.user:
         seen = f"{client.peer} requires a login"
         if spec.keyspace:
             raise blocked(Cause.AUTH_REQUIRED, seen, "log in with #user= and #password-file=")
         return f"{seen} ({NO_LOGIN})"
     proven = "answers queries"
     if spec.user:
-        proven = f"{_log_in(target, spec, client, checker)}, {proven}"
+        proven = f"{_log_in(target, spec, client, authenticator)}, {proven}"
     description, tokens = _describe(client)
     if spec.keyspace:
         _use_keyspace(spec, client)
@@ -98,13 +115,13 @@ def _check(target: Target, spec: Spec, client: Client) -> str:
     return f"{client.peer} {proven} ({description})"
 
 
-def _log_in(target: Target, spec: Spec, client: Client, checker: str) -> str:
+def _log_in(target: Target, spec: Spec, client: Client, authenticator: str) -> str:
     """Log in if the node requires it, and return a description of the result."""
     password = credentials.password(target)
-    if not checker:
+    if not authenticator:
         return "requires no login"
     if not client.log_in(spec.user, password):
-        seen = f"{client.peer} does not accept a password alone: {printable(checker, 100)} checks the logins"
+        seen = f"{client.peer} does not accept a password alone: {printable(authenticator, 100)} checks the logins"
         raise blocked(Cause.UNSUPPORTED, seen)
     return f"accepts the login of {printable(spec.user, 60)}"
 
@@ -124,7 +141,7 @@ def _use_keyspace(spec: Spec, client: Client) -> None:
     try:
         client.query(f'USE "{spec.keyspace}"')
     except ServerError as error:
-        if error.code != INVALID:
+        if error.code != ErrorCode.INVALID:
             raise
         seen = f"{client.peer} has no keyspace {spec.keyspace}"
         raise blocked(Cause.NO_SUCH_DATABASE, seen, _lower_case(spec.keyspace)) from error
@@ -161,17 +178,17 @@ def _read_table(spec: Spec, client: Client, own: bytes) -> str:
 
 
 def _parts(client: Client, own: bytes) -> tuple[list[int], bool]:
-    """Return the tokens of the cluster, at most MOST_PARTS, and whether these are all of them."""
-    others = client.query(f"SELECT tokens FROM system.peers LIMIT {_MOST_PEERS}", 1)  # noqa: S608
+    """Return the tokens of the cluster, at most MAX_PARTS, and whether these are all of them."""
+    others = client.query(f"SELECT tokens FROM system.peers LIMIT {_MAX_PEERS}", 1)  # noqa: S608
     try:
         tokens = sorted(
-            int(token) for each in (own, *(row[0] for row in others)) for token in elements(each)
+            int(token) for owned in (own, *(row[0] for row in others)) for token in elements(owned)
         )
     except ValueError as error:
         seen = f"{client.peer} uses a partitioner whose tokens are not numbers"
         raise blocked(Cause.UNSUPPORTED, seen, "remove #table=") from error
-    complete = len(tokens) <= MOST_PARTS and len(others) < _MOST_PEERS
-    return tokens[:: max(1, -(-len(tokens) // MOST_PARTS))] or [0], complete
+    complete = len(tokens) <= MAX_PARTS and len(others) < _MAX_PEERS
+    return tokens[:: max(1, math.ceil(len(tokens) / MAX_PARTS))] or [0], complete
 
 
 def _lower_case(name: str) -> str:

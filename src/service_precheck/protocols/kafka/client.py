@@ -16,14 +16,15 @@ from service_precheck.net import fields, unexpected
 from service_precheck.net.stream import Stream
 
 from . import messages
+from .messages import Api, ErrorCode
 
 T = TypeVar("T")
 
 CLIENT = "service-precheck"
 # The most bytes that a reply may have. This is enough for the metadata of about 20,000 partitions.
-MOST_REPLY = 1 << 20
+MAX_REPLY_BYTES = 1 << 20
 # Every reply has at least a request number (four bytes) and an error code (two bytes).
-_LEAST_REPLY = 6
+_MIN_REPLY_BYTES = 6
 
 
 class ServerError(Exception):
@@ -36,14 +37,14 @@ class ServerError(Exception):
     def __init__(
         self,
         peer: str,
-        api: int,
+        api: Api,
         code: int,
         message: str = "",
         mechanisms: tuple[str, ...] = (),
     ) -> None:
         super().__init__(code)
         self.peer = peer
-        self.api = messages.NAMES[api]
+        self.api = api.label
         self.code = code
         self.message = message
         self.mechanisms = mechanisms
@@ -91,19 +92,19 @@ class Client:
 
     def request(
         self,
-        api: int,
+        api: Api,
         body: bytes,
         read: Callable[[fields.Reader], T],
         version: int | None = None,
     ) -> T:
         """Send a request, and return the reply as the function `read` parses it."""
-        name = messages.NAMES[api]
+        name = api.label
         self._count += 1
         version = messages.VERSIONS[api] if version is None else version
         self._connection.write(messages.request(api, version, self._count, CLIENT, body))
         head = self._connection.read_exactly(4, f"a reply to {name}")
         length = int.from_bytes(head, "big")
-        if not _LEAST_REPLY <= length <= MOST_REPLY:
+        if not _MIN_REPLY_BYTES <= length <= MAX_REPLY_BYTES:
             raise unexpected.explain(self._connection, head, "Kafka", "add #tls")
         reader = fields.Reader(self._connection.read_exactly(length, f"the whole reply to {name}"))
         try:
@@ -121,17 +122,17 @@ class Client:
 
         Raises ServerError.
         """
-        error, self.versions = self.request(messages.API_VERSIONS, b"", messages.read_versions)
+        error, self.versions = self.request(Api.API_VERSIONS, b"", messages.read_versions)
         if error:
-            raise ServerError(self.peer, messages.API_VERSIONS, error)
-        if messages.METADATA not in self.versions:
+            raise ServerError(self.peer, Api.API_VERSIONS, error)
+        if Api.METADATA not in self.versions:
             raise blocked(
                 Cause.PROTOCOL,
                 f"{self.peer} speaks Kafka but does not support Metadata",
                 "use a broker's port: this may be a controller's, which does not serve clients",
             )
 
-    def supports(self, api: int) -> bool:
+    def supports(self, api: Api) -> bool:
         """Return whether the broker supports an API.
 
         Raises NotReady (`unsupported`) if the broker supports only versions of the API that the probe does
@@ -141,7 +142,7 @@ class Client:
         version = messages.VERSIONS[api]
         if newest < 0 or oldest <= version <= newest:
             return newest >= 0
-        name = messages.NAMES[api]
+        name = api.label
         raise blocked(
             Cause.UNSUPPORTED,
             f"{self.peer} supports versions {oldest} to {newest} of {name}, not version {version}",
@@ -149,9 +150,9 @@ class Client:
 
     def load_metadata(self, topics: Iterable[str]) -> None:
         """Request the metadata of all brokers and of the given topics, and store it in `cluster`."""
-        self.supports(messages.METADATA)
+        self.supports(Api.METADATA)
         self.cluster = self.request(
-            messages.METADATA, messages.metadata_request(topics), messages.read_metadata
+            Api.METADATA, messages.metadata_request(topics), messages.read_metadata
         )
 
     def is_broker(self, cluster_id: str, node: int) -> bool:
@@ -159,13 +160,13 @@ class Client:
 
         Brokers before Kafka 4.4 do not support this check (KIP-1242). For such a broker, return True.
         """
-        newest = self.versions.get(messages.API_VERSIONS, (0, 0))[1]
+        newest = self.versions.get(Api.API_VERSIONS, (0, 0))[1]
         if not cluster_id or newest < messages.VERSION_WITH_BROKER:
             return True
         error = self.request(
-            messages.API_VERSIONS,
+            Api.API_VERSIONS,
             messages.expected_broker(cluster_id, node, CLIENT),
             messages.read_error,
             messages.VERSION_WITH_BROKER,
         )
-        return error != messages.REBOOTSTRAP_REQUIRED
+        return error != ErrorCode.REBOOTSTRAP_REQUIRED

@@ -9,11 +9,11 @@ from service_precheck.core.verdict import Verdict
 
 from . import messages
 from .errors import explain_topic
-from .messages import Cluster, Topic
+from .messages import Cluster, ErrorCode, Topic
 from .options import Spec
 
 # The partitions that one broker leads, as a list of indexes for each topic.
-Led = dict[str, list[int]]
+LedPartitions = dict[str, list[int]]
 
 
 def check_cluster(peer: str, cluster: Cluster, spec: Spec) -> None:
@@ -29,9 +29,9 @@ def check_cluster(peer: str, cluster: Cluster, spec: Spec) -> None:
         raise _too_few(f"{peer} lists {brokers}", max(1, spec.brokers))
 
 
-def find_leaders(peer: str, cluster: Cluster, spec: Spec) -> dict[int, Led]:
+def find_leaders(peer: str, cluster: Cluster, spec: Spec) -> dict[int, LedPartitions]:
     """Check the target's topics, and return the brokers that lead their partitions. Raises NotReady."""
-    leaders: dict[int, Led] = {}
+    leaders: dict[int, LedPartitions] = {}
     topics = {topic.name: topic for topic in cluster.topics}
     for name in spec.topics:
         if name not in topics:
@@ -48,7 +48,7 @@ def find_leaders(peer: str, cluster: Cluster, spec: Spec) -> dict[int, Led]:
 
 def _check_topic(peer: str, topic: Topic, spec: Spec) -> None:
     name = printable(topic.name)
-    if topic.error == messages.UNKNOWN_TOPIC_OR_PARTITION:
+    if topic.error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
         raise blocked(Cause.MISSING_OBJECT, f"{peer} has no topic {name}")
     if topic.error:
         raise explain_topic(peer, topic.error, f"topic {name}")
@@ -61,7 +61,7 @@ def _check_topic(peer: str, topic: Topic, spec: Spec) -> None:
             reason = f": {messages.error_name(partition.error)}" if partition.error else ""
             raise blocked(Cause.NO_LEADER, f"{subject} has no leader{reason}")
         # According to the protocol guide, clients must ignore a missing replica.
-        if partition.error not in (0, messages.REPLICA_NOT_AVAILABLE):
+        if partition.error not in (0, ErrorCode.REPLICA_NOT_AVAILABLE):
             raise explain_topic(peer, partition.error, subject)
     for partition in topic.partitions:
         if len(partition.in_sync) < spec.min_isr:
@@ -111,6 +111,6 @@ def _too_few(seen: str, required: int) -> NotReady:
     return blocked(Cause.TOO_FEW, f"{seen}; {required} {'is' if required == 1 else 'are'} required")
 
 
-def count(number: int, thing: str) -> str:
+def count(number: int, noun: str) -> str:
     """Return a number with its noun, such as `no brokers`, `1 broker` or `2 brokers`."""
-    return f"{number or 'no'} {thing}{'' if number == 1 else 's'}"
+    return f"{number or 'no'} {noun}{'' if number == 1 else 's'}"

@@ -21,6 +21,7 @@ from service_precheck.targets.target import Target
 from . import messages
 from .client import Client, ServerError
 from .errors import explain
+from .messages import Api, ErrorCode
 from .options import MECHANISMS, Spec
 
 
@@ -36,11 +37,9 @@ class Connector:
         self._target = target
         self._spec = spec
         self._tls = wants_tls(target)
-        self._password = ""
+        self._password = credentials.password(target) if spec.user else ""
         self.address = target.hosts[0]
         self.mechanism = spec.mechanism
-        if spec.user:
-            self._password = credentials.password(target)
 
     def connect_first(self, attempt: Attempt) -> Client:
         """Connect to the first of the target's hosts that answers, and load its metadata.
@@ -106,10 +105,10 @@ class Connector:
         To find out, send a SaslHandshake request. Any other request could cause an error in the broker's log.
         """
         error, mechanisms = self._handshake(client)
-        if error == messages.ILLEGAL_SASL_STATE:
+        if error == ErrorCode.ILLEGAL_SASL_STATE:
             return ()
-        if error not in (0, messages.UNSUPPORTED_SASL_MECHANISM):
-            raise ServerError(client.peer, messages.SASL_HANDSHAKE, error)
+        if error not in (0, ErrorCode.UNSUPPORTED_SASL_MECHANISM):
+            raise ServerError(client.peer, Api.SASL_HANDSHAKE, error)
         return mechanisms or ("no mechanism",)
 
     def _handshake(self, client: Client) -> tuple[int, tuple[str, ...]]:
@@ -118,29 +117,29 @@ class Connector:
         Return an error code and the mechanisms that the broker accepts. A broker that does not support
         SaslHandshake is treated like a broker that does not accept logins.
         """
-        if not client.supports(messages.SASL_HANDSHAKE):
-            return messages.ILLEGAL_SASL_STATE, ()
+        if not client.supports(Api.SASL_HANDSHAKE):
+            return ErrorCode.ILLEGAL_SASL_STATE, ()
         mechanism = self.mechanism or MECHANISMS[0]
         body = fields.text(mechanism)
-        return client.request(messages.SASL_HANDSHAKE, body, messages.read_mechanisms)
+        return client.request(Api.SASL_HANDSHAKE, body, messages.read_mechanisms)
 
     def _log_in(self, client: Client) -> bool:
         """Log in to a broker. Return False if the broker does not accept the login mechanism."""
         error, accepted = self._handshake(client)
-        if error == messages.ILLEGAL_SASL_STATE:
+        if error == ErrorCode.ILLEGAL_SASL_STATE:
             raise blocked(
                 Cause.UNSUPPORTED,
                 f"{client.peer} does not accept logins",
                 "remove the user, or use the port of a listener with SASL",
             )
-        if error == messages.UNSUPPORTED_SASL_MECHANISM:
+        if error == ErrorCode.UNSUPPORTED_SASL_MECHANISM:
             self.mechanism = self._choose_mechanism(client, accepted)
             return False
         if error:
-            raise ServerError(client.peer, messages.SASL_HANDSHAKE, error)
+            raise ServerError(client.peer, Api.SASL_HANDSHAKE, error)
         self.mechanism = self.mechanism or MECHANISMS[0]
-        known = sorted(one for one in MECHANISMS if one in accepted)
-        others = tuple(one for one in known if one != self.mechanism)
+        known = sorted(name for name in MECHANISMS if name in accepted)
+        others = tuple(name for name in known if name != self.mechanism)
         if self._spec.mechanism:
             others = ()
         if self.mechanism == "PLAIN":
@@ -175,10 +174,10 @@ class Connector:
         If the broker refuses the login, raise a ServerError that lists `others`, the other login mechanisms
         that the broker accepts.
         """
-        client.supports(messages.SASL_AUTHENTICATE)
+        client.supports(Api.SASL_AUTHENTICATE)
         error, message, reply = client.request(
-            messages.SASL_AUTHENTICATE, fields.blob(token), messages.read_token
+            Api.SASL_AUTHENTICATE, fields.blob(token), messages.read_token
         )
         if error:
-            raise ServerError(client.peer, messages.SASL_AUTHENTICATE, error, message, others)
+            raise ServerError(client.peer, Api.SASL_AUTHENTICATE, error, message, others)
         return reply

@@ -18,61 +18,88 @@ Every function that reads a reply raises ValueError if the reply is invalid.
 
 from __future__ import annotations
 
+import struct
 from collections.abc import Iterable
 from dataclasses import dataclass
+from enum import IntEnum
 
 from service_precheck.net.fields import Reader, blob, integer, text
 
-LIST_OFFSETS, METADATA, SASL_HANDSHAKE, API_VERSIONS, SASL_AUTHENTICATE = 2, 3, 17, 18, 36
-NAMES = {
-    LIST_OFFSETS: "ListOffsets",
-    METADATA: "Metadata",
-    SASL_HANDSHAKE: "SaslHandshake",
-    API_VERSIONS: "ApiVersions",
-    SASL_AUTHENTICATE: "SaslAuthenticate",
+
+class Api(IntEnum):
+    """The keys of the APIs that the probe uses."""
+
+    LIST_OFFSETS = 2
+    METADATA = 3
+    SASL_HANDSHAKE = 17
+    API_VERSIONS = 18
+    SASL_AUTHENTICATE = 36
+
+    @property
+    def label(self) -> str:
+        """The name in the protocol guide, such as ListOffsets."""
+        return self.name.title().replace("_", "")
+
+
+VERSIONS = {
+    Api.LIST_OFFSETS: 1,
+    Api.METADATA: 5,
+    Api.SASL_HANDSHAKE: 1,
+    Api.API_VERSIONS: 0,
+    Api.SASL_AUTHENTICATE: 0,
 }
-VERSIONS = {LIST_OFFSETS: 1, METADATA: 5, SASL_HANDSHAKE: 1, API_VERSIONS: 0, SASL_AUTHENTICATE: 0}
 # The version of ApiVersions in which the client names the broker that it expects (KIP-1242).
 VERSION_WITH_BROKER = 5
 # In a ListOffsets request, this timestamp stands for the offset after the last message.
 _LATEST = -1
 
-UNKNOWN_TOPIC_OR_PARTITION, REPLICA_NOT_AVAILABLE = 3, 9
-UNSUPPORTED_SASL_MECHANISM, ILLEGAL_SASL_STATE, UNSUPPORTED_VERSION = 33, 34, 35
-SASL_AUTHENTICATION_FAILED, REBOOTSTRAP_REQUIRED = 58, 129
+
+class ErrorCode(IntEnum):
+    """The error codes that a broker may return to the probe."""
+
+    UNKNOWN_SERVER_ERROR = -1
+    UNKNOWN_TOPIC_OR_PARTITION = 3
+    LEADER_NOT_AVAILABLE = 5
+    NOT_LEADER_OR_FOLLOWER = 6
+    REQUEST_TIMED_OUT = 7
+    BROKER_NOT_AVAILABLE = 8
+    REPLICA_NOT_AVAILABLE = 9
+    INVALID_TOPIC_EXCEPTION = 17
+    TOPIC_AUTHORIZATION_FAILED = 29
+    CLUSTER_AUTHORIZATION_FAILED = 31
+    UNSUPPORTED_SASL_MECHANISM = 33
+    ILLEGAL_SASL_STATE = 34
+    UNSUPPORTED_VERSION = 35
+    INVALID_REQUEST = 42
+    KAFKA_STORAGE_ERROR = 56
+    SASL_AUTHENTICATION_FAILED = 58
+    LISTENER_NOT_FOUND = 72
+    FENCED_LEADER_EPOCH = 74
+    OFFSET_NOT_AVAILABLE = 78
+    THROTTLING_QUOTA_EXCEEDED = 89
+    REBOOTSTRAP_REQUIRED = 129
+
+
 # These errors end when a leader is elected, or when a broker has started.
-NO_LEADER = {
-    5: "LEADER_NOT_AVAILABLE",
-    6: "NOT_LEADER_OR_FOLLOWER",
-    7: "REQUEST_TIMED_OUT",
-    8: "BROKER_NOT_AVAILABLE",
-    56: "KAFKA_STORAGE_ERROR",
-    72: "LISTENER_NOT_FOUND",
-    74: "FENCED_LEADER_EPOCH",
-    78: "OFFSET_NOT_AVAILABLE",
-}
-FORBIDDEN = {29: "TOPIC_AUTHORIZATION_FAILED", 31: "CLUSTER_AUTHORIZATION_FAILED"}
-_ERRORS = {
-    **NO_LEADER,
-    **FORBIDDEN,
-    -1: "UNKNOWN_SERVER_ERROR",
-    UNKNOWN_TOPIC_OR_PARTITION: "UNKNOWN_TOPIC_OR_PARTITION",
-    REPLICA_NOT_AVAILABLE: "REPLICA_NOT_AVAILABLE",
-    17: "INVALID_TOPIC_EXCEPTION",
-    UNSUPPORTED_SASL_MECHANISM: "UNSUPPORTED_SASL_MECHANISM",
-    ILLEGAL_SASL_STATE: "ILLEGAL_SASL_STATE",
-    UNSUPPORTED_VERSION: "UNSUPPORTED_VERSION",
-    42: "INVALID_REQUEST",
-    SASL_AUTHENTICATION_FAILED: "SASL_AUTHENTICATION_FAILED",
-    89: "THROTTLING_QUOTA_EXCEEDED",
-    REBOOTSTRAP_REQUIRED: "REBOOTSTRAP_REQUIRED",
-}
+NO_LEADER = (
+    ErrorCode.LEADER_NOT_AVAILABLE,
+    ErrorCode.NOT_LEADER_OR_FOLLOWER,
+    ErrorCode.REQUEST_TIMED_OUT,
+    ErrorCode.BROKER_NOT_AVAILABLE,
+    ErrorCode.KAFKA_STORAGE_ERROR,
+    ErrorCode.LISTENER_NOT_FOUND,
+    ErrorCode.FENCED_LEADER_EPOCH,
+    ErrorCode.OFFSET_NOT_AVAILABLE,
+)
+FORBIDDEN = (ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
 
 
 def error_name(code: int) -> str:
     """Return an error code with its name, such as `error 5 (LEADER_NOT_AVAILABLE)`."""
-    name = _ERRORS.get(code)
-    return f"error {code} ({name})" if name else f"error {code}"
+    try:
+        return f"error {code} ({ErrorCode(code).name})"
+    except ValueError:
+        return f"error {code}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,12 +153,12 @@ def array(elements: Iterable[bytes]) -> bytes:
     return integer(len(listed), 4) + b"".join(listed)
 
 
-def request(api: int, version: int, number: int, client: str, body: bytes) -> bytes:
+def request(api: Api, version: int, number: int, client: str, body: bytes) -> bytes:
     """Encode a request with its length and its header (version 1).
 
     The reply will contain the same `number`.
     """
-    header = integer(api, 2) + integer(version, 2) + integer(number, 4) + text(client)
+    header = struct.pack(">hhi", api, version, number) + text(client)
     return blob(header + body)
 
 
@@ -159,7 +186,7 @@ def offsets_request(topics: Iterable[tuple[str, Iterable[int]]]) -> bytes:
     Only the leader of a partition returns this offset.
     """
     return integer(-1, 4) + array(
-        text(topic) + array(integer(index, 4) + integer(_LATEST, 8) for index in partitions)
+        text(topic) + array(struct.pack(">iq", index, _LATEST) for index in partitions)
         for topic, partitions in topics
     )
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from typing import Self
 
@@ -15,8 +16,7 @@ MECHANISMS = ("SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN")
 
 def _read_topic(text: str) -> str:
     # Kafka itself applies these rules (`Topic.validate`).
-    valid = all(c.isascii() and (c.isalnum() or c in "._-") for c in text)
-    if not valid or text in ("", ".", "..") or len(text) > 249:
+    if not re.fullmatch(r"[A-Za-z0-9._-]{1,249}", text) or text in (".", ".."):
         rule = "use 1 to 249 letters, digits, dots, underscores or hyphens"
         raise Wrong(f"{text!r} is not a valid topic name; {rule}")
     return text

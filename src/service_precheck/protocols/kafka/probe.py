@@ -28,7 +28,7 @@ from service_precheck.targets.target import NOBODY, Scheme, Target
 from . import messages
 from .client import Client
 from .cluster import (
-    Led,
+    LedPartitions,
     answering,
     check_cluster,
     check_in_sync,
@@ -38,14 +38,14 @@ from .cluster import (
 )
 from .errors import explain_advertised, explain_topic
 from .login import Connector
-from .messages import Broker
+from .messages import Api, Broker
 from .options import MECHANISMS, OPTIONS, Spec, check
 
 # If other brokers could be checked instead, a broker gets at most a third of the remaining time.
-_SHARE = 3
+_MAX_TIME_SHARES = 3
 # Give up when this many brokers have failed to answer. If the target requires more brokers, that number is
 # the limit instead.
-MOST_FAILED = 8
+MAX_FAILED_BROKERS = 8
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -74,7 +74,11 @@ def _without_login(client: Client, spec: Spec) -> Verdict:
 
 
 def _check_brokers(
-    connector: Connector, attempt: Attempt, first: Client, leaders: dict[int, Led], spec: Spec
+    connector: Connector,
+    attempt: Attempt,
+    first: Client,
+    leaders: dict[int, LedPartitions],
+    spec: Spec,
 ) -> set[int]:
     """Check all brokers that lead a partition, then others until enough brokers and in-sync replicas have answered.
 
@@ -92,10 +96,10 @@ def _check_brokers(
     # Check the leaders first, and then the broker to which the probe is already connected.
     brokers = sorted(
         first.cluster.brokers,
-        key=lambda one: (
-            one.node not in leaders,
-            (one.host, one.port) != connector.address,
-            one.node,
+        key=lambda listed: (
+            listed.node not in leaders,
+            (listed.host, listed.port) != connector.address,
+            listed.node,
         ),
     )
     for number, broker in enumerate(brokers):
@@ -108,7 +112,7 @@ def _check_brokers(
             shared = f"brokers {nodes[address]} and {broker.node} at {printable(address)}"
             if not needed:
                 continue
-        pieces = 1 if leads else min(_SHARE, len(brokers) - number)
+        pieces = 1 if leads else min(_MAX_TIME_SHARES, len(brokers) - number)
         try:
             _check_broker(
                 connector, attempt.share(pieces), first, broker, leaders.get(broker.node, {})
@@ -120,7 +124,10 @@ def _check_brokers(
             refused = error.verdict.cause == Cause.AUTH_REFUSED
             if refused or leads or len(brokers) - failures < required:
                 raise
-            if failures >= max(MOST_FAILED, required) or clock.monotonic() >= attempt.deadline:
+            if (
+                failures >= max(MAX_FAILED_BROKERS, required)
+                or clock.monotonic() >= attempt.deadline
+            ):
                 check_in_sync(first.cluster, answered, failed, spec)
                 raise
         else:
@@ -136,7 +143,7 @@ def _check_brokers(
 
 
 def _check_broker(
-    connector: Connector, attempt: Attempt, first: Client, broker: Broker, led: Led
+    connector: Connector, attempt: Attempt, first: Client, broker: Broker, led: LedPartitions
 ) -> None:
     """Check that a broker answers at its advertised address, and that it leads the partitions in `led`.
 
@@ -166,18 +173,18 @@ def _check_identity(client: Client, cluster_id: str, broker: Broker, advertised:
         raise blocked(Cause.NOT_READY, f"{advertised}, but another broker answers there", hint)
 
 
-def _check_leader(client: Client, broker: Broker, led: Led) -> None:
+def _check_leader(client: Client, broker: Broker, led: LedPartitions) -> None:
     """Raise NotReady unless the broker leads all partitions in `led`.
 
     Only the leader of a partition can answer a ListOffsets request for it.
     """
     if not led:
         return
-    if not client.supports(messages.LIST_OFFSETS):
+    if not client.supports(Api.LIST_OFFSETS):
         seen = f"{client.peer} does not support ListOffsets, so the gate cannot check which partitions it leads"
         raise blocked(Cause.UNSUPPORTED, seen)
     reply = client.request(
-        messages.LIST_OFFSETS, messages.offsets_request(led.items()), messages.read_offsets
+        Api.LIST_OFFSETS, messages.offsets_request(led.items()), messages.read_offsets
     )
     errors = {(topic, index): error for topic, index, error in reply}
     for topic, indexes in led.items():

@@ -39,7 +39,7 @@ def read_path(text: str) -> object:
 
 
 def compare_fields(
-    thing: Json, conditions: tuple[str, ...], paths: tuple[str, ...], *, hidden: bool
+    resource: Json, conditions: tuple[str, ...], paths: tuple[str, ...], *, hidden: bool
 ) -> Verdict:
     """Return ready if the given conditions and fields of an object have the expected values.
 
@@ -50,11 +50,11 @@ def compare_fields(
     for expected in conditions:
         name, _, value = _split(expected)
         value = value or "True"
-        status, reason = condition(thing, name)
+        status, reason = condition(resource, name)
         if not status:
-            seen = f"exists, but has no condition {name}; {contents(thing)}"
-            hint = f"if it never gets this condition, write {options_for(thing)}"
-            return Verdict(Cause.NOT_READY, seen, hint, urgent=bool(part(thing, "status")))
+            seen = f"exists, but has no condition {name}; {contents(resource)}"
+            hint = f"if it never gets this condition, write {options_for(resource)}"
+            return Verdict(Cause.NOT_READY, seen, hint, urgent=bool(part(resource, "status")))
         if status.lower() != value.lower():
             actual = f"{status}{reason and f' ({reason})'}"
             return Verdict(Cause.NOT_READY, f"exists, but {name} is {actual}, not {value}")
@@ -62,7 +62,7 @@ def compare_fields(
     for expected in paths:
         rule = Rule(expected)
         try:
-            field = rule.look(thing)
+            field = rule.look(resource)
         except LookupError:
             field = None
         if field is None:
@@ -76,9 +76,9 @@ def compare_fields(
     return ready(f"exists, and {', '.join(found)}")
 
 
-def compare_keys(thing: Json, keys: tuple[str, ...]) -> Verdict:
+def compare_keys(resource: Json, keys: tuple[str, ...]) -> Verdict:
     """Return whether a configmap or secret has all the given keys. A key may have an empty value."""
-    known = {*part(thing, "data"), *part(thing, "binaryData")}
+    known = {*part(resource, "data"), *part(resource, "binaryData")}
     missing = [key for key in keys if key not in known]
     if missing:
         return Verdict(Cause.MISSING_OBJECT, f"exists, but has no key {printable(missing[0], 100)}")

@@ -7,6 +7,7 @@ count after their deletion. Other pods do not, because their controller may no l
 from __future__ import annotations
 
 from collections.abc import Container, Iterator
+from dataclasses import dataclass
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
@@ -14,20 +15,22 @@ from service_precheck.kubernetes.objects import Json, parts, text
 
 _INDEX = "batch.kubernetes.io/job-completion-index"
 # If a target has this many records, no further results outlast their objects.
-MOST_RECORDS = 10_000
+MAX_RECORDS = 10_000
 
 
+@dataclass
 class Record:
-    """What a target knows about one job or pod. All times are the API server's texts."""
+    """The history of one job or pod. All times are the API server's texts."""
 
-    def __init__(self, name: str, thing: Json) -> None:
-        self.created = text(thing, "metadata", "creationTimestamp")
-        # A controller replaces a pod with one that has the same owner and slot. Other objects are their own owners.
-        self.owner, self.slot = name, ""
-        # The time of the failure, if a newer object can replace this one.
-        self.failed: str | None = None
-        # The verdict that counts after the object's deletion.
-        self.result: Verdict | None = None
+    created: str
+    # A controller replaces a pod with one that has the same owner and slot. Other objects are
+    # their own owners.
+    owner: str
+    slot: str = ""
+    # The time of the failure, if a newer object can replace this one.
+    failed: str | None = None
+    # The verdict that counts after the object's deletion.
+    result: Verdict | None = None
 
 
 class History:
@@ -38,71 +41,74 @@ class History:
 
     def clear(self) -> None:
         """Forget all objects whose results do not outlast them."""
-        for name in [name for name, one in self._records.items() if one.result is None]:
+        for name in [name for name, record in self._records.items() if record.result is None]:
             del self._records[name]
 
-    def forget(self, name: str, thing: Json) -> None:
-        """Forget the object with this name, unless it is `thing` and its result outlasts it."""
-        one = self._records.get(name)
-        created = text(thing, "metadata", "creationTimestamp")
-        if one is not None and (one.result is None or one.created != created):
+    def forget(self, name: str, resource: Json) -> None:
+        """Forget the object with this name, unless it is `resource` and its result outlasts it."""
+        record = self._records.get(name)
+        created = text(resource, "metadata", "creationTimestamp")
+        if record is not None and (record.result is None or record.created != created):
             del self._records[name]
 
     def note_job(self, name: str, job: Json, verdict: Verdict) -> None:
         """Record the current state of a job."""
-        one = self._records[name] = Record(name, job)
+        record = self._records[name] = Record(text(job, "metadata", "creationTimestamp"), name)
         if verdict.cause == Cause.FAILED:
             times = (
-                text(each, "lastTransitionTime") for each in parts(job, "status", "conditions")
+                text(condition, "lastTransitionTime")
+                for condition in parts(job, "status", "conditions")
             )
-            one.failed = max(times, default="")
+            record.failed = max(times, default="")
             verdict = verdict.replace(seen=f"{verdict.seen} and was deleted, so create it again")
-        if verdict.final or one.failed is not None:
-            self._keep(one, verdict)
+        if verdict.final or record.failed is not None:
+            self._keep(record, verdict)
 
     def note_pod(self, name: str, pod: Json, verdict: Verdict) -> None:
         """Record the current state of a pod."""
-        one = self._records[name] = Record(name, pod)
+        record = self._records[name] = Record(text(pod, "metadata", "creationTimestamp"), name)
         is_dead = text(pod, "status", "phase") in ("Failed", "Succeeded") and not verdict.ready
         for owner in parts(pod, "metadata", "ownerReferences"):
             kind = text(owner, "kind")
             # A StatefulSet is not listed, because its new pod takes the name of the old one.
             if kind in ("DaemonSet", "Job", "ReplicaSet", "ReplicationController"):
-                one.owner, one.slot = _slot(pod, owner)
-                one.failed = one.created if is_dead else None
+                record.owner, record.slot = _slot(pod, owner)
+                record.failed = record.created if is_dead else None
             if kind == "Job" and is_dead:
                 # A job may start several pods one after the other. Only those after the failure are new attempts.
                 ended = parts(pod, "status", "containerStatuses")
-                times = (text(each, "state", "terminated", "finishedAt") for each in ended)
-                one.failed = max([one.created, *times])
+                times = (
+                    text(container, "state", "terminated", "finishedAt") for container in ended
+                )
+                record.failed = max([record.created, *times])
                 seen = "has failed and was deleted, so run its job again"
-                self._keep(one, verdict.replace(seen=seen))
+                self._keep(record, verdict.replace(seen=seen))
 
-    def _keep(self, one: Record, result: Verdict) -> None:
-        if len(self._records) <= MOST_RECORDS:
-            one.result = result
+    def _keep(self, record: Record, result: Verdict) -> None:
+        if len(self._records) <= MAX_RECORDS:
+            record.result = result
 
     def drop_replaced(self, existing: Container[str]) -> list[str]:
         """Forget the failed objects that a newer object has replaced, and return their names.
 
         After a deletion, the new object may also have another owner, because a job's name often contains a version.
         """
-        if all(one.failed is None for one in self._records.values()):
+        if all(record.failed is None for record in self._records.values()):
             return []
         in_slot: dict[tuple[str, str], str] = {}
         of_owner: dict[str, str] = {}
-        for one in self._records.values():
-            slot = one.owner, one.slot
-            in_slot[slot] = max(one.created, in_slot.get(slot, ""))
-            of_owner[one.owner] = max(one.created, of_owner.get(one.owner, ""))
+        for record in self._records.values():
+            slot = record.owner, record.slot
+            in_slot[slot] = max(record.created, in_slot.get(slot, ""))
+            of_owner[record.owner] = max(record.created, of_owner.get(record.owner, ""))
         # One of these two is the newest object of another owner.
         latest = sorted((created, owner) for owner, created in of_owner.items())[-2:]
         replaced = []
-        for name, one in self._records.items():
-            times = [in_slot[one.owner, one.slot]]
+        for name, record in self._records.items():
+            times = [in_slot[record.owner, record.slot]]
             if name not in existing:
-                times += [created for created, owner in latest if owner != one.owner]
-            if one.failed is not None and max(times) > one.failed:
+                times += [created for created, owner in latest if owner != record.owner]
+            if record.failed is not None and max(times) > record.failed:
                 replaced.append(name)
         for name in replaced:
             del self._records[name]
@@ -110,7 +116,11 @@ class History:
 
     def results(self) -> Iterator[tuple[str, Verdict]]:
         """Yield the name of each object whose result outlasts it, and the verdict after its deletion."""
-        return ((name, one.result) for name, one in self._records.items() if one.result is not None)
+        return (
+            (name, record.result)
+            for name, record in self._records.items()
+            if record.result is not None
+        )
 
 
 def _slot(pod: Json, owner: Json) -> tuple[str, str]:

@@ -15,7 +15,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 
-from service_precheck.core.causes import Cause
+from service_precheck.core.causes import TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import seconds
@@ -36,7 +36,7 @@ from .options import NODE_NAME_HINT, OPTIONS, Spec, check
 from .view import View
 
 # The shortest time between the starts of two watches, in seconds. A server may end each watch immediately.
-LEAST = 1.0
+MIN_WATCH_INTERVAL_SECONDS = 1.0
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -61,17 +61,20 @@ def watch(target: Target, attempt: Attempt) -> Iterator[Verdict]:
         began = float("-inf")
         while True:
             try:
-                clock.sleep(max(0.0, began + LEAST - clock.monotonic()))
+                clock.sleep(max(0.0, began + MIN_WATCH_INTERVAL_SECONDS - clock.monotonic()))
                 began = clock.monotonic()
                 attempt.restart()
                 with Client(access, attempt) as client:
                     if not objects.version:
                         objects.list(client)
-                        yield from objects.news()
+                        yield from objects.changed_verdict()
                     version = objects.version
                     for _ in objects.watch(client):
-                        yield from objects.news()
-                    if objects.version == version and clock.monotonic() - began < LEAST:
+                        yield from objects.changed_verdict()
+                    if (
+                        objects.version == version
+                        and clock.monotonic() - began < MIN_WATCH_INTERVAL_SECONDS
+                    ):
                         # The watch ended before it sent anything, and the next one might do the same. So
                         # list the objects again.
                         objects.version = ""
@@ -99,7 +102,7 @@ class _Objects:
         self._query: Query | None = None
         self._view: View | None = None
         self._last_contact = clock.monotonic()
-        self._last_news: Verdict | None = None
+        self._last_verdict: Verdict | None = None
         self.version = ""
 
     @property
@@ -112,11 +115,11 @@ class _Objects:
         assert self._view is not None
         return self._view.verdict()
 
-    def news(self) -> Iterator[Verdict]:
+    def changed_verdict(self) -> Iterator[Verdict]:
         """Yield the current verdict if it differs from the last one."""
         verdict = self.verdict()
-        if verdict != self._last_news:
-            self._last_news = verdict
+        if verdict != self._last_verdict:
+            self._last_verdict = verdict
             yield verdict
 
     def list(self, client: Client) -> None:
@@ -137,7 +140,7 @@ class _Objects:
         query, view = self._prepare(client)
         for event in client.watch(query, self.version):
             self._last_contact = clock.monotonic()
-            thing = part(event, "object")
+            resource = part(event, "object")
             kind = event.get("type")
             if kind not in ("ADDED", "MODIFIED", "DELETED", "BOOKMARK"):
                 raise blocked(
@@ -145,11 +148,9 @@ class _Objects:
                     f"the API server sent an unknown event {printable(str(kind), 60)!r}",
                 )
             if kind != "BOOKMARK":
-                view.take(thing, gone=kind == "DELETED")
+                view.take(resource, gone=kind == "DELETED")
                 view.drop_replaced()
-            self.version = text(thing, "metadata", "resourceVersion") or self.version
-            # The object may be large, and the next event may not arrive for minutes.
-            del event, thing
+            self.version = text(resource, "metadata", "resourceVersion") or self.version
             yield
 
     def _prepare(self, client: Client) -> tuple[Query, View]:
@@ -190,12 +191,12 @@ class _Objects:
         if verdict.cause in (Cause.LOCAL, Cause.UNSUPPORTED):
             return error
         ago = seconds(clock.monotonic() - self._last_contact)
-        if self._last_news is not None:
-            known = f"last known state, {ago} ago: {self._last_news.seen}"
+        if self._last_verdict is not None:
+            known = f"last known state, {ago} ago: {self._last_verdict.seen}"
         else:
             known = f"the state of {self.what} is unknown"
         # Remove hints about TLS, because they name options that `kube:` does not have.
-        hint = "" if (verdict.cause or "").startswith("tls-") else verdict.hint
+        hint = "" if verdict.cause in TLS_CAUSES else verdict.hint
         return NotReady(
             verdict.replace(seen=f"{verdict.seen}; {known}", hint=hint, inconclusive=True)
         )

@@ -25,7 +25,7 @@ _MISSING_JOB = (
     "from the job, or wait for what it creates, such as a table: mysql://USER@HOST/DATABASE#table=NAME"
 )
 # A verdict names at most this many objects that are not ready, and only counts the others.
-MOST_NAMED = 5
+MAX_NAMED_OBJECTS = 5
 
 
 class View:
@@ -35,7 +35,7 @@ class View:
         self._spec = spec
         self._kind = kind
         self._query = query
-        self._judged_by = spec.judged_by(kind)
+        self._criterion = spec.judged_by(kind)
         # The verdict on each object, by the object's name. For a service, there is a set of ready endpoints
         # for each EndpointSlice instead.
         self._seen: dict[str, Verdict | frozenset[str]] = {}
@@ -65,11 +65,11 @@ class View:
     def _goal(self) -> str:
         """The end of a sentence about the objects that pass, such as `are ready` or `match Ready=false`."""
         spec = self._spec
-        if self._judged_by == Criterion.KEYS:
+        if self._criterion is Criterion.KEYS:
             return (
                 f"have the key{'s' * (len(spec.keys) > 1)} {printable(', '.join(spec.keys), 200)}"
             )
-        if self._judged_by != Criterion.FIELDS:
+        if self._criterion is not Criterion.FIELDS:
             return "exist" if spec.exists else "are ready"
         if self._kind.plural == "secrets":
             return "have the expected fields"
@@ -81,52 +81,52 @@ class View:
         self._ending.clear()
         self._history.clear()
 
-    def take(self, thing: Json, gone: bool = False) -> None:
+    def take(self, resource: Json, gone: bool = False) -> None:
         """Store the verdict on the current state of an object, or forget the object if it is gone."""
-        name = text(thing, "metadata", "name")
+        name = text(resource, "metadata", "name")
         if self._spec.all_namespaces:
-            name = f"{text(thing, 'metadata', 'namespace')}/{name}"
-        if self._spec.same_node and self._spec.name and not self._is_owned(thing):
+            name = f"{text(resource, 'metadata', 'namespace')}/{name}"
+        if self._spec.same_node and self._spec.name and not self._is_owned(resource):
             return
-        ends = bool(text(thing, "metadata", "deletionTimestamp"))
+        ends = bool(text(resource, "metadata", "deletionTimestamp"))
         self._ending.discard(name)
-        self._history.forget(name, thing)
+        self._history.forget(name, resource)
         if gone:
             self._seen.pop(name, None)
-        elif ends and self._judged_by != Criterion.ABSENT and not self._spec.name:
+        elif ends and self._criterion is not Criterion.ABSENT and not self._spec.name:
             self._seen.pop(name, None)
             self._ending.add(name)
-        elif self._judged_by == Criterion.ENDPOINTS:
-            self._seen[name] = _ready_endpoints(thing)
+        elif self._criterion is Criterion.ENDPOINTS:
+            self._seen[name] = _ready_endpoints(resource)
         elif ends and self._spec.exists:
             self._seen[name] = ready("exists, but is being deleted")
         elif ends:
             self._seen[name] = Verdict(Cause.NOT_READY, "is being deleted")
         else:
-            self._seen[name] = verdict = self._judge(thing)
-            kind = self._query.kind.name if self._judged_by == Criterion.RULES else ""
+            self._seen[name] = verdict = self._judge(resource)
+            kind = self._query.kind.name if self._criterion is Criterion.RULES else ""
             if kind == "job":
-                self._history.note_job(name, thing, verdict)
+                self._history.note_job(name, resource, verdict)
             elif kind == "pod" and not self._spec.name:
-                self._history.note_pod(name, thing, verdict)
+                self._history.note_pod(name, resource, verdict)
 
     def drop_replaced(self) -> None:
         """Stop counting the objects that newer ones have replaced. Call this after a list and after each change."""
         for name in self._history.drop_replaced(self._seen):
             self._seen.pop(name, None)
 
-    def _judge(self, thing: Json) -> Verdict:
-        if self._judged_by == Criterion.ABSENT:
+    def _judge(self, resource: Json) -> Verdict:
+        if self._criterion is Criterion.ABSENT:
             return Verdict(Cause.NOT_READY, "still exists")
-        if self._judged_by == Criterion.EXISTS:
+        if self._criterion is Criterion.EXISTS:
             return ready("exists")
-        if self._judged_by in (Criterion.FIELDS, Criterion.KEYS):
-            if self._judged_by == Criterion.KEYS:
-                return compare_keys(thing, self._spec.keys)
+        if self._criterion is Criterion.KEYS:
+            return compare_keys(resource, self._spec.keys)
+        if self._criterion is Criterion.FIELDS:
             hidden = self._kind.plural == "secrets"
-            return compare_fields(thing, self._spec.conditions, self._spec.paths, hidden=hidden)
-        verdict = judge(self._query.kind, thing)
-        if self._spec.failed == "fail" and is_past_deadline(thing):
+            return compare_fields(resource, self._spec.conditions, self._spec.paths, hidden=hidden)
+        verdict = judge(self._query.kind, resource)
+        if self._spec.failed == "fail" and is_past_deadline(resource):
             return verdict.replace(cause=Cause.FAILED, final=True)
         if verdict.final and not verdict.ready:
             if self._spec.failed == "wait":
@@ -135,25 +135,27 @@ class View:
             return verdict.replace(hint=hint)
         return verdict
 
-    def _is_owned(self, thing: Json) -> bool:
+    def _is_owned(self, resource: Json) -> bool:
         """Return whether a pod belongs to the target's daemonset."""
         return any(
-            text(one, "kind") == "DaemonSet" and text(one, "name") == self._spec.name
-            for one in parts(thing, "metadata", "ownerReferences")
+            text(owner, "kind") == "DaemonSet" and text(owner, "name") == self._spec.name
+            for owner in parts(resource, "metadata", "ownerReferences")
         )
 
     def verdict(self) -> Verdict:
         """Return the verdict on all objects together."""
-        if self._judged_by == Criterion.ENDPOINTS:
+        if self._criterion is Criterion.ENDPOINTS:
             return self._endpoints()
-        seen = {name: one for name, one in self._seen.items() if isinstance(one, Verdict)}
-        for name, one in self._history.results():
+        seen = {
+            name: verdict for name, verdict in self._seen.items() if isinstance(verdict, Verdict)
+        }
+        for name, verdict in self._history.results():
             # A complete job does not count while Kubernetes is deleting it.
-            if not (one.ready and name in self._ending):
-                seen.setdefault(name, one)
-        if self._judged_by == Criterion.ABSENT:
-            for name, one in seen.items():
-                return one.replace(seen=f"{self._named(name)} {one.seen}")
+            if not (verdict.ready and name in self._ending):
+                seen.setdefault(name, verdict)
+        if self._criterion is Criterion.ABSENT:
+            for name, verdict in seen.items():
+                return verdict.replace(seen=f"{self._named(name)} {verdict.seen}")
             return ready(f"there {self._are} no {self.what}")
         if not seen and self._ending:
             return Verdict(
@@ -164,8 +166,8 @@ class View:
             absence = f"there {self._are} no {self.what}"
             return Verdict(Cause.MISSING_OBJECT, f"{absence} yet", hint, absence=absence)
         if self._spec.name and not self._spec.same_node:
-            one = next(iter(seen.values()))
-            return one.replace(seen=f"{self.what} {one.seen}")
+            verdict = next(iter(seen.values()))
+            return verdict.replace(seen=f"{self.what} {verdict.seen}")
         return self._several(seen)
 
     def _several(self, seen: dict[str, Verdict]) -> Verdict:
@@ -174,24 +176,26 @@ class View:
         With `min`, return ready if at least that many objects are ready. With `min` and `all`, all objects must
         be ready, too.
         """
-        good = [name for name, one in seen.items() if one.ready]
-        least = self._spec.min_ready
-        all_of_them = len(seen) if self._spec.needs_all or not least else 0
+        good = [name for name, verdict in seen.items() if verdict.ready]
+        min_ready = self._spec.min_ready
+        all_of_them = len(seen) if self._spec.needs_all or not min_ready else 0
         counted = f"{len(good)} of {len(seen)} {self.what} {self._goal}"
-        if len(good) >= max(least, all_of_them):
+        if len(good) >= max(min_ready, all_of_them):
             ended = all(seen[name].final for name in good)
             return Verdict(None, counted, final=ended)
-        bad = {name: one for name, one in seen.items() if not one.ready}
+        bad = {name: verdict for name, verdict in seen.items() if not verdict.ready}
         reasons = [
-            f"{printable(name, 100)} {one.seen}" for name, one in list(bad.items())[:MOST_NAMED]
+            f"{printable(name, 100)} {verdict.seen}"
+            for name, verdict in list(bad.items())[:MAX_NAMED_OBJECTS]
         ]
-        if len(bad) > MOST_NAMED:
-            reasons.append(f"and {len(bad) - MOST_NAMED} more")
-        final = next((one for one in bad.values() if one.final), None)
+        if len(bad) > MAX_NAMED_OBJECTS:
+            reasons.append(f"and {len(bad) - MAX_NAMED_OBJECTS} more")
+        final = next((verdict for verdict in bad.values() if verdict.final), None)
         if final is not None and all_of_them:
             return final.replace(seen=f"among {self.what}, {'; '.join(reasons)}")
-        must = "must be" if self._goal == "are ready" else "must"
-        needed = f", but {least} {must}" if len(good) < least else ""
+        has_own_verb = self._spec.exists or self._criterion in (Criterion.KEYS, Criterion.FIELDS)
+        must = "must" if has_own_verb else "must be"
+        needed = f", but {min_ready} {must}" if len(good) < min_ready else ""
         summary = "; ".join((f"{counted}{needed}", *reasons))
         if (own := self._own_pod()) and own in bad:
             hint = f"{own} is the gate's own pod, so exclude it by its labels"
@@ -215,7 +219,7 @@ class View:
 
     def _endpoints(self) -> Verdict:
         """Return whether enough endpoints of a service are ready. A pod with two addresses counts once."""
-        slices = [each for each in self._seen.values() if isinstance(each, frozenset)]
+        slices = [state for state in self._seen.values() if isinstance(state, frozenset)]
         if not slices:
             hint = (
                 "check that the service exists and that its selector matches pods; "
@@ -224,24 +228,24 @@ class View:
             return Verdict(Cause.MISSING_OBJECT, f"{self.what} has no endpoints", hint)
         count = len(frozenset().union(*slices))
         seen = f"{self.what} has {count} ready endpoint{'s' * (count != 1)}"
-        least = self._spec.min_ready or 1
-        if count >= least:
+        min_ready = self._spec.min_ready or 1
+        if count >= min_ready:
             return ready(seen)
-        return Verdict(Cause.TOO_FEW, f"{seen}, but needs {least}")
+        return Verdict(Cause.TOO_FEW, f"{seen}, but needs {min_ready}")
 
 
-def _ready_endpoints(thing: Json) -> frozenset[str]:
+def _ready_endpoints(resource: Json) -> frozenset[str]:
     """Return the ready endpoints of an EndpointSlice.
 
     In the Kubernetes API, an endpoint whose condition is unknown counts as ready. If a service sets
     `publishNotReadyAddresses`, the condition `ready` is always true, and only `serving` is reliable.
     """
     found = set()
-    for one in parts(thing, "endpoints"):
-        state = part(one, "conditions")
+    for endpoint in parts(resource, "endpoints"):
+        state = part(endpoint, "conditions")
         ends = state.get("terminating") is True
         if state.get("ready") is not False and state.get("serving") is not False and not ends:
-            addresses = one.get("addresses")
+            addresses = endpoint.get("addresses")
             first = addresses[0] if isinstance(addresses, list) and addresses else ""
-            found.add(text(one, "targetRef", "uid") or str(first))
+            found.add(text(endpoint, "targetRef", "uid") or str(first))
     return frozenset(found)

@@ -6,27 +6,24 @@ the number of bytes that arrived. It rejects types that no reply contains.
 
 from __future__ import annotations
 
-import sys
+import struct
 from collections.abc import Mapping
 
-DEEPEST = 32
-_DOUBLE, _TEXT, _DOCUMENT, _ARRAY, _BINARY, _BOOLEAN, _NULL = 1, 2, 3, 4, 5, 8, 10
-_INT32, _INT64 = 0x10, 0x12
-# The size in bytes of each type that has a fixed size. Object IDs, dates, timestamps and decimals are not
-# decoded.
-_LENGTHS = {
-    _DOUBLE: 8,
-    7: 12,
-    _BOOLEAN: 1,
-    9: 8,
-    _NULL: 0,
-    _INT32: 4,
-    0x11: 8,
-    _INT64: 8,
-    0x13: 16,
-    0x7F: 0,
-    0xFF: 0,
+MAX_DEPTH = 32
+_TEXT, _DOCUMENT, _ARRAY, _BINARY = 2, 3, 4, 5
+# The format of each type with a fixed size. The types that the probe does not use stay bytes.
+_FORMATS = {
+    0x01: "<d",
+    0x07: "12s",  # object ID
+    0x08: "<?",
+    0x09: "8s",  # date
+    0x10: "<i",
+    0x11: "8s",  # timestamp
+    0x12: "<q",
+    0x13: "16s",  # decimal
 }
+# Null, the maximum key and the minimum key.
+_WITHOUT_VALUE = (0x0A, 0x7F, 0xFF)
 
 
 def encode(document: Mapping[str, object]) -> bytes:
@@ -40,8 +37,8 @@ def _element(name: bytes, value: object) -> bytes:
         return b"\x08" + name + bytes((value,))
     if isinstance(value, int):
         if -(1 << 31) <= value < 1 << 31:
-            return b"\x10" + name + value.to_bytes(4, "little", signed=True)
-        return b"\x12" + name + value.to_bytes(8, "little", signed=True)
+            return b"\x10" + name + struct.pack("<i", value)
+        return b"\x12" + name + struct.pack("<q", value)
     if isinstance(value, str):
         text = value.encode() + b"\0"
         return b"\x02" + name + _number(len(text)) + text
@@ -57,58 +54,52 @@ def _number(value: int) -> bytes:
 
 def decode(raw: bytes) -> dict[str, object]:
     """Decode the document in `raw`. Arrays become lists. Raises ValueError if the document is invalid."""
-    document, end = _document(raw, 0, DEEPEST)
+    document, end = _document(raw, 0, MAX_DEPTH)
     if end != len(raw):
         raise ValueError("bytes after the document")
     return document
 
 
-def _document(raw: bytes, at: int, depth: int) -> tuple[dict[str, object], int]:
-    end = at + _length(raw, at)
+def _document(raw: bytes, offset: int, depth: int) -> tuple[dict[str, object], int]:
+    end = offset + _length(raw, offset)
     last = end - 1
-    if last < at + 4 or end > len(raw) or raw[last] or not depth:
+    if last < offset + 4 or end > len(raw) or raw[last] or not depth:
         raise ValueError("not a document")
     document: dict[str, object] = {}
-    at += 4
-    while at < last:
-        name_end = raw.index(0, at + 1, last)
-        name = raw[at + 1 : name_end].decode("utf-8", "replace")
-        document[name], at = _value(raw, raw[at], name_end + 1, depth)
-    if at != last:
+    offset += 4
+    while offset < last:
+        name_end = raw.index(0, offset + 1, last)
+        name = raw[offset + 1 : name_end].decode("utf-8", "replace")
+        document[name], offset = _value(raw, raw[offset], name_end + 1, depth)
+    if offset != last:
         raise ValueError("an element is longer than its document")
     return document, end
 
 
-def _value(raw: bytes, kind: int, at: int, depth: int) -> tuple[object, int]:
-    """Return the value that begins at `at`, and the position after it."""
+def _value(raw: bytes, kind: int, offset: int, depth: int) -> tuple[object, int]:
+    """Return the value that begins at `offset`, and the position after it."""
     if kind in (_DOCUMENT, _ARRAY):
-        document, end = _document(raw, at, depth - 1)
+        document, end = _document(raw, offset, depth - 1)
         return (document if kind == _DOCUMENT else list(document.values())), end
     if kind == _TEXT:
-        end = at + 4 + _length(raw, at)
-        return _bytes(raw, at + 4, end)[:-1].decode("utf-8", "replace"), end
+        end = offset + 4 + _length(raw, offset)
+        return _bytes(raw, offset + 4, end)[:-1].decode("utf-8", "replace"), end
     if kind == _BINARY:
-        end = at + 5 + _length(raw, at)
-        return _bytes(raw, at + 5, end), end
-    if kind not in _LENGTHS:
+        end = offset + 5 + _length(raw, offset)
+        return _bytes(raw, offset + 5, end), end
+    if kind in _WITHOUT_VALUE:
+        return None, offset
+    if kind not in _FORMATS:
         raise ValueError(f"unknown type {kind}")
-    end = at + _LENGTHS[kind]
-    data = _bytes(raw, at, end)
-    if kind == _DOUBLE:
-        ordered = data if sys.byteorder == "little" else data[::-1]
-        return memoryview(ordered).cast("d")[0], end
-    if kind == _BOOLEAN:
-        return data != b"\0", end
-    if kind in (_INT32, _INT64):
-        return int.from_bytes(data, "little", signed=True), end
-    return (data or None), end
+    end = offset + struct.calcsize(_FORMATS[kind])
+    return struct.unpack(_FORMATS[kind], _bytes(raw, offset, end))[0], end
 
 
-def _length(raw: bytes, at: int) -> int:
-    return int.from_bytes(_bytes(raw, at, at + 4), "little")
+def _length(raw: bytes, offset: int) -> int:
+    return int.from_bytes(_bytes(raw, offset, offset + 4), "little")
 
 
-def _bytes(raw: bytes, at: int, end: int) -> bytes:
+def _bytes(raw: bytes, offset: int, end: int) -> bytes:
     if end > len(raw):
         raise ValueError("cut off")
-    return raw[at:end]
+    return raw[offset:end]

@@ -6,6 +6,7 @@ OP_MSG, which all servers since MongoDB 3.6 support.
 
 from __future__ import annotations
 
+import struct
 from collections.abc import Mapping
 
 from service_precheck.core.causes import Cause
@@ -17,12 +18,14 @@ from service_precheck.net.stream import Stream
 from . import bson
 
 # The most bytes that a reply may have. The replies to the probe's commands have a few KiB at most.
-MOST = 65_536
+MAX_REPLY_BYTES = 65_536
 _OP_MSG = 2013
 _CHECKSUM = 1
-# The shortest reply has a header, flags, the kind of its only section, and an empty document.
-_LEAST = 16 + 4 + 1 + 5
-_REQUEST = 1
+# The length, the ID, the ID of the request, the opcode, the flags, and the kind of the only section.
+_HEADER = struct.Struct("<IIIIIB")
+# An empty document has five bytes.
+_MIN_REPLY_BYTES = _HEADER.size + 5
+_REQUEST_ID = 1
 
 
 class ServerError(Exception):
@@ -70,24 +73,21 @@ class Client:
         return reply
 
     def _send(self, document: bytes) -> None:
-        header = (_LEAST - 5 + len(document), _REQUEST, 0, _OP_MSG, 0)
-        message = b"".join(number.to_bytes(4, "little") for number in header) + b"\0" + document
-        self.stream.write(message)
+        header = _HEADER.pack(_HEADER.size + len(document), _REQUEST_ID, 0, _OP_MSG, 0, 0)
+        self.stream.write(header + document)
 
     def _receive(self) -> dict[str, object]:
         start = self.stream.read_exactly(4, "a reply")
         length = int.from_bytes(start, "little")
-        if not _LEAST <= length <= MOST:
+        if not _MIN_REPLY_BYTES <= length <= MAX_REPLY_BYTES:
             raise unexpected.explain(self.stream, start, "MongoDB", "add #tls")
-        rest = self.stream.read_exactly(length - 4, "the whole reply")
-        _, request, opcode, flags = (
-            int.from_bytes(rest[at : at + 4], "little") for at in (0, 4, 8, 12)
-        )
-        if opcode != _OP_MSG or request != _REQUEST or rest[16]:
+        message = start + self.stream.read_exactly(length - 4, "the whole reply")
+        _, _, request, opcode, flags, section = _HEADER.unpack_from(message)
+        if opcode != _OP_MSG or request != _REQUEST_ID or section:
             seen = f"{self.peer} sent a message that is not a MongoDB reply (OP_MSG)"
             raise blocked(Cause.PROTOCOL, seen)
         try:
-            return bson.decode(rest[17 : len(rest) - 4 if flags & _CHECKSUM else len(rest)])
+            return bson.decode(message[_HEADER.size : -4 if flags & _CHECKSUM else None])
         except ValueError as error:
             seen = f"{self.peer} sent a reply that is not valid BSON: {error}"
             raise blocked(Cause.PROTOCOL, seen) from error

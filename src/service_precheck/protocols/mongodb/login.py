@@ -20,7 +20,7 @@ from .member import Member
 from .options import MECHANISMS, Spec
 
 # Some servers do not skip the empty exchange at the end of a login, and so send one more reply.
-_MOST_STEPS = 3
+_MAX_FINAL_STEPS = 3
 
 
 def log_in(client: Client, spec: Spec, password: str, member: Member) -> str:
@@ -100,7 +100,7 @@ def _continue(
 
 
 def _finish(client: Client, spec: Spec, reply: dict[str, object]) -> None:
-    for _ in range(_MOST_STEPS):
+    for _ in range(_MAX_FINAL_STEPS):
         if reply.get("done") is True:
             return
         reply = _continue(client, spec, reply, b"")

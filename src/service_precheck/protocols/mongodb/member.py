@@ -6,8 +6,10 @@ specifications for MongoDB drivers.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from enum import StrEnum, auto
 from typing import Self
 
 from service_precheck.core.secrets import printable
@@ -15,12 +17,23 @@ from service_precheck.net.addresses import is_address, read_port
 
 PORT = 27017
 # The most members that a replica set can have.
-MOST_MEMBERS = 50
+MAX_MEMBERS = 50
 
-STANDALONE, ROUTER, PRIMARY, SECONDARY = "standalone", "router", "primary", "secondary"
-ARBITER, HIDDEN, STARTING, UNCONFIGURED = "arbiter", "hidden", "starting", "unconfigured"
+_HOST_LABEL = re.compile(r"[A-Za-z0-9_-]{1,63}")
 
-_IN_NAMES = frozenset("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_")
+
+class Role(StrEnum):
+    """The role of a server. `#role=` accepts two of these."""
+
+    STANDALONE = auto()
+    ROUTER = auto()
+    PRIMARY = auto()
+    SECONDARY = auto()
+    ARBITER = auto()
+    HIDDEN = auto()
+    STARTING = auto()
+    UNCONFIGURED = auto()
+
 
 HostPort = tuple[str, int]
 
@@ -29,7 +42,7 @@ HostPort = tuple[str, int]
 class Member:
     """A MongoDB server, as it describes itself in its reply to `hello`.
 
-    `kind` is one of the constants above. `peer` is the server's address, as messages show it. `address` is
+    `peer` is the server's address, as messages show it. `address` is
     the host and port that the probe used. If the server is in a replica set, `set_name` is the name of the
     set. `listed` contains the members that the set's configuration lists, without arbiters and hidden
     members. `primary` is the set's primary, or None if the server knows none that takes writes. `writable` is
@@ -37,7 +50,7 @@ class Member:
     login mechanisms that the server offers the user, or is None if the server does not report them.
     """
 
-    kind: str
+    kind: Role
     peer: str
     address: HostPort
     set_name: str
@@ -50,7 +63,7 @@ class Member:
     @classmethod
     def from_hello(cls, peer: str, address: HostPort, reply: Mapping[str, object]) -> Self:
         """Return the server that a reply to `hello` describes."""
-        names = [*_texts(reply.get("hosts")), *_texts(reply.get("passives"))][:MOST_MEMBERS]
+        names = [*_texts(reply.get("hosts")), *_texts(reply.get("passives"))][:MAX_MEMBERS]
         listed = (_parse(name) for name in names)
         mechanisms = reply.get("saslSupportedMechs")
         writable = (reply.get("isWritablePrimary") or reply.get("ismaster")) is True
@@ -61,7 +74,7 @@ class Member:
             peer=peer,
             address=address,
             set_name=_text(reply.get("setName"), 128),
-            listed=tuple(one for one in listed if one is not None),
+            listed=tuple(filter(None, listed)),
             primary=_parse(_text(reply.get("primary"), 300)) if is_ready else None,
             writable=writable and reply.get("readOnly") is not True,
             info=_text(reply.get("info"), 200),
@@ -80,37 +93,37 @@ class Member:
         """Return a description of the server, such as "the primary of rs0" or "a standalone server"."""
         of = f" of {self.set_name}" if self.set_name else ""
         return {
-            STANDALONE: "a standalone server",
-            ROUTER: "a router (mongos)",
-            PRIMARY: f"the primary{of}",
-            SECONDARY: f"a secondary{of}",
-            ARBITER: f"an arbiter{of}",
-            HIDDEN: f"a hidden member{of}",
-            STARTING: f"a member{of} that is starting, recovering, rolling back or stepping down",
-            UNCONFIGURED: "a server that is not part of a configured replica set",
+            Role.STANDALONE: "a standalone server",
+            Role.ROUTER: "a router (mongos)",
+            Role.PRIMARY: f"the primary{of}",
+            Role.SECONDARY: f"a secondary{of}",
+            Role.ARBITER: f"an arbiter{of}",
+            Role.HIDDEN: f"a hidden member{of}",
+            Role.STARTING: f"a member{of} that is starting, recovering, rolling back or stepping down",
+            Role.UNCONFIGURED: "a server that is not part of a configured replica set",
         }[self.kind]
 
 
-def _kind(reply: Mapping[str, object], writable: bool) -> str:
+def _kind(reply: Mapping[str, object], writable: bool) -> Role:
     if reply.get("isreplicaset") is True:
-        return UNCONFIGURED
+        return Role.UNCONFIGURED
     if not reply.get("setName"):
-        return ROUTER if reply.get("msg") == "isdbgrid" else STANDALONE
+        return Role.ROUTER if reply.get("msg") == "isdbgrid" else Role.STANDALONE
     if reply.get("hidden") is True:
-        return HIDDEN
+        return Role.HIDDEN
     if writable:
-        return PRIMARY
+        return Role.PRIMARY
     if reply.get("secondary") is True:
-        return SECONDARY
-    return ARBITER if reply.get("arbiterOnly") is True else STARTING
+        return Role.SECONDARY
+    return Role.ARBITER if reply.get("arbiterOnly") is True else Role.STARTING
 
 
-def _text(value: object, most: int) -> str:
-    return printable(value, most) if isinstance(value, str) else ""
+def _text(value: object, limit: int) -> str:
+    return printable(value, limit) if isinstance(value, str) else ""
 
 
 def _texts(value: object) -> tuple[str, ...]:
-    return tuple(one for one in value if isinstance(one, str)) if isinstance(value, list) else ()
+    return tuple(item for item in value if isinstance(item, str)) if isinstance(value, list) else ()
 
 
 def comparable(host: str, port: int) -> HostPort:
@@ -126,7 +139,7 @@ def _parse(text: str) -> HostPort | None:
     if port is None or not host.isascii() or not host.isprintable() or len(host) > 253:
         return None
     labels = host.removesuffix(".").split(".")
-    is_name = all(0 < len(label) < 64 and set(label) <= _IN_NAMES for label in labels)
+    is_name = all(_HOST_LABEL.fullmatch(label) for label in labels)
     if not is_name and not is_address(host):
         return None
     return comparable(host, port)
@@ -140,5 +153,5 @@ def serving(members: Sequence[Member], listed_only: bool) -> list[Member]:
     return [
         member
         for member in members
-        if member.kind in (PRIMARY, SECONDARY) and (member.is_listed or not listed_only)
+        if member.kind in (Role.PRIMARY, Role.SECONDARY) and (member.is_listed or not listed_only)
     ]

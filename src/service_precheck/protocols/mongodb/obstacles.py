@@ -6,6 +6,7 @@ The error has one cause, and describes the state of each server.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
@@ -15,22 +16,16 @@ from service_precheck.net.addresses import host_port
 from service_precheck.targets.target import NOBODY
 
 from .member import (
-    ARBITER,
-    HIDDEN,
-    PRIMARY,
-    SECONDARY,
-    STANDALONE,
-    STARTING,
-    UNCONFIGURED,
     HostPort,
     Member,
+    Role,
     serving,
 )
 from .options import Spec
 
 Failure = tuple[HostPort, NotReady]
 
-_MOST_SHOWN = 4
+_MAX_SHOWN_SERVERS = 4
 _NOT_LISTED = (
     "use a name from the set's configuration (rs.conf()): drivers connect only to the names in it"
 )
@@ -54,8 +49,14 @@ _CONNECTING = (
     Cause.NO_REPLY,
 )
 
-# The rank of an obstacle, its cause, a description of it, and a hint.
-_Obstacle = tuple[int, str, str, str]
+
+class _Obstacle(NamedTuple):
+    """The reason why one server is unsuitable. The lowest rank decides the cause."""
+
+    rank: int
+    cause: Cause | None
+    seen: str
+    hint: str
 
 
 def explain(spec: Spec, members: Sequence[Member], failures: Sequence[Failure]) -> NotReady:
@@ -63,11 +64,11 @@ def explain(spec: Spec, members: Sequence[Member], failures: Sequence[Failure]) 
     obstacles = [_unsuitable(member, spec) for member in members]
     obstacles += [_failed(address, error, members, spec) for address, error in failures]
     # Refused connections and missing names come last, because the target is gone only if all hosts are.
-    obstacles.sort(key=lambda obstacle: (obstacle[0], obstacle[1] in NOBODY))
-    seen = list(dict.fromkeys(one for _, _, one, _ in obstacles))
-    text = "; ".join(seen[:_MOST_SHOWN])
-    if len(seen) > _MOST_SHOWN:
-        text += f"; and {len(seen) - _MOST_SHOWN} more"
+    obstacles.sort(key=lambda obstacle: (obstacle.rank, obstacle.cause in NOBODY))
+    seen = list(dict.fromkeys(obstacle.seen for obstacle in obstacles))
+    text = "; ".join(seen[:_MAX_SHOWN_SERVERS])
+    if len(seen) > _MAX_SHOWN_SERVERS:
+        text += f"; and {len(seen) - _MAX_SHOWN_SERVERS} more"
     _, cause, _, hint = obstacles[0]
     inconclusive = any(error.verdict.inconclusive for _, error in failures)
     return NotReady(Verdict(cause, text, hint, inconclusive=inconclusive))
@@ -83,43 +84,50 @@ def too_few(spec: Spec, members: Sequence[Member], failures: Sequence[Failure]) 
 
 def _unsuitable(member: Member, spec: Spec) -> _Obstacle:
     cause, detail, hint = Cause.NOT_READY, "", ""
-    if member.kind == UNCONFIGURED:
+    if member.kind == Role.UNCONFIGURED:
         detail = f": {member.info}" if member.info else ""
         hint = (
             "if the set is new, run rs.initiate() on one member; after a restart, wait a moment; "
             "otherwise, check that rs.conf() on the primary has this member's current name"
         )
-    elif member.kind == STARTING:
+    elif member.kind == Role.STARTING:
         cause = Cause.STARTING
-    elif member.kind == ARBITER:
+    elif member.kind == Role.ARBITER:
         detail = " and has no data"
-    elif member.kind == HIDDEN:
+    elif member.kind == Role.HIDDEN:
         detail = ", so clients do not use it"
-    elif member.kind == STANDALONE and not spec.accepts_standalone:
+    elif member.kind == Role.STANDALONE and not spec.accepts_standalone:
         detail = ", which drivers ignore if the URL has several hosts"
         hint = "write only this host, or start the server with --replSet"
-    elif spec.role == SECONDARY and member.kind != SECONDARY:
+    elif spec.role == Role.SECONDARY and member.kind != Role.SECONDARY:
         detail = ", not a secondary"
-    elif spec.role == PRIMARY and member.kind == SECONDARY and not member.primary:
+    elif spec.role == Role.PRIMARY and member.kind == Role.SECONDARY and not member.primary:
         cause, detail = Cause.NO_LEADER, ", which has no primary"
-    elif spec.role == PRIMARY and member.kind == SECONDARY and member.primary:
-        cause, detail = "read-only", f", whose primary is {printable(host_port(*member.primary))}"
-    elif spec.role == PRIMARY and not member.writable:
-        cause, detail = "read-only", " and takes no writes"
+    elif spec.role == Role.PRIMARY and member.kind == Role.SECONDARY and member.primary:
+        cause, detail = (
+            Cause.READ_ONLY,
+            f", whose primary is {printable(host_port(*member.primary))}",
+        )
+    elif spec.role == Role.PRIMARY and not member.writable:
+        cause, detail = Cause.READ_ONLY, " and takes no writes"
     else:
-        names = ", ".join(printable(host_port(*one)) for one in member.listed[:_MOST_SHOWN])
+        names = ", ".join(
+            printable(host_port(*address)) for address in member.listed[:_MAX_SHOWN_SERVERS]
+        )
         detail = f", whose configuration lists {names or 'no members'}, but not {printable(host_port(*member.address))}"
         hint = _NOT_LISTED
-    return _RANKS.index(cause), cause, f"{member.peer} is {member}{detail}", hint
+    return _Obstacle(_RANKS.index(cause), cause, f"{member.peer} is {member}{detail}", hint)
 
 
 def _failed(address: HostPort, error: NotReady, members: Sequence[Member], spec: Spec) -> _Obstacle:
     verdict = error.verdict
-    lister = next((one for one in members if spec.uses_discovery and address in one.listed), None)
-    is_primary = any(one.primary == address for one in members)
+    lister = next(
+        (member for member in members if spec.uses_discovery and address in member.listed), None
+    )
+    is_primary = any(member.primary == address for member in members)
     any_listed = any(member.is_listed for member in members)
     # True if the target needs this unreachable member, because no other member is suitable.
-    needed = (is_primary and spec.role == PRIMARY) or (lister and not any_listed)
+    needed = (is_primary and spec.role == Role.PRIMARY) or (lister and not any_listed)
     connecting = verdict.cause in _CONNECTING
     rank = _FIRST if needed else _LAST if connecting else _LATER
     seen, hint = verdict.seen, verdict.hint
@@ -129,4 +137,4 @@ def _failed(address: HostPort, error: NotReady, members: Sequence[Member], spec:
         hint = hint if address in spec.hosts else _OUT_OF_REACH
     elif verdict.cause == Cause.CLOSED_EARLY:
         hint = (hint or _NO_CERTIFICATE) if spec.tls else _NO_TLS
-    return rank, str(verdict.cause), seen, hint
+    return _Obstacle(rank, verdict.cause, seen, hint)

@@ -15,7 +15,7 @@ from service_precheck.targets import security
 from service_precheck.targets.target import Option, Target, second_query
 from service_precheck.targets.values import FLAG, NUMBER, PATH, TEXT, choice
 
-from .member import MOST_MEMBERS, PRIMARY, SECONDARY, HostPort, comparable
+from .member import MAX_MEMBERS, HostPort, Role, comparable
 
 # The parameters that the gate uses. Drivers ignore the case of their names, and so does the gate.
 QUERY = (
@@ -63,9 +63,9 @@ _REPLACED = {
 
 # The role that each value of `readPreference` requires in a replica set.
 _PREFERENCES = {
-    "primary": PRIMARY,
+    "primary": Role.PRIMARY,
     "primaryPreferred": "",
-    "secondary": SECONDARY,
+    "secondary": Role.SECONDARY,
     "secondaryPreferred": "",
     "nearest": "",
 }
@@ -147,56 +147,58 @@ def check(target: Target) -> tuple[str, ...]:
     spec, query = Spec.from_target(target), _parameters(target)
     # If the gate does not support the login mechanism, the user may not need a password.
     supported = spec.mechanism in ("", *MECHANISMS)
-    wrong = [*security.check_login(target, user_alone=not supported)]
+    mistakes = [*security.check_login(target, user_alone=not supported)]
     if not (spec.tls or target.flag("srv") or "false" in (query.get("tls"), query.get("ssl"))):
-        wrong += security.check_unknown_tls(target.scheme, unknown)
-    wrong += [
+        mistakes += security.check_unknown_tls(target.scheme, unknown)
+    mistakes += [
         f"?{name}= is not supported; use {option}"
         for name, option in _REPLACED.items()
         if query.get(name.lower(), "false") != "false"
     ]
-    wrong += [
+    mistakes += [
         f"the value of ?{name}= is unknown; use true or false"
         for name in ("tls", "ssl", "directConnection")
         if query.get(name.lower(), "true") not in ("true", "false")
     ]
-    wrong += [
+    mistakes += [
         f"?{name}= is empty; add a value, or remove the parameter"
         for name in ("authSource", "replicaSet")
         if query.get(name.lower()) == ""
     ]
     if "%00" in target.path + target.query:
-        wrong.append("the database or a parameter contains a NUL character; remove %00")
+        mistakes.append("the database or a parameter contains a NUL character; remove %00")
     if ";" in target.query:
         # PyMongo accepts it between parameters, but other drivers do not.
-        wrong.append(
+        mistakes.append(
             "the URL's query contains a semicolon; write & between parameters, or %3B in a value"
         )
     if spec.user and query.get("readpreference", "primary") not in _PREFERENCES:
-        wrong.append(
+        mistakes.append(
             f"the value of ?readPreference= is unknown; use one of {', '.join(_PREFERENCES)}"
         )
     if spec.tls and "false" in (query.get("tls"), query.get("ssl")):
-        wrong.append("?tls=false turns TLS off, but another option requires it; remove one of them")
+        mistakes.append(
+            "?tls=false turns TLS off, but another option requires it; remove one of them"
+        )
     if target.text("replica-set") and query.get("replicaset", spec.set_name) != spec.set_name:
-        wrong.append("#replica-set= and ?replicaSet= name different sets; remove one of them")
-    if len(target.hosts) > MOST_MEMBERS:
-        wrong.append(f"the target has {len(target.hosts)} hosts; use at most {MOST_MEMBERS}")
+        mistakes.append("#replica-set= and ?replicaSet= name different sets; remove one of them")
+    if len(target.hosts) > MAX_MEMBERS:
+        mistakes.append(f"the target has {len(target.hosts)} hosts; use at most {MAX_MEMBERS}")
     if spec.direct and (len(target.hosts) > 1 or spec.min_members > 1):
         option = "#unix-socket=" if target.text("unix-socket") else "?directConnection=true"
-        wrong.append(f"{option} checks one server only; write one host, without #min-members=")
+        mistakes.append(f"{option} checks one server only; write one host, without #min-members=")
     if target.flag("srv") and len(target.hosts) > 1:
-        wrong.append("#srv finds the hosts in DNS; write one name")
-    return (*wrong, *_check_mechanism(spec))
+        mistakes.append("#srv finds the hosts in DNS; write one name")
+    return (*mistakes, *_check_mechanism(spec))
 
 
 def _check_mechanism(spec: Spec) -> list[str]:
     if spec.mechanism and spec.mechanism not in MECHANISMS:
         others = f"use {', '.join(MECHANISMS[:-1])} or {MECHANISMS[-1]}"
         return [f"?authMechanism={spec.mechanism} is not supported; {others}, or remove the login"]
-    wrong = []
+    mistakes = []
     if spec.mechanism and not spec.user:
-        wrong.append("?authMechanism= needs a user; add #user=NAME")
+        mistakes.append("?authMechanism= needs a user; add #user=NAME")
     if spec.mechanism == "PLAIN" and not spec.tls:
-        wrong.append("?authMechanism=PLAIN sends the password unencrypted; add #tls")
-    return wrong
+        mistakes.append("?authMechanism=PLAIN sends the password unencrypted; add #tls")
+    return mistakes

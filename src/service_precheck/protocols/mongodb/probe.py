@@ -26,13 +26,9 @@ from .client import Client, ServerError
 from .login import log_in
 from .member import (
     PORT,
-    PRIMARY,
-    ROUTER,
-    SECONDARY,
-    STANDALONE,
-    UNCONFIGURED,
     HostPort,
     Member,
+    Role,
     serving,
 )
 from .options import OPTIONS, QUERY, Spec, check
@@ -40,9 +36,9 @@ from .seedlist import resolved
 
 # If the target already seems ready, wait at most this many seconds for each remaining host. Such a host
 # could still belong to another replica set.
-PATIENCE = 0.25
+EXTRA_HOST_TIMEOUT_SECONDS = 0.25
 # The most servers that one attempt connects to.
-MOST_SERVERS = 100
+MAX_SERVERS = 100
 # Every other member would report these causes, too, so the probe does not try the others. In particular, it
 # must not repeat a refused login on each member.
 _FINAL = (Cause.AUTH_REFUSED, Cause.UNSUPPORTED, Cause.MISSING_OBJECT)
@@ -63,7 +59,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     members: list[Member] = []
     failures: list[tuple[HostPort, NotReady]] = []
     proof = ""
-    while waiting and len(tried) < MOST_SERVERS:
+    while waiting and len(tried) < MAX_SERVERS:
         is_proven = bool(proof) and len(serving(members, spec.uses_discovery)) >= spec.min_members
         if is_proven:
             # The target is still not ready if one of its hosts belongs to another set.
@@ -72,7 +68,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
                 break
         share = attempt.share(len(waiting))
         if is_proven:
-            share.deadline = min(share.deadline, clock.monotonic() + PATIENCE)
+            share.deadline = min(share.deadline, clock.monotonic() + EXTRA_HOST_TIMEOUT_SECONDS)
         address, *waiting = waiting
         tried.add(address)
         where = () if target.text("unix-socket") else address
@@ -114,7 +110,7 @@ def _hello(client: Client, address: HostPort, spec: Spec) -> Member:
         # Old servers know the command `hello` only by the name `isMaster`.
         reply = client.run({"isMaster": 1, **request})
     member = Member.from_hello(client.peer, address, reply)
-    if spec.set_name not in ("", member.set_name) and member.kind != UNCONFIGURED:
+    if spec.set_name not in ("", member.set_name) and member.kind != Role.UNCONFIGURED:
         seen = f"{member.peer} is {member}, not a member of {spec.set_name}"
         # The other hosts may be members of the set.
         raise NotReady(Verdict(Cause.MISSING_OBJECT, seen, inconclusive=True))
@@ -125,14 +121,14 @@ def _is_suitable(member: Member, spec: Spec) -> bool:
     """Return True if a member has the role that the target requires, and drivers can find it."""
     if spec.uses_discovery and not member.is_listed:
         return False
-    if member.kind == STANDALONE and not spec.accepts_standalone:
+    if member.kind == Role.STANDALONE and not spec.accepts_standalone:
         return False
     role = _required_role(member, spec)
-    if role == SECONDARY:
-        return member.kind == SECONDARY
-    if role == PRIMARY:
-        return member.kind in (PRIMARY, STANDALONE, ROUTER) and member.writable
-    return member.kind in (PRIMARY, SECONDARY, STANDALONE, ROUTER)
+    if role == Role.SECONDARY:
+        return member.kind == Role.SECONDARY
+    if role == Role.PRIMARY:
+        return member.kind in (Role.PRIMARY, Role.STANDALONE, Role.ROUTER) and member.writable
+    return member.kind in (Role.PRIMARY, Role.SECONDARY, Role.STANDALONE, Role.ROUTER)
 
 
 def _required_role(member: Member, spec: Spec) -> str:
@@ -143,9 +139,11 @@ def _required_role(member: Member, spec: Spec) -> str:
 def _prove(target: Target, spec: Spec, client: Client, member: Member) -> str:
     """Log in if the target has a user, and send `ping`. Return a description of the results."""
     role = _required_role(member, spec)
-    does = {PRIMARY: "reports that it takes writes", SECONDARY: "serves reads"}.get(
-        role, "answers commands"
-    )
+    abilities: dict[str, str] = {
+        Role.PRIMARY: "reports that it takes writes",
+        Role.SECONDARY: "serves reads",
+    }
+    does = abilities.get(role, "answers commands")
     if spec.user:
         mechanism = log_in(client, spec, credentials.password(target), member)
         proof = f"{client.peer} is {member}, {does} and accepts the login ({mechanism})"
@@ -160,9 +158,9 @@ def _add_listed(waiting: list[HostPort], tried: set[HostPort], member: Member, s
 
     If the target requires the primary, put the primary first.
     """
-    waiting += [one for one in member.listed if one not in tried and one not in waiting]
+    waiting += [host for host in member.listed if host not in tried and host not in waiting]
     primary = member.primary
-    if spec.role == PRIMARY and primary is not None and primary not in tried:
+    if spec.role == Role.PRIMARY and primary is not None and primary not in tried:
         if primary in waiting:
             waiting.remove(primary)
         waiting.insert(0, primary)

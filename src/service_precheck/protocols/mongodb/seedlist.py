@@ -92,7 +92,7 @@ def _parameters(name: str, attempt: Attempt) -> str:
         raise
     text = found.values[0]
     names = [pair.partition("=")[0].lower() for pair in text.split("&")]
-    if len(found.values) > 1 or any(one not in _IN_TXT for one in names):
+    if len(found.values) > 1 or any(parameter not in _IN_TXT for parameter in names):
         seen = f"{name} has a TXT record that drivers refuse"
         hint = "it may contain only authSource, replicaSet and loadBalanced"
         raise _invalid(seen, hint)

@@ -8,7 +8,10 @@ comes the payload. Numbers are little-endian.
 
 from __future__ import annotations
 
+import struct
+from contextlib import suppress
 from dataclasses import dataclass
+from enum import IntEnum, IntFlag
 from typing import TYPE_CHECKING, Self
 
 from service_precheck.core.causes import Cause
@@ -21,30 +24,48 @@ from service_precheck.net.tls_settings import Session, Settings
 if TYPE_CHECKING:
     from service_precheck.net.tls import TlsClient
 
-# Capability flags.
-LONG_PASSWORD = 0x1
-PROTOCOL_41 = 0x200
-SSL = 0x800
-SECURE_CONNECTION = 0x8000
-PLUGIN_AUTH = 0x8_0000
-CONNECT_ATTRS = 0x10_0000
-# Commands.
-COM_QUIT, COM_INIT_DB, COM_QUERY = 1, 2, 3
+
+class Capability(IntFlag):
+    """The capability flags that the probe uses."""
+
+    LONG_PASSWORD = 0x1
+    PROTOCOL_41 = 0x200
+    SSL = 0x800
+    SECURE_CONNECTION = 0x8000
+    PLUGIN_AUTH = 0x8_0000
+    CONNECT_ATTRS = 0x10_0000
+
+
+class Command(IntEnum):
+    """The commands that the probe sends."""
+
+    COM_QUIT = 1
+    COM_INIT_DB = 2
+    COM_QUERY = 3
+
+
 # First bytes of packets.
 OK, MORE_DATA, NULL, LOCAL_INFILE, EOF, ERR = 0x00, 0x01, 0xFB, 0xFB, 0xFE, 0xFF
 # The number of the character set utf8mb4_general_ci, in both MySQL and MariaDB.
 CHARSET = 45
 # The most bytes that a greeting may have. Usually, it has a few hundred.
-MAX_GREETING = 1 << 16
+MAX_GREETING_BYTES = 1 << 16
 # In a result of `query`, the most bytes, the most columns, and the most rows to keep. The status of a
 # replica has about 60 columns and a few KiB, but its list of transactions (GTIDs) may be long.
-MAX_RESULT, MAX_COLUMNS, MAX_ROWS = 1 << 18, 256, 64
+MAX_RESULT_BYTES = 1 << 18
+MAX_COLUMNS = 256
+MAX_ROWS = 64
 # `first_row` allows as many columns as a table can have, and keeps one row. It skips a row with more than
-# MAX_ROW_READ bytes without reading it into memory, and gives up after MAX_ROWS_COUNTED rows.
-MAX_TABLE_COLUMNS, MAX_ROW_READ, MAX_ROWS_COUNTED = 4096, 1 << 16, 1_000_000
+# MAX_ROW_BYTES bytes without reading it into memory, and gives up after MAX_ROWS_COUNTED rows.
+MAX_TABLE_COLUMNS = 4096
+MAX_ROW_BYTES = 1 << 16
+MAX_ROWS_COUNTED = 1_000_000
 # A payload of this size continues in the next packet.
-FULL = 0xFFFFFF
+FULL_PACKET_BYTES = 0xFFFFFF
 
+# In a greeting, these fields follow the version: the start of the nonce, both halves of the
+# capabilities, and the length of the whole nonce with its closing zero byte.
+_GREETING = struct.Struct("<4x 8s x H 3x H B 10x")
 _CUT_OFF = "a result that ends in the middle of a field"
 
 Row = dict[str, str | None]
@@ -62,6 +83,7 @@ class ServerError(Exception):
         self.peer = peer
         self.code = code
         self.state = state
+        self.message = message
 
 
 @dataclass(frozen=True)
@@ -84,7 +106,7 @@ class Greeting:
     @property
     def tls(self) -> bool:
         """True if the server offers TLS."""
-        return bool(self.capabilities & SSL)
+        return bool(self.capabilities & Capability.SSL)
 
     @property
     def product(self) -> str:
@@ -173,17 +195,15 @@ class Client:
     def __exit__(self, *_: object) -> None:
         if not self._idle:
             return
-        try:
-            self._command(COM_QUIT)
-        except NotReady:
-            pass
+        with suppress(NotReady):
+            self._command(Command.COM_QUIT)
 
     @property
     def peer(self) -> str:
         """The server's address, as messages show it."""
         return self._stream.peer
 
-    def receive(self, limit: int = MAX_RESULT) -> bytes:
+    def receive(self, limit: int = MAX_RESULT_BYTES) -> bytes:
         """Return the payload of the next packet. It has at least one byte."""
         size = self._read_header()
         if size > limit:
@@ -199,7 +219,7 @@ class Client:
 
     def start_tls(self, capabilities: int, settings: Settings, host: str) -> Session:
         """Request TLS and do the handshake."""
-        self.send((capabilities | SSL).to_bytes(4, "little") + login_header())
+        self.send(login_header(capabilities | Capability.SSL))
         return self._stream.upgrade(settings, host)
 
     def verifier(self, settings: Settings, host: str) -> TlsClient:
@@ -212,7 +232,7 @@ class Client:
 
     def use(self, database: str) -> None:
         """Select the default database."""
-        self._command(COM_INIT_DB, database)
+        self._command(Command.COM_INIT_DB, database)
         self.receive()
         self._idle = True
 
@@ -223,7 +243,7 @@ class Client:
         """
         names = self._start_query(sql, MAX_COLUMNS)
         rows: list[Row] = []
-        left = MAX_RESULT
+        left = MAX_RESULT_BYTES
         while names and not _ends_result(packet := self.receive(left)):
             left -= len(packet)
             values = self._values(packet, len(names))
@@ -239,7 +259,7 @@ class Client:
         count = 0
         while names:
             size = self._read_header()
-            if size > MAX_ROW_READ:
+            if size > MAX_ROW_BYTES:
                 self._skip_row(size)
                 values = []
             elif _ends_result(packet := self._read_payload(size)):
@@ -254,22 +274,22 @@ class Client:
         self._idle = True
         return first
 
-    def _command(self, number: int, text: str = "") -> None:
+    def _command(self, command: Command, text: str = "") -> None:
         self._idle = False
         self._sequence = 0
-        self.send(bytes((number,)) + text.encode("utf-8", "replace"))
+        self.send(bytes((command,)) + text.encode("utf-8", "replace"))
 
-    def _start_query(self, sql: str, most: int) -> list[str]:
+    def _start_query(self, sql: str, max_columns: int) -> list[str]:
         """Send a statement and return the names of its columns, or no names if it returns no rows."""
-        self._command(COM_QUERY, sql)
-        left = MAX_RESULT
+        self._command(Command.COM_QUERY, sql)
+        left = MAX_RESULT_BYTES
         head = self.receive(left)
         if head[0] == OK:
             return []
         names = []
         try:
             columns = Fields(head).length() if head[0] != LOCAL_INFILE else 0
-            if not 0 < columns <= most:
+            if not 0 < columns <= max_columns:
                 raise self._invalid("a result without columns, or with too many")
             for _ in range(columns):
                 definition = self.receive(left)
@@ -293,7 +313,7 @@ class Client:
         """Read a row without keeping it in memory. A long row continues in further packets."""
         while True:
             self._stream.skip(size, "the whole row")
-            if size < FULL:
+            if size < FULL_PACKET_BYTES:
                 return
             size = self._read_header()
 
@@ -314,7 +334,7 @@ class Client:
 
     def _read_greeting(self) -> Greeting:
         size = self._read_header()
-        if size > MAX_GREETING:
+        if size > MAX_GREETING_BYTES:
             raise self._other_protocol(size)
         payload = self._read_payload(size)
         if payload[0] != 10:
@@ -323,19 +343,15 @@ class Client:
         try:
             fields.take(1)
             version = fields.until_nul().decode("utf-8", "replace")
-            fields.take(4)
-            nonce = fields.take(8)
-            fields.take(1)
-            capabilities = fields.number(2)
-            fields.take(3)
-            capabilities |= fields.number(2) << 16
-            # The total length of both parts of the nonce, including the zero byte after the second part.
-            length = fields.number(1)
-            fields.take(10)
+            nonce, low, high, length = _GREETING.unpack(fields.take(_GREETING.size))
+            capabilities = high << 16 | low
             nonce = (nonce + fields.take(max(13, length - 8)))[:20]
         except ValueError as error:
             raise self._invalid("an incomplete greeting") from error
-        if not capabilities & PROTOCOL_41 or not capabilities & SECURE_CONNECTION:
+        if (
+            not capabilities & Capability.PROTOCOL_41
+            or not capabilities & Capability.SECURE_CONNECTION
+        ):
             seen = f"{self.peer} only speaks the protocol from before MySQL 4.1"
             raise blocked(Cause.UNSUPPORTED, seen)
         return Greeting(version, capabilities, nonce, fields.until_nul().decode("ascii", "replace"))
@@ -372,9 +388,6 @@ def _ends_result(packet: bytes) -> bool:
     return packet[0] == EOF and len(packet) < 9
 
 
-def login_header() -> bytes:
-    """Return the fields that follow the capabilities in a login and in a request for TLS.
-
-    They are the maximum packet size, the character set and padding.
-    """
-    return (1 << 24).to_bytes(4, "little") + bytes((CHARSET,)) + bytes(23)
+def login_header(capabilities: int) -> bytes:
+    """Return the start of a login or a request for TLS, which sets the packet size and charset."""
+    return struct.pack("<IIB23x", capabilities, 1 << 24, CHARSET)

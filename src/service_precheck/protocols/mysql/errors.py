@@ -12,7 +12,6 @@ from service_precheck.targets.security import USER_ALONE
 
 from .client import ServerError
 
-REFUSED = Cause.AUTH_REFUSED
 NEEDS_TLS = 3159
 # MySQL picks a login method at random for an unknown user. In version 8.4, this can be one that is turned off.
 PLUGIN_NOT_LOADED = 1524
@@ -30,15 +29,15 @@ _CAUSES = {
     1130: Cause.FORBIDDEN,
     NEEDS_TLS: Cause.FORBIDDEN,
     # The server refuses the login, for example because the password has expired or the account is locked.
-    1045: REFUSED,
+    1045: Cause.AUTH_REFUSED,
     1251: Cause.UNSUPPORTED,
-    1698: REFUSED,
-    1820: REFUSED,
-    1862: REFUSED,
-    3118: REFUSED,
-    3955: REFUSED,
-    4150: REFUSED,
-    4151: REFUSED,
+    1698: Cause.AUTH_REFUSED,
+    1820: Cause.AUTH_REFUSED,
+    1862: Cause.AUTH_REFUSED,
+    3118: Cause.AUTH_REFUSED,
+    3955: Cause.AUTH_REFUSED,
+    4150: Cause.AUTH_REFUSED,
+    4151: Cause.AUTH_REFUSED,
     # The user lacks a privilege for a database, a table, a column or a command.
     1044: Cause.FORBIDDEN,
     1142: Cause.FORBIDDEN,
@@ -121,7 +120,10 @@ def refuses_login(error: ServerError) -> bool:
     Such a refusal proves that the server handles logins.
     """
     cause = _CAUSES.get(error.code) or _cause_by_state(error)
-    return cause in (REFUSED, Cause.UNSUPPORTED) or error.code in (NEEDS_TLS, PLUGIN_NOT_LOADED)
+    return cause in (Cause.AUTH_REFUSED, Cause.UNSUPPORTED) or error.code in (
+        NEEDS_TLS,
+        PLUGIN_NOT_LOADED,
+    )
 
 
 def explain(
@@ -143,7 +145,7 @@ def explain(
         hint = "check the user's privileges, and that the DEFINER of each view or function exists"
     elif tls_off and error.code == 1045:
         hint = "if the account requires TLS, use #tls=prefer"
-    elif "(using password: NO)" in str(error):
+    elif "(using password: NO)" in error.message:
         hint = USER_ALONE
     seen = f"{error.peer} returned error {error}"
     harmless = error.code in _CAUSES or error.state[:2] in _INVALID_QUERY
@@ -158,8 +160,8 @@ def explain(
     return NotReady(Verdict(cause, seen, hint, final=cause == Cause.FAILED, inconclusive=of_query))
 
 
-def _cause_by_state(error: ServerError) -> str:
+def _cause_by_state(error: ServerError) -> Cause:
     # SQL calls this state "invalid authorization specification".
     if error.state == "28000":
-        return REFUSED
+        return Cause.AUTH_REFUSED
     return Cause.NOT_READY if error.code else Cause.PROTOCOL

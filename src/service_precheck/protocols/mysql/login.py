@@ -23,13 +23,9 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 
 from .client import (
-    CONNECT_ATTRS,
-    LONG_PASSWORD,
     MORE_DATA,
     OK,
-    PLUGIN_AUTH,
-    PROTOCOL_41,
-    SECURE_CONNECTION,
+    Capability,
     Client,
     Fields,
     ServerError,
@@ -55,7 +51,7 @@ _KEY_REQUEST = {CACHING: b"\x02", SHA256: b"\x01"}
 _EMPTY_PROOFS = {"client_ed25519": bytes(64), CLEAR: b"\0", CACHING: b"\0", SHA256: b"\0"}
 # After an unsupported login, wait this many seconds before the next attempt. The server refuses a login in
 # each attempt.
-_RETRY_UNSUPPORTED = 30.0
+_UNSUPPORTED_RETRY_SECONDS = 30.0
 # A login takes at most five messages.
 _MAX_MESSAGES = 8
 
@@ -69,7 +65,8 @@ _HINTS = {
 
 def capabilities(offered: int) -> int:
     """Return the capability flags to send to a server that offers the flags in `offered`."""
-    return LONG_PASSWORD | PROTOCOL_41 | SECURE_CONNECTION | offered & (PLUGIN_AUTH | CONNECT_ATTRS)
+    required = Capability.LONG_PASSWORD | Capability.PROTOCOL_41 | Capability.SECURE_CONNECTION
+    return required | offered & (Capability.PLUGIN_AUTH | Capability.CONNECT_ATTRS)
 
 
 def log_in_as_unknown_user(server: Client, user: str = UNKNOWN_USER) -> ServerError | None:
@@ -122,14 +119,14 @@ class Login:
     def run(self) -> None:
         """Log in. Raises ServerError if the server refuses the login, and NotReady for other problems."""
         offered = self._server.greeting.capabilities
-        if not offered & PLUGIN_AUTH:
+        if not offered & Capability.PLUGIN_AUTH:
             self._plugin = NATIVE
         proof = self._proof()
-        response = capabilities(offered).to_bytes(4, "little") + login_header()
+        response = login_header(capabilities(offered))
         response += self._user.encode("utf-8", "replace") + b"\0" + bytes((len(proof),)) + proof
-        if offered & PLUGIN_AUTH:
+        if offered & Capability.PLUGIN_AUTH:
             response += self._plugin.encode() + b"\0"
-        if offered & CONNECT_ATTRS:
+        if offered & Capability.CONNECT_ATTRS:
             response += _ATTRIBUTES
         self._server.send(response)
         for _ in range(_MAX_MESSAGES):
@@ -231,7 +228,9 @@ class Login:
     def _give_up(self, what: str, hint: str) -> bytes:
         """Store the reason why this login method is not possible, and return an empty proof."""
         seen = f"{self._server.peer} {what}"
-        self._obstacle = blocked(Cause.UNSUPPORTED, seen, hint, retry_after=_RETRY_UNSUPPORTED)
+        self._obstacle = blocked(
+            Cause.UNSUPPORTED, seen, hint, retry_after=_UNSUPPORTED_RETRY_SECONDS
+        )
         return _EMPTY_PROOFS.get(self._plugin, b"")
 
 

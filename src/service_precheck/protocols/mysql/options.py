@@ -108,23 +108,23 @@ def _tls(target: Target) -> str:
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     spec = Spec.from_target(target)
-    wrong = [
+    mistakes = [
         *check_login(target, user_alone=True),
         *check_needs_login(target, NEED_LOGIN, "a database" if spec.database else ""),
     ]
     if target.texts("alpn"):
-        wrong.append("MySQL does not support ALPN; remove #alpn=")
+        mistakes.append("MySQL does not support ALPN; remove #alpn=")
     if "\0" in spec.database:
-        wrong.append("the database contains a NUL character; remove %00")
+        mistakes.append("the database contains a NUL character; remove %00")
     if "/" in spec.database:
-        wrong.append(
+        mistakes.append(
             f"the database {spec.database!r} contains a slash; write mysql://HOST/DATABASE"
         )
     if spec.role == "primary" and spec.max_lag is not None:
-        wrong.append("#max-lag= does not work with #role=primary; use #role=replica")
+        mistakes.append("#max-lag= does not work with #role=primary; use #role=replica")
     if not spec.database:
         bare = [table for table in spec.tables if "." not in table]
-        wrong += [
+        mistakes += [
             f"#table={table} needs a database; write #table=DATABASE.{table}" for table in bare
         ]
-    return tuple(wrong)
+    return tuple(mistakes)

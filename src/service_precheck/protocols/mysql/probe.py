@@ -20,13 +20,12 @@ it logs in again.
 
 from __future__ import annotations
 
-import os
+import secrets
 
-from service_precheck.core.causes import Cause
+from service_precheck.core.causes import TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.net import stream
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
@@ -43,19 +42,19 @@ from .options import OPTIONS, Spec, check
 # For each server, the number of successive logins that ended without a result.
 _unfinished_logins: dict[tuple[str, int | None], int] = {}
 # Makes the user names of this process differ from those of earlier processes at the same address.
-_OWN = os.urandom(3).hex()
+_PROCESS_SUFFIX = secrets.token_hex(3)
 # The longest delay after a login without a result, in seconds. With this delay, a hundred such logins take
 # an hour and a half.
-MAX_DELAY = 60.0
+MAX_DELAY_SECONDS = 60.0
 # The longest delay in seconds if the target requires TLS, but the server does not offer it or has an
 # untrusted certificate. The server does not count these attempts, but it may log each one.
-MAX_DELAY_TLS = 30.0
+MAX_TLS_DELAY_SECONDS = 30.0
 # The server should end a statement this many seconds before the deadline, so that its error still arrives
 # in time.
-SPARE = 0.25
+REPLY_MARGIN_SECONDS = 0.25
 # The longest wait for the late reply to a login, in seconds. A proxy may have lost the reply.
-LONGEST_KEPT = 300.0
-DELAYED = (
+MAX_KEPT_SECONDS = 300.0
+DELAYED_HINT = (
     "MySQL's connection control may be delaying the login, because earlier logins were refused; "
     "if so, give the target a user and the right password"
 )
@@ -65,9 +64,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Check that the server accepts the login and passes the checks that the options add."""
     try_tls_files(target, attempt)
     spec = Spec.from_target(target)
-    password = ""
-    if spec.user:
-        password = credentials.password(target)
+    password = credentials.password(target) if spec.user else ""
     with _connect(target, attempt) as connection:
         login_finished = False
         try:
@@ -82,16 +79,16 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             login_finished = True
             raise errors.explain(error, tls_off=spec.tls == "off") from error
         except NotReady as error:
-            cause = str(error.verdict.cause)
-            if not login_finished and cause.startswith("tls-"):
-                raise _with_growing_delay(target, error, MAX_DELAY_TLS) from error
+            cause = error.verdict.cause
+            if not login_finished and cause in TLS_CAUSES:
+                raise _with_growing_delay(target, error, MAX_TLS_DELAY_SECONDS) from error
             if login_finished or cause != Cause.NO_REPLY:
                 raise
             if not connection.received:
                 # The server has not sent its greeting yet. The next attempt keeps waiting for it.
                 raise connection.keep(error) from error
-            delayed = connection.keep(NotReady(error.verdict.replace(hint=DELAYED)))
-            raise _with_growing_delay(target, delayed, MAX_DELAY) from error
+            delayed = connection.keep(NotReady(error.verdict.replace(hint=DELAYED_HINT)))
+            raise _with_growing_delay(target, delayed, MAX_DELAY_SECONDS) from error
         finally:
             if login_finished:
                 _unfinished_logins.pop((target.host, target.port), None)
@@ -103,9 +100,9 @@ def _connect(target: Target, attempt: Attempt) -> Stream:
     Raises NotReady while the server has not replied to the login of an earlier attempt.
     """
     kept = attempt.kept
-    if isinstance(kept, stream.Stream) and kept.received:
-        kept.close_after_reply(attempt, LONGEST_KEPT)
-    elif isinstance(kept, stream.Stream):
+    if isinstance(kept, Stream) and kept.received:
+        kept.close_after_reply(attempt, MAX_KEPT_SECONDS)
+    elif isinstance(kept, Stream):
         try:
             kept.resume(attempt).settle(0.0)
             return kept
@@ -115,14 +112,14 @@ def _connect(target: Target, attempt: Attempt) -> Stream:
     return connect(target, attempt, tls=False)
 
 
-def _with_growing_delay(target: Target, error: NotReady, longest: float) -> NotReady:
+def _with_growing_delay(target: Target, error: NotReady, max_seconds: float) -> NotReady:
     """Return the error with a delay before the next attempt.
 
-    The delay doubles after each unfinished login, up to `longest` seconds.
+    The delay doubles after each unfinished login, up to `max_seconds`.
     """
     address = target.host, target.port
     count = _unfinished_logins[address] = _unfinished_logins.get(address, 0) + 1
-    delay = min(longest, 2.0 ** min(count - 1, 10))
+    delay = min(max_seconds, 2.0 ** min(count - 1, 10))
     return NotReady(error.verdict.replace(retry_after=delay))
 
 
@@ -135,7 +132,7 @@ def _check_without_login(target: Target, spec: Spec, server: Client) -> Verdict:
     if refusal is not None:
         if not errors.refuses_login(refusal):
             raise refusal
-        if "ProxySQL Error" in str(refusal):
+        if "ProxySQL Error" in refusal.message:
             seen = f"{server.peer} is a proxy, and may refuse logins without a server: {refusal}"
             raise blocked(Cause.AUTH_REQUIRED, seen, BEHIND_PROXY)
     return ready(f"{server.peer} handles logins ({server.greeting.product}; {NO_LOGIN})")
@@ -148,7 +145,7 @@ def _unknown_user(target: Target) -> str:
     each name costs the server memory. So the name changes only after 1, 2, 4, 8, ... unfinished logins.
     """
     count = _unfinished_logins.get((target.host, target.port), 0)
-    return f"{UNKNOWN_USER}-{_OWN}-{count.bit_length()}" if count else UNKNOWN_USER
+    return f"{UNKNOWN_USER}-{_PROCESS_SUFFIX}-{count.bit_length()}" if count else UNKNOWN_USER
 
 
 def _log_in(target: Target, spec: Spec, server: Client, password: str) -> None:
@@ -235,7 +232,7 @@ def _limit_statements(server: Client, attempt: Attempt) -> float:
     Return the time limit for each statement, in seconds.
     """
     left = attempt.deadline - clock.monotonic()
-    left = round(max(0.05, left - min(SPARE, left / 2)), 3)
+    left = round(max(0.05, left - min(REPLY_MARGIN_SECONDS, left / 2)), 3)
     if server.greeting.mariadb:
         limits = f"tx_read_only=1, max_statement_time={left:.3f}"
     else:

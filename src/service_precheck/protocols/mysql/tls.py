@@ -12,6 +12,7 @@ certificate chain as if a server had sent it (RFC 5246 sections 7.4.1.3 and 7.4.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from service_precheck.core.causes import Cause
@@ -46,24 +47,13 @@ def start_tls(target: Target, server: Client, *, checked: bool) -> None:
         log_in_as_unknown_user(server)
         raise blocked(Cause.TLS_PLAINTEXT, f"{server.peer} does not offer TLS")
     wanted = tls_settings(target) if checked else Settings(insecure=True)
-    settings = Settings(
-        wanted.ca,
-        wanted.server_name,
-        wanted.min_days,
-        (),
-        wanted.cert,
-        wanted.key,
-        wanted.insecure,
-        common_name=True,
-    )
+    settings = replace(wanted, alpn=(), common_name=True)
     try:
         verifier = server.verifier(settings, target.host)
     except NotReady:
         log_in_as_unknown_user(server)
         raise
-    unchecked = Settings(
-        "", wanted.server_name, 0, wanted.alpn, wanted.cert, wanted.key, insecure=True
-    )
+    unchecked = replace(wanted, ca="", min_days=0, insecure=True)
     offered = capabilities(server.greeting.capabilities)
     session = server.start_tls(offered, unchecked, target.host)
     if checked:
@@ -86,7 +76,7 @@ def _verify(verifier: TlsClient, chain: tuple[bytes, ...]) -> None:
     verifier.shake_hands()
     cipher = _CIPHERS[_RSA in chain[0]] if chain else _CIPHERS[True]
     hello = b"\x03\x03" + bytes(33) + cipher + b"\x00" + _EXTENSIONS
-    certificates = b"".join(_with_length(each) for each in chain)
+    certificates = b"".join(_with_length(certificate) for certificate in chain)
     verifier.feed(
         _records(_SERVER_HELLO, hello) + _records(_CERTIFICATE, _with_length(certificates))
     )

@@ -139,8 +139,10 @@ def _hosts(text: str) -> list[str]:
     if "(" not in text or "=" not in text:
         return [host for host in text.split(",") if host]
     hosts: dict[str, bool] = {}
-    for one in text.replace("address=", "").replace(")(", ",").strip("()").split("),("):
-        given = (field.partition("=") for field in one.split(",") if field != "protocol=tcp")
+    for description in text.replace("address=", "").replace(")(", ",").strip("()").split("),("):
+        given = (
+            field.partition("=") for field in description.split(",") if field != "protocol=tcp"
+        )
         fields = {name.strip().lower(): value.strip() for name, _, value in given}
         if fields.keys() - {"host", "port", "type"}:
             # Do not name the setting. It may be the end of a password.
@@ -199,8 +201,8 @@ def _read_tls(driver: str, given: dict[str, str], address: Address) -> list[str]
         files["ca"] = stores["ca"] = ""
     for name, store in stores.items():
         if store:
-            wrong = "the URL names a key store of Java, which the gate cannot read"
-            address.needs[name] = f"{wrong}; add #{name}=PATH with a PEM file"
+            problem = "the URL names a key store of Java, which the gate cannot read"
+            address.needs[name] = f"{problem}; add #{name}=PATH with a PEM file"
     options = [f"{name}={quoted(path)}" for name, path in files.items() if path]
     if options and option != "tls=require":
         option = "insecure"

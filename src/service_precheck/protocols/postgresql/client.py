@@ -6,10 +6,14 @@ Formats" and "Error and Notice Message Fields". A server may send notices and it
 
 from __future__ import annotations
 
+import re
+from contextlib import suppress
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.net import unexpected
+from service_precheck.net.fields import Reader
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import Settings
 
@@ -17,10 +21,12 @@ PROTOCOL, SSL_REQUEST = 196_608, 80_877_103
 # The longest message that the client keeps, and the longest row or notice that it skips, in bytes. A session
 # may have at most MAX_MESSAGES messages besides notices. A query may raise any number of those, so only the
 # deadline limits them.
-MAX_MESSAGE, MAX_ROW, MAX_MESSAGES = 65_536, 1 << 24, 1000
+MAX_MESSAGE_BYTES = 65_536
+MAX_ROW_BYTES = 1 << 24
+MAX_MESSAGES = 1000
 # An error that seems longer than this is in the format of protocol 2, which is plain text. Servers use this
 # old format when they cannot start a process.
-_MAX_ERROR = 30_000
+_MAX_ERROR_BYTES = 30_000
 # The types of the replies to our requests, and of the messages that a server may send at any time.
 _KINDS = b"RKZTDCI12snv" + b"NSA"
 # The types of messages that belong to COPY.
@@ -134,12 +140,12 @@ class Client:
             if kind == b"E":
                 raise self._read_error(head[1:])
             length = int.from_bytes(head[1:], "big") - 4
-            if kind in _COPY and length <= MAX_MESSAGE:
+            if kind in _COPY and length <= MAX_MESSAGE_BYTES:
                 raise self.invalid("a COPY message")
             if kind not in _KINDS or length < 0:
                 raise self._other_protocol(head)
-            if length > MAX_MESSAGE:
-                if kind not in b"DN" or length > MAX_ROW:
+            if length > MAX_MESSAGE_BYTES:
+                if kind not in b"DN" or length > MAX_ROW_BYTES:
                     raise self.invalid(f"a message of {length} bytes")
                 self._stream.skip(length, "a complete reply")
                 # A long row becomes a row without columns.
@@ -191,12 +197,12 @@ class Client:
         """
         milliseconds = max(1, int(timeout * 1000))
         self.query(f"BEGIN READ ONLY; SET LOCAL statement_timeout = {milliseconds}")
-        one = (1).to_bytes(4, "big")
+        max_rows = (1).to_bytes(4, "big")
         # Parse, Bind, Execute for one row, and Sync.
         messages = (
             (b"P", b"\0" + text.encode() + b"\0" + bytes(2)),
             (b"B", bytes(8)),
-            (b"E", b"\0" + one),
+            (b"E", b"\0" + max_rows),
             (b"S", b""),
             # End the transaction, because a pooler reuses its connection to the server for other clients.
             (b"Q", b"ROLLBACK\0"),
@@ -213,10 +219,8 @@ class Client:
 
     def end(self) -> None:
         """End the session (Terminate). Ignore a connection that is already closed."""
-        try:
+        with suppress(NotReady):
             self.send(b"X", b"")
-        except NotReady:
-            pass
 
     def invalid(self, what: str) -> NotReady:
         """Return the error for a message that breaks the protocol."""
@@ -225,8 +229,8 @@ class Client:
     def _read_error(self, length: bytes) -> ServerError:
         """Read the rest of an ErrorResponse, which follows its length."""
         size = int.from_bytes(length, "big")
-        if size > _MAX_ERROR:
-            text = length + self._stream.read_until(b"\0", MAX_MESSAGE, "its error")
+        if size > _MAX_ERROR_BYTES:
+            text = length + self._stream.read_until(b"\0", MAX_MESSAGE_BYTES, "its error")
             if not text[:-1].decode("utf-8", "replace").strip().isprintable():
                 raise self._other_protocol(b"E" + text)
             return self._server_error({"V": "FATAL", "M": _text(text[:-1])})
@@ -237,7 +241,7 @@ class Client:
             if field:
                 fields[_text(field[:1])] = _text(field[1:])
         code = fields.get("C", "")
-        if "M" not in fields or len(code) != 5 or not (code.isascii() and code.isalnum()):
+        if "M" not in fields or not re.fullmatch(r"[A-Za-z0-9]{5}", code):
             raise self.invalid("an error without a code or a message")
         return self._server_error(fields)
 
@@ -247,14 +251,13 @@ class Client:
     def _columns(self, body: bytes) -> Row:
         """Return the columns of a DataRow."""
         columns: list[str | None] = []
-        at = 2
-        for _ in range(int.from_bytes(body[:2], "big")):
-            length = int.from_bytes(body[at : at + 4], "big", signed=True)
-            at += 4
-            if length > len(body) - at or at > len(body):
-                raise self.invalid("an incomplete row")
-            columns.append(None if length < 0 else _text(body[at : at + length]))
-            at += max(0, length)
+        reader = Reader(body)
+        try:
+            for _ in range(int.from_bytes(reader.take(2), "big")):
+                length = reader.integer(4)
+                columns.append(None if length < 0 else _text(reader.take(length)))
+        except ValueError as error:
+            raise self.invalid("an incomplete row") from error
         return tuple(columns)
 
     def _other_protocol(self, first: bytes) -> NotReady:

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import hashlib
 from contextlib import suppress
+from enum import IntEnum
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
@@ -21,17 +22,27 @@ from service_precheck.targets.target import Target
 
 from .client import Client
 
-# The numbers of the authentication messages. See "Message Formats" in PostgreSQL's documentation.
-OK, PASSWORD, MD5, SASL, SASL_CONTINUE, SASL_FINAL = 0, 3, 5, 10, 11, 12
+
+class Authentication(IntEnum):
+    """The authentication messages. See "Message Formats" in PostgreSQL's documentation."""
+
+    OK = 0
+    PASSWORD = 3
+    MD5 = 5
+    SASL = 10
+    SASL_CONTINUE = 11
+    SASL_FINAL = 12
+
+
 METHODS = {
-    OK: "no password",
+    Authentication.OK: "no password",
     2: "Kerberos V5",
-    PASSWORD: "password",
-    MD5: "md5",
+    Authentication.PASSWORD: "password",
+    Authentication.MD5: "md5",
     6: "SCM credentials",
     7: "GSSAPI",
     9: "SSPI",
-    SASL: "SASL",
+    Authentication.SASL: "SASL",
 }
 _SCRAM = "SCRAM-SHA-256"
 
@@ -54,7 +65,7 @@ def log_in(server: Client, target: Target, user: str, *, private: bool) -> None:
     refuses the login, and NotReady for other problems.
     """
     method, data = receive_request(server)
-    if method != OK:
+    if method != Authentication.OK:
         _send_password(server, target, user, method, data, private)
     for _ in server.rows():
         raise server.invalid("a row before any query")
@@ -64,28 +75,28 @@ def _send_password(
     server: Client, target: Target, user: str, method: int, data: bytes, private: bool
 ) -> None:
     name = METHODS.get(method, f"method {method}")
-    if method not in (PASSWORD, MD5, SASL):
+    if method not in (Authentication.PASSWORD, Authentication.MD5, Authentication.SASL):
         raise _unsupported(server, name)
-    if method == SASL and _SCRAM.encode() not in data.split(b"\0"):
+    if method == Authentication.SASL and _SCRAM.encode() not in data.split(b"\0"):
         offered = data.rstrip(b"\0").replace(b"\0", b", ").decode("utf-8", "replace")
         raise _unsupported(server, offered)
     password = credentials.password(target)
     if not password:
-        name = _SCRAM if method == SASL else name
+        name = _SCRAM if method == Authentication.SASL else name
         seen = f"{server.peer} requires a password for {printable(user)} ({name})"
         hint = f"{USER_ALONE}. To check only the server, remove the user and the database"
         raise blocked(Cause.AUTH_REFUSED, seen, hint)
-    if method == PASSWORD and not private:
+    if method == Authentication.PASSWORD and not private:
         hint = "enable TLS on the server, or allow clear text with #tls=off"
         seen = f"{server.peer} requires the password in clear text, without TLS"
         raise blocked(Cause.UNSUPPORTED, seen, hint)
-    if method == SASL:
+    if method == Authentication.SASL:
         _run_scram(server, password)
         return
-    if method == MD5:
+    if method == Authentication.MD5:
         password = _md5(server, password, user, data[:4])
     server.send(b"p", password.encode() + b"\0")
-    _expect(server, OK)
+    _expect(server, Authentication.OK)
 
 
 def _run_scram(server: Client, password: str) -> None:
@@ -97,9 +108,9 @@ def _run_scram(server: Client, password: str) -> None:
     login = scram.Scram(_SCRAM, "", password, server.peer, min_iterations=1)
     first = login.first()
     server.send(b"p", _SCRAM.encode() + b"\0" + len(first).to_bytes(4, "big") + first)
-    server.send(b"p", login.final(_expect(server, SASL_CONTINUE)))
-    login.verify(_expect(server, SASL_FINAL))
-    _expect(server, OK)
+    server.send(b"p", login.final(_expect(server, Authentication.SASL_CONTINUE)))
+    login.verify(_expect(server, Authentication.SASL_FINAL))
+    _expect(server, Authentication.OK)
 
 
 def _md5(server: Client, password: str, user: str, salt: bytes) -> str:

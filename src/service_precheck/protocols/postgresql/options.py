@@ -124,15 +124,15 @@ def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     spec = Spec.from_target(target)
     path = "a database" if target.path not in ("", "/") else ""
-    wrong = [
+    mistakes = [
         *check_login(target, user_alone=True),
         *check_needs_login(target, NEED_LOGIN, path),
     ]
     if spec.role == "primary" and spec.max_lag is not None:
-        wrong.append("#max-lag= does not work with #role=primary; use #role=replica")
+        mistakes.append("#max-lag= does not work with #role=primary; use #role=replica")
     if spec.socket and wants_tls(target):
-        wrong.append("PostgreSQL does not offer TLS on Unix sockets; remove the TLS options")
+        mistakes.append("PostgreSQL does not offer TLS on Unix sockets; remove the TLS options")
     has_nul = "\0" in spec.query + target.text("options")
     if has_nul or not (spec.database + spec.table).isprintable():
-        wrong.append("the database or an option contains a control character; remove it")
-    return tuple(wrong)
+        mistakes.append("the database or an option contains a control character; remove it")
+    return tuple(mistakes)

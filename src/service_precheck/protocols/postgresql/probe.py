@@ -21,7 +21,6 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.net import stream
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect_unix
 from service_precheck.net.sql import check_row
@@ -39,6 +38,7 @@ from service_precheck.targets.target import NOBODY, Scheme, Target
 
 from . import errors, login, state
 from .client import Client, ServerError
+from .login import Authentication
 from .options import OPTIONS, Spec, check
 
 NAME = "service-precheck"
@@ -46,10 +46,10 @@ NAME = "service-precheck"
 # and the error still arrives before the deadline.
 QUERY_SHARE = 0.8
 # Give up a kept connection at this age, in seconds, because another server may have taken over.
-LONGEST_KEPT = 60.0
+MAX_KEPT_SECONDS = 60.0
 # A working server may reply with one of these causes to a user that it does not know.
 UNKNOWN_USER = (Cause.AUTH_REFUSED, Cause.FORBIDDEN, Cause.NO_SUCH_DATABASE, Cause.TLS_CLIENT_CERT)
-SILENT = (
+NO_REPLY_HINT = (
     "the server may be frozen or overloaded, may wait for a lock, or may not be PostgreSQL; "
     "with a pooler such as pgbouncer, check the server behind it, and whether the pool is full or paused"
 )
@@ -59,22 +59,22 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Check that the server accepts the login and passes the checks that the options add."""
     try_tls_files(target, attempt)
     spec = Spec.from_target(target)
-    if isinstance(attempt.kept, stream.Stream):
-        attempt.kept.close_after_reply(attempt, LONGEST_KEPT)
+    if isinstance(attempt.kept, Stream):
+        attempt.kept.close_after_reply(attempt, MAX_KEPT_SECONDS)
     try:
-        return _try(target, spec, attempt, spec.tls)
+        return _probe_once(target, spec, attempt, spec.tls)
     except ServerError as error:
         if spec.tls != "prefer" or not error.encrypted or not error.no_matching_rule:
             raise _explain(spec, error) from error
         first = error
     try:
         # Like libpq, try again without TLS, because pg_hba.conf may allow this client only without TLS.
-        return _try(target, spec, attempt, "off")
+        return _probe_once(target, spec, attempt, "off")
     except ServerError as second:
         raise _explain(spec, first if second.no_matching_rule else second) from second
 
 
-def _try(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdict:
+def _probe_once(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdict:
     with _connect(target, spec, attempt) as connection:
         server = Client(connection)
         has_session = False
@@ -88,7 +88,7 @@ def _try(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdict:
         except NotReady as error:
             if error.verdict.cause != Cause.NO_REPLY or error.verdict.hint:
                 raise
-            silent = NotReady(error.verdict.replace(hint=SILENT))
+            silent = NotReady(error.verdict.replace(hint=NO_REPLY_HINT))
             if has_session:
                 connection.keep(silent)
             raise silent from error
@@ -119,7 +119,7 @@ def _check_without_login(spec: Spec, server: Client) -> Verdict:
     server.start(user=NAME, database="postgres", **spec.session)
     try:
         method, _ = login.receive_request(server)
-        if method == login.OK:
+        if method == Authentication.OK:
             server.rows()
             # A pooler may accept logins without a server, but only a server can answer a query.
             server.query("SELECT 1")

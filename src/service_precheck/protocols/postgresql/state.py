@@ -19,7 +19,7 @@ from .client import Client, Row, ServerError
 from .options import Spec
 
 # A century in seconds. No real lag is longer.
-_CENTURY = 3.2e9
+_CENTURY_SECONDS = 3.2e9
 # These settings end with the query that follows them. They need no BEGIN, which some poolers refuse.
 _READ_SETTINGS = "SET TRANSACTION READ ONLY; SET LOCAL lock_timeout = '100ms'"
 _EQUALS = "OPERATOR(pg_catalog.=)"
@@ -196,9 +196,9 @@ def _check_lag(max_lag: float, user: str, peer: str, text: str | None, receives:
     try:
         lag = float(text[:40])
     except ValueError:
-        lag = _CENTURY
+        lag = _CENTURY_SECONDS
     # This condition also rejects NaN.
-    if not -_CENTURY < lag < _CENTURY:
+    if not -_CENTURY_SECONDS < lag < _CENTURY_SECONDS:
         raise blocked(Cause.PROTOCOL, f"{peer} does not report its lag as a number")
     if lag > max_lag:
         seen = f"{peer} is {seconds(lag)} behind, and #max-lag= allows {seconds(max_lag)}"

@@ -6,6 +6,8 @@ follow one of the two, except where this module says so.
 
 from __future__ import annotations
 
+import re
+
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.drivers import Address, literal, pairs, split, with_port
 from service_precheck.targets.target import password_start, quoted
@@ -23,6 +25,8 @@ _ROLES = {
     "slave": "replica",
     **dict.fromkeys(("prefer-standby", "preferprimary", "prefersecondary", "preferslave"), ""),
 }
+# A value in a connection string, with or without quotes. A backslash escapes the next character.
+_VALUE = re.compile(r"'(?P<quoted>(?:\\.|[^\\'])*)'|(?!')(?P<bare>(?:\\.?|[^\\ ])*)", re.DOTALL)
 _MODES = ("disable", "allow", "prefer", "require", "no-verify", "verify-ca", "verify-full")
 # These parameters do not change whether a server is ready, so the gate ignores them. If an entry contains a
 # value, this applies only to that value. The case of the names does not matter.
@@ -72,24 +76,24 @@ def read(_scheme: str, driver: str, url: str) -> Address:
         raise Wrong("pgJDBC does not read a login before the host; write ?user=NAME&password=...")
     written = {name.lower(): name for name, _ in given}
     hosts = [value for name, value in given if name == "host" and value]
-    one = {name.lower(): value for name, value in given}
-    one.pop("host", "")
+    settings = {name.lower(): value for name, value in given}
+    settings.pop("host", "")
     address.path_needs_user = True
-    address.user = one.pop("user", one.pop("username", address.user))
-    address.password = one.pop("password", address.password)
-    address.path = one.pop("dbname", one.pop("database", address.path))
-    server_name = _read_hosts(address, ",".join(hosts), one)
+    address.user = settings.pop("user", settings.pop("username", address.user))
+    address.password = settings.pop("password", address.password)
+    address.path = settings.pop("dbname", settings.pop("database", address.path))
+    server_name = _read_hosts(address, ",".join(hosts), settings)
     if java and not address.hosts:
         address.hosts = ["localhost"]
-    tls = _read_tls(driver, one, address)
+    tls = _read_tls(driver, settings, address)
     if not _has_socket(address):
         # PostgreSQL does not offer TLS on Unix sockets, and its drivers ignore these parameters there.
         address.options += tls
         if server_name and "tls=require" in tls:
             address.options.append(f"server-name={quoted(server_name)}")
-    _read_session(address, one)
+    _read_session(address, settings)
     for name in ("target_session_attrs", "targetservertype"):
-        value = one.pop(name, "any")
+        value = settings.pop(name, "any")
         if value.lower() not in _ROLES:
             raise Wrong(
                 f"the value of ?{written[name]}= is unknown; use one of {', '.join(_ROLES)}"
@@ -101,7 +105,7 @@ def read(_scheme: str, driver: str, url: str) -> Address:
             )
     address.unknown += [
         written[name]
-        for name, value in one.items()
+        for name, value in settings.items()
         if value and _HARMLESS.isdisjoint((name, f"{name}={value}"))
     ]
     return address
@@ -127,21 +131,17 @@ def _words(text: str) -> list[tuple[str, str]]:
                 "a setting has no value, so the driver would take the next setting as its value; "
                 "remove the empty setting, or write NAME=''"
             )
-        in_quotes = rest.startswith("'")
-        value, at = "", int(in_quotes)
-        while at < len(rest) and rest[at] != ("'" if in_quotes else " "):
-            at += rest[at] == "\\"
-            value += rest[at : at + 1]
-            at += 1
-        if in_quotes and at >= len(rest):
+        match = _VALUE.match(rest)
+        if not match:
             raise Wrong("a quote in the connection string is not closed; add ' after the value")
+        value = re.sub(r"(?s)\\(.?)", r"\1", match["quoted"] or match["bare"] or "")
         if password_start(value) and not password_start(f"{name}="):
             raise Wrong(
                 "the password is inside the value of another setting; "
                 "end that value, and write a space before the next setting"
             )
         found[name.rstrip()] = percent_decoded(value)
-        rest = rest[at + 1 :].lstrip()
+        rest = rest[match.end() :].lstrip()
     return list(found.items())
 
 
@@ -243,8 +243,8 @@ def _read_tls(driver: str, given: dict[str, str], address: Address) -> list[str]
     if not mode.startswith("verify") and (java or mode == "no-verify"):
         files["ca"] = ""
     if files.get("key", "").endswith((".pk8", ".der", ".p12", ".pfx")):
-        wrong = "the gate cannot read the key in ?sslkey=, because it is not a PEM file"
-        address.needs["key"] = f"{wrong}; add #cert=PATH#key=PATH with PEM files"
+        problem = "the gate cannot read the key in ?sslkey=, because it is not a PEM file"
+        address.needs["key"] = f"{problem}; add #cert=PATH#key=PATH with PEM files"
     options = [f"{name}={quoted(path)}" for name, path in files.items() if path]
     if mode.startswith("verify") or files["ca"]:
         return ["tls=require", *options]

@@ -8,6 +8,8 @@ strings, errors, integers, bulk strings and flat arrays of bulk strings. Any oth
 
 from __future__ import annotations
 
+import re
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -17,10 +19,12 @@ from service_precheck.net.stream import Stream
 # The most bytes of a line, the most bytes of a bulk string, and the most members of an array. The longest
 # error fills a page. INFO returns about 5 KiB, and 50 bytes more for each database in use. A sentinel
 # describes a primary with about twenty names and values.
-MOST_LINE, MOST_BULK, MOST_MEMBERS = 4096, 1 << 19, 256
+MAX_LINE_BYTES = 4096
+MAX_BULK_BYTES = 1 << 19
+MAX_ARRAY_LENGTH = 256
 _KINDS = (b"+", b"-", b":", b"$", b"*")
 # A verdict shows at most this many characters of an invalid reply.
-_SHOWN = 60
+_MAX_SHOWN_CHARACTERS = 60
 
 Value = str | int | tuple[str | None, ...] | None
 
@@ -88,7 +92,7 @@ def read_reply(stream: Stream, command: tuple[str, ...]) -> Value:
     kind = stream.read_exactly(1, what)
     if kind not in _KINDS:
         raise _not_redis(stream, kind)
-    line = stream.read_until(b"\r\n", MOST_LINE, what)[:-2]
+    line = stream.read_until(b"\r\n", MAX_LINE_BYTES, what)[:-2]
     if kind == b"+":
         return _text(line)
     if kind == b"-":
@@ -100,16 +104,16 @@ def read_reply(stream: Stream, command: tuple[str, ...]) -> Value:
         return number
     if kind == b"$":
         return _bulk(stream, number, what)
-    if number > MOST_MEMBERS:
+    if number > MAX_ARRAY_LENGTH:
         raise blocked(Cause.PROTOCOL, f"{stream.peer} sent {number} values in {what}")
     return None if number < 0 else tuple(_member(stream, what) for _ in range(number))
 
 
 def _member(stream: Stream, what: str) -> str | None:
-    head = stream.read_until(b"\r\n", MOST_LINE, what)[:-2]
+    head = stream.read_until(b"\r\n", MAX_LINE_BYTES, what)[:-2]
     number = _number(head[1:])
-    if head[:1] != b"$" or number is None or number > MOST_LINE:
-        shown = printable(_text(head), _SHOWN)
+    if head[:1] != b"$" or number is None or number > MAX_LINE_BYTES:
+        shown = printable(_text(head), _MAX_SHOWN_CHARACTERS)
         raise blocked(Cause.PROTOCOL, f"{stream.peer} sent '{shown}' in {what}")
     return _bulk(stream, number, what)
 
@@ -117,7 +121,7 @@ def _member(stream: Stream, what: str) -> str | None:
 def _bulk(stream: Stream, length: int, what: str) -> str | None:
     if length < 0:
         return None
-    if length > MOST_BULK:
+    if length > MAX_BULK_BYTES:
         raise blocked(Cause.PROTOCOL, f"{stream.peer} announced {length} bytes for {what}")
     raw = stream.read_exactly(length + 2, what)
     if raw[-2:] != b"\r\n":
@@ -126,8 +130,7 @@ def _bulk(stream: Stream, length: int, what: str) -> str | None:
 
 
 def _number(digits: bytes) -> int | None:
-    unsigned = digits.removeprefix(b"-")
-    return int(digits) if unsigned.isdigit() and len(unsigned) < 19 else None
+    return int(digits) if re.fullmatch(rb"-?[0-9]{1,18}", digits) else None
 
 
 def _text(raw: bytes) -> str:

@@ -70,10 +70,10 @@ _PHRASES = (
 )
 # Show at most this many characters of an error. Most errors have a sentence or two, but DENIED fills a
 # page.
-_LONGEST = 160
+_MAX_ERROR_CHARACTERS = 160
 # Wait at most this many seconds for the progress of a server that loads its data. Such a server rarely
 # replies.
-_PATIENCE = 0.5
+_PROGRESS_TIMEOUT_SECONDS = 0.5
 
 
 def explain(error: ServerError, client: Client, user: str) -> NotReady:
@@ -81,7 +81,7 @@ def explain(error: ServerError, client: Client, user: str) -> NotReady:
 
     `user` is the name in the login, or empty if there is none.
     """
-    message = printable(error.message.rstrip(), _LONGEST)
+    message = printable(error.message.rstrip(), _MAX_ERROR_CHARACTERS)
     command = error.command
     cause, hint = _CODES.get(error.code, (Cause.PROTOCOL, ""))
     if error.code not in _CODES:
@@ -127,7 +127,7 @@ def _progress(client: Client) -> str:
     If the server does not reply soon, return an empty text.
     """
     stream = client.stream
-    stream.deadline = min(stream.deadline, clock.monotonic() + _PATIENCE)
+    stream.deadline = min(stream.deadline, clock.monotonic() + _PROGRESS_TIMEOUT_SECONDS)
     try:
         progress = Info(client.text("INFO")).progress()
     except (NotReady, ServerError):

@@ -6,6 +6,7 @@ primary and replica, and also accepts these two words from a server.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 
 from service_precheck.core.secrets import printable
@@ -13,7 +14,7 @@ from service_precheck.core.text import seconds
 from service_precheck.net.addresses import host_port
 
 _ROLES = {"master": "primary", "slave": "replica"}
-_MAKES = ("Valkey", "Dragonfly")
+_PRODUCTS = ("Valkey", "Dragonfly")
 
 
 class Info:
@@ -23,14 +24,12 @@ class Info:
     """
 
     def __init__(self, reply: str) -> None:
-        self._reply = "\r\n" + reply + "\r\n"
+        self._reply = "\r\n" + reply
 
     def _values(self, start: str) -> Iterator[str]:
         """Yield the rest of each line that begins with `start`."""
-        mark, at = f"\r\n{start}", 0
-        while (at := self._reply.find(mark, at)) >= 0:
-            at += len(mark)
-            yield self._reply[at : self._reply.index("\r\n", at)]
+        for line in re.finditer(rf"\r\n{re.escape(start)}([^\r]*)", self._reply):
+            yield line[1]
 
     def _value(self, name: str) -> str:
         return next(self._values(f"{name}:"), "")
@@ -42,7 +41,7 @@ class Info:
     def number(self, name: str) -> int:
         """Return the whole number in a field, or -1 if the field is missing or contains something else."""
         digits = self._value(name)
-        return int(digits) if digits.isascii() and digits.isdecimal() and len(digits) < 19 else -1
+        return int(digits) if re.fullmatch(r"[0-9]{1,18}", digits) else -1
 
     @property
     def role(self) -> str:
@@ -53,7 +52,7 @@ class Info:
     @property
     def version(self) -> str:
         """The product and its version, such as `Redis 7.0.15` or `Valkey 9.1.2`."""
-        make = next((make for make in _MAKES if self.text(f"{make.lower()}_version")), "Redis")
+        make = next((make for make in _PRODUCTS if self.text(f"{make.lower()}_version")), "Redis")
         return f"{make} {self.text(f'{make.lower()}_version')}".rstrip()
 
     @property

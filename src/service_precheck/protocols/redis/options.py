@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from typing import Self
 
@@ -61,7 +62,7 @@ class Spec:
     def from_target(cls, target: Target) -> Self:
         """Return the requirements of a target."""
         text = percent_decoded(target.path.strip("/")) or "0"
-        is_number = text.isascii() and text.isdecimal() and len(text) < 10
+        is_number = re.fullmatch(r"[0-9]{1,9}", text)
         user = target.text("user") or target.user
         password = target.password or target.text("password-file") or target.text("password-env")
         return cls(
@@ -78,22 +79,24 @@ class Spec:
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    wrong = [*check_login(target, user_alone=True, password_alone=True)]
+    mistakes = [*check_login(target, user_alone=True, password_alone=True)]
     spec = Spec.from_target(target)
     if spec.database is None:
-        wrong.append(
+        mistakes.append(
             "the database is not a number; use a number, as in redis://cache/3, or remove the path if it is a prefix for keys"
         )
     if spec.link and target.text("role") == "primary":
-        wrong.append("#link does not work with #role=primary; use #role=replica")
+        mistakes.append("#link does not work with #role=primary; use #role=replica")
     if spec.sentinel:
         options = ("#link", "#cluster", "#unix-socket=")
         others = [option for option in options if target.option(option.strip("#="))]
         if target.text("role") == "replica":
             others.append("#role=replica")
-        wrong += [f"{other} does not work with #sentinel=; remove one of them" for other in others]
+        mistakes += [
+            f"{other} does not work with #sentinel=; remove one of them" for other in others
+        ]
     if target.scheme.plain:
-        wrong += check_data_key(target)
+        mistakes += check_data_key(target)
         if target.text("unix-socket"):
-            wrong.append("#unix-socket= does not work with TLS; use redis://")
-    return tuple(wrong)
+            mistakes.append("#unix-socket= does not work with TLS; use redis://")
+    return tuple(mistakes)

@@ -23,13 +23,14 @@ from service_precheck.net.stream import Stream
 from service_precheck.targets.security import TLS_OPTIONS_BESIDE_KEY, connect, try_tls_files
 from service_precheck.targets.target import NOBODY, Scheme, Target
 
-from . import cluster, errors, sentinel, state
+from . import cluster, errors, state
 from .client import Client, ServerError
 from .login import log_in
 from .options import OPTIONS, Spec, check
+from .sentinel import find_primary
 
 # The most redirections to follow for one key. A slot that moves between two nodes needs two.
-MOST_REDIRECTIONS = 3
+MAX_REDIRECTIONS = 3
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -45,7 +46,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             host, port = _find_primary(target, spec, sentinel)
         except ServerError as error:
             # A sentinel that does not know the name proves nothing about the primary.
-            verdict = _explain(error, sentinel, spec).verdict
+            verdict = errors.explain(error, sentinel, spec.user).verdict
             raise NotReady(verdict.replace(inconclusive=True)) from error
     name = printable(spec.sentinel, 60)
     try:
@@ -70,14 +71,14 @@ def _connect_to_sentinel(target: Target, attempt: Attempt) -> Stream:
 def _find_primary(target: Target, spec: Spec, client: Client) -> tuple[str, int]:
     """Return the host and port of the primary that the sentinel watches."""
     try:
-        return sentinel.find_primary(client, spec.sentinel)
+        return find_primary(client, spec.sentinel)
     except ServerError as error:
         # The login is for the primary. Most sentinels need no login, so send it only if the sentinel requires
         # one.
         if error.code != "NOAUTH" or not spec.has_login:
             raise
-    _log_in(target, spec, client)
-    return sentinel.find_primary(client, spec.sentinel)
+    log_in(target, spec.user, client)
+    return find_primary(client, spec.sentinel)
 
 
 def _check_server(target: Target, spec: Spec, client: Client, host: str) -> str:
@@ -85,13 +86,13 @@ def _check_server(target: Target, spec: Spec, client: Client, host: str) -> str:
     try:
         proofs = _prove(target, spec, client, host)
     except ServerError as error:
-        raise _explain(error, client, spec) from error
+        raise errors.explain(error, client, spec.user) from error
     *others, last = proofs or ["answers PING"]
     return f"{client.peer} {', '.join(others)}{' and ' if others else ''}{last}"
 
 
 def _prove(target: Target, spec: Spec, client: Client, host: str) -> list[str]:
-    proofs = [_log_in(target, spec, client)] if spec.has_login else []
+    proofs = [log_in(target, spec.user, client)] if spec.has_login else []
     if spec.database:
         client.call("SELECT", str(spec.database))
         proofs.append(f"has database {spec.database}")
@@ -127,7 +128,7 @@ def _find_key(
     try:
         reply = client.call("EXISTS", spec.key)
     except ServerError as error:
-        if error.code not in ("MOVED", "ASK") or redirections == MOST_REDIRECTIONS:
+        if error.code not in ("MOVED", "ASK") or redirections == MAX_REDIRECTIONS:
             raise
         next_host, port = cluster.redirection(client, error)
         next_host = next_host or host
@@ -145,20 +146,12 @@ def _find_key(
         node = Client(connection)
         try:
             if spec.has_login:
-                _log_in(target, spec, node)
+                log_in(target, spec.user, node)
             if is_moving:
                 node.call("ASKING")
             return _find_key(target, spec, node, next_host, redirections + 1)
         except ServerError as error:
-            raise _explain(error, node, spec) from error
-
-
-def _log_in(target: Target, spec: Spec, client: Client) -> str:
-    return log_in(target, spec.user, client)
-
-
-def _explain(error: ServerError, client: Client, spec: Spec) -> NotReady:
-    return errors.explain(error, client, spec.user)
+            raise errors.explain(error, node, spec.user) from error
 
 
 _REDIS = Scheme(

@@ -6,6 +6,8 @@ write.
 
 from __future__ import annotations
 
+import re
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.text import seconds
@@ -51,12 +53,12 @@ def check_primary(client: Client) -> str:
 
 def _check_memory(client: Client, info: Info) -> None:
     # Count the used memory as Redis does (getMaxmemoryState) before it refuses a write with OOM.
-    most = info.number("maxmemory")
+    limit = info.number("maxmemory")
     used = info.number("used_memory") - max(0, info.number("mem_not_counted_for_evict"))
-    if 0 < most < used and not info.can_evict():
+    if 0 < limit < used and not info.can_evict():
         raise blocked(
             Cause.ALARM,
-            f"{client.peer} rejects writes: its memory is full ({used} of {most} bytes), "
+            f"{client.peer} rejects writes: its memory is full ({used} of {limit} bytes), "
             f"and its maxmemory-policy {info.text('maxmemory_policy')} evicts nothing",
             "raise maxmemory, or choose a maxmemory-policy that evicts keys",
         )
@@ -68,7 +70,7 @@ def _check_replicas(client: Client, in_sync: int) -> None:
     Raise ServerError if the user may not read this setting. If the server has no command CONFIG, no
     permission can help, so check only that at least one replica is in sync.
     """
-    least = "1"
+    required = "1"
     if in_sync:
         try:
             reply = client.call("CONFIG", "GET", "min-replicas-to-write")
@@ -76,9 +78,9 @@ def _check_replicas(client: Client, in_sync: int) -> None:
             if "unknown command" not in error.message.lower():
                 raise
             reply = None
-        least = reply[1] or "" if isinstance(reply, tuple) and len(reply) == 2 else ""
-    known = least.isascii() and least.isdecimal() and len(least) < 9
-    if not in_sync or (known and in_sync < int(least)):
+        required = reply[1] or "" if isinstance(reply, tuple) and len(reply) == 2 else ""
+    known = re.fullmatch(r"[0-9]{1,8}", required)
+    if not in_sync or (known and in_sync < int(required)):
         raise blocked(
             Cause.READ_ONLY,
             f"{client.peer} rejects writes: {in_sync} {'replica is' if in_sync == 1 else 'replicas are'} "

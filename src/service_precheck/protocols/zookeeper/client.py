@@ -8,10 +8,13 @@ The length of a text comes before the text.
 
 from __future__ import annotations
 
+import struct
 from dataclasses import dataclass, field
+from enum import IntEnum
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
+from service_precheck.net.fields import blob
 from service_precheck.net.stream import Stream
 
 _EXISTS, _GET_DATA, _AUTH, _CLOSE = 3, 4, 100, -11
@@ -19,30 +22,37 @@ _EXISTS, _GET_DATA, _AUTH, _CLOSE = 3, 4, 100, -11
 # others.
 _AUTH_XID, _ZNODE_XID, _CLOSE_XID = -4, 1, 2
 
-NO_NODE, NO_AUTH, AUTH_FAILED, NOT_READ_ONLY = -101, -102, -115, -119
-SESSION_CLOSED_REQUIRE_AUTH, THROTTLED = -124, -127
-_ERRORS = {
-    -1: "SystemError",
-    -4: "ConnectionLoss",
-    -5: "MarshallingError",
-    -6: "Unimplemented",
-    -7: "OperationTimeout",
-    -8: "BadArguments",
-    -12: "UnknownSession",
-    NO_NODE: "NoNode",
-    NO_AUTH: "NoAuth",
-    -112: "SessionExpired",
-    AUTH_FAILED: "AuthFailed",
-    -118: "SessionMoved",
-    NOT_READ_ONLY: "NotReadOnly",
-    SESSION_CLOSED_REQUIRE_AUTH: "SessionClosedRequireSaslAuth",
-    THROTTLED: "ThrottledOp",
-}
+
+class ErrorCode(IntEnum):
+    """The error codes, with their names in ZooKeeper's own clients."""
+
+    SystemError = -1
+    ConnectionLoss = -4
+    MarshallingError = -5
+    Unimplemented = -6
+    OperationTimeout = -7
+    BadArguments = -8
+    UnknownSession = -12
+    NoNode = -101
+    NoAuth = -102
+    SessionExpired = -112
+    AuthFailed = -115
+    SessionMoved = -118
+    NotReadOnly = -119
+    SessionClosedRequireSaslAuth = -124
+    ThrottledOp = -127
+
 
 # The most bytes that a packet may have, and how many of them the client keeps. By default, servers send at
 # most 1 MiB (`jute.maxbuffer`).
-MOST, _KEPT = 1 << 24, 64
-_HEADER = 16
+MAX_PACKET_BYTES = 1 << 24
+_KEPT_BYTES = 64
+# ReplyHeader: the number of the request, and the error code.
+_REPLY_HEADER = struct.Struct(">i 8x i")
+# ConnectRequest, before its password: the timeout in milliseconds, and the session.
+_CONNECT_REQUEST = struct.Struct(">12x i q")
+# ConnectResponse: the session, the length of its password, the password, and readOnly.
+_CONNECT_RESPONSE = struct.Struct(">8x q i 16s ?")
 
 
 class ServerError(Exception):
@@ -52,7 +62,8 @@ class ServerError(Exception):
     """
 
     def __init__(self, code: int) -> None:
-        super().__init__(f"{_ERRORS.get(code, 'error')} ({code})")
+        name = next((known.name for known in ErrorCode if known == code), "error")
+        super().__init__(f"{name} ({code})")
         self.code = code
 
 
@@ -95,73 +106,54 @@ class Client:
         2 and 20 ticks. The request also accepts a read-only session, because a server in read-only mode
         reports this mode only to such a request.
         """
-        self.stream.write(
-            _packet(
-                _int(0)  # protocolVersion
-                + _int(0, 8)  # lastZxidSeen
-                + _int(int(timeout * 1000))
-                + _int(known.number, 8)
-                + _buffer(known.password)
-                + b"\1"  # readOnly
-            )
-        )
+        request = _CONNECT_REQUEST.pack(int(timeout * 1000), known.number) + blob(known.password)
+        self.stream.write(blob(request + b"\1"))  # readOnly
         packet = self._read_packet("its reply to a session request")
-        if len(packet) == _HEADER and _number(packet, 12) == NOT_READ_ONLY:
+        is_header = len(packet) == _REPLY_HEADER.size
+        if is_header and _REPLY_HEADER.unpack(packet)[1] == ErrorCode.NotReadOnly:
             # ZooKeeper 3.8 sends only a header if it is in read-only mode without local sessions.
             return Session(read_only=True)
-        if not 36 <= len(packet) <= 37 or _number(packet, 16) != 16:
+        # Old servers omit the last byte.
+        size = _CONNECT_RESPONSE.size
+        padded = packet.ljust(size, b"\0")
+        number, password_length, password, read_only = _CONNECT_RESPONSE.unpack_from(padded)
+        if len(packet) not in (size - 1, size) or password_length != len(password):
             raise blocked(Cause.PROTOCOL, f"{self.peer} sent an invalid reply to a session request")
-        opened = Session(_number(packet, 8, 8), packet[20:36], packet[36:] == b"\1")
+        opened = Session(number, password, read_only)
         if not opened.number and not known.number:
             raise blocked(Cause.PROTOCOL, f"{self.peer} opened a session without a number")
         return opened
 
     def log_in(self, user: str, password: str) -> None:
         """Log in with the scheme `digest`."""
-        login = _int(0) + _buffer(b"digest") + _buffer(f"{user}:{password}".encode())
+        login = bytes(4) + blob(b"digest") + blob(f"{user}:{password}".encode())
         self._call(_AUTH_XID, _AUTH, login)
 
     def check_exists(self, path: str) -> None:
         """Check that a znode exists. Newer servers require the permission to read it."""
-        self._call(_ZNODE_XID, _EXISTS, _buffer(path.encode()) + b"\0")
+        self._call(_ZNODE_XID, _EXISTS, blob(path.encode()) + b"\0")
 
     def check_readable(self, path: str) -> None:
         """Check that the user may read a znode."""
-        self._call(_ZNODE_XID, _GET_DATA, _buffer(path.encode()) + b"\0")
+        self._call(_ZNODE_XID, _GET_DATA, blob(path.encode()) + b"\0")
 
     def close_session(self) -> None:
         """End the session on all servers of the ensemble."""
         self._call(_CLOSE_XID, _CLOSE)
 
     def _call(self, xid: int, operation: int, body: bytes = b"") -> None:
-        self.stream.write(_packet(_int(xid) + _int(operation) + body))
+        self.stream.write(blob(struct.pack(">ii", xid, operation) + body))
         packet = self._read_packet("its reply")
-        if len(packet) < _HEADER or _number(packet, 0) != xid:
+        if len(packet) < _REPLY_HEADER.size or _REPLY_HEADER.unpack_from(packet)[0] != xid:
             raise blocked(Cause.PROTOCOL, f"{self.peer} sent a reply to another request")
-        if code := _number(packet, 12):
+        if code := _REPLY_HEADER.unpack_from(packet)[1]:
             raise ServerError(code)
 
     def _read_packet(self, what: str) -> bytes:
         """Return the start of the next packet, and skip the rest."""
-        length = _number(self.stream.read_exactly(4, what), 0)
-        if not 0 <= length <= MOST:
+        (length,) = struct.unpack(">i", self.stream.read_exactly(4, what))
+        if not 0 <= length <= MAX_PACKET_BYTES:
             raise blocked(Cause.PROTOCOL, f"{self.peer} announced {length} bytes for {what}")
-        kept = self.stream.read_exactly(min(length, _KEPT), what)
+        kept = self.stream.read_exactly(min(length, _KEPT_BYTES), what)
         self.stream.skip(length - len(kept), what)
         return kept
-
-
-def _packet(body: bytes) -> bytes:
-    return _int(len(body)) + body
-
-
-def _buffer(raw: bytes) -> bytes:
-    return _int(len(raw)) + raw
-
-
-def _int(value: int, size: int = 4) -> bytes:
-    return value.to_bytes(size, "big", signed=True)
-
-
-def _number(packet: bytes, at: int, size: int = 4) -> int:
-    return int.from_bytes(packet[at : at + size], "big", signed=True)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+from dataclasses import dataclass
 from typing import Self
 
 from service_precheck.core.causes import Cause
@@ -16,34 +18,34 @@ from service_precheck.targets.security import start_tls, wants_tls
 from service_precheck.targets.target import Target
 
 from . import four_letter
-from .client import SESSION_CLOSED_REQUIRE_AUTH, Client, ServerError, Session
+from .client import Client, ErrorCode, ServerError, Session
 
 # Wait at most this many seconds for the end of the session and its connections. By then, the verdict is
 # known.
-FAREWELL = 0.5
+CLOSE_TIMEOUT_SECONDS = 0.5
 # If the gate cannot end a session, the ensemble drops it after this many seconds. If the time limit of the
 # attempt is shorter, that limit applies.
-LONGEST = 60.0
+MAX_SESSION_SECONDS = 60.0
 # Hints for a server that does not report its mode.
-_HINTS = {
+_HINTS: dict[Cause | None, str] = {
     Cause.CLOSED_EARLY: "raise maxClientCnxns if many clients connect from one address; if this is a proxy, "
     "check the server behind it",
     Cause.NO_REPLY: "add #tls if the port requires TLS; otherwise, check whether the server hangs",
 }
 
 
+@dataclass
 class Server:
     """A ZooKeeper server at one address of a host.
 
     `peer` is the server's address, as messages show it. `mode` is empty until the server reports its mode.
     """
 
-    def __init__(self, host: str, address: str, port: int, peer: str) -> None:
-        self.host = host
-        self.address = address
-        self.port = port
-        self.peer = peer
-        self.mode = ""
+    host: str
+    address: str
+    port: int
+    peer: str
+    mode: str = ""
 
     def __str__(self) -> str:
         """Return the address and the mode of the server.
@@ -78,7 +80,7 @@ class Server:
         except NotReady as error:
             hint = error.verdict.hint
             if not wants_tls(target):
-                hint = _HINTS.get(str(error.verdict.cause), hint)
+                hint = _HINTS.get(error.verdict.cause, hint)
             raise NotReady(error.verdict.replace(hint=hint)) from error
 
 
@@ -126,18 +128,16 @@ class SharedSession:
 
     def __exit__(self, *_: object) -> None:
         connections = [client.stream for client in self._clients]
-        limit = clock.monotonic() + FAREWELL
+        limit = clock.monotonic() + CLOSE_TIMEOUT_SECONDS
         for connection in connections:
             connection.deadline = min(connection.deadline, limit)
-        try:
+        with suppress(NotReady):
             if self._session.number:
                 # End the session. Otherwise, the ensemble would keep it for some seconds.
                 self.end()
             for connection in connections:
                 while connection.read_some():
                     pass
-        except NotReady:
-            pass
         for connection in connections:
             connection.close()
 
@@ -178,7 +178,7 @@ class SharedSession:
 
     def _open(self, server: Server, client: Client) -> Session:
         known = self._session
-        timeout = min(LONGEST, max(0.0, self._attempt.deadline - clock.monotonic()))
+        timeout = min(MAX_SESSION_SECONDS, max(0.0, self._attempt.deadline - clock.monotonic()))
         try:
             opened = client.open_session(timeout, known)
         except NotReady as error:
@@ -210,7 +210,7 @@ class SharedSession:
         except ServerError as error:
             refusal = error
         self._session = Session()
-        if refusal and refusal.code != SESSION_CLOSED_REQUIRE_AUTH:
+        if refusal and refusal.code != ErrorCode.SessionClosedRequireSaslAuth:
             seen = f"{self.client.peer} could not end a session: {refusal}"
             raise blocked(Cause.NOT_READY, seen) from refusal
         return not refusal

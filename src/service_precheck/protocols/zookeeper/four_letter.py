@@ -8,6 +8,8 @@ as its process runs.
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -17,9 +19,9 @@ from service_precheck.system import clock
 
 SERVING = ("leader", "follower", "observer", "standalone")
 # The most bytes that a reply may have. Usually, it has about 500.
-MOST = 8_192
+MAX_REPLY_BYTES = 8_192
 # After the reply, wait at most this many seconds for the server to close the connection.
-CLOSING = 0.1
+CLOSE_TIMEOUT_SECONDS = 0.1
 
 _NOT_SERVING = b"not currently serving requests"
 _NOT_ALLOWED = b"not executed because it is not in the whitelist"
@@ -61,20 +63,18 @@ def _send(connection: Stream, command: bytes) -> bytes:
     reply = b""
     while not _is_enough(reply) and (more := connection.read_some()):
         reply += more
-        if len(reply) > MOST:
-            seen = f"{connection.peer} sent more than {MOST} bytes in reply to {command.decode()}"
+        if len(reply) > MAX_REPLY_BYTES:
+            seen = f"{connection.peer} sent more than {MAX_REPLY_BYTES} bytes in reply to {command.decode()}"
             raise blocked(Cause.PROTOCOL, seen)
     if not reply:
         seen = f"{connection.peer} accepted the connection, then closed it without a reply"
         raise blocked(Cause.CLOSED_EARLY, seen)
     # Wait until the server closes the connection. During its start, a server of version 3.8 may leave the
     # connection open.
-    connection.deadline = min(connection.deadline, clock.monotonic() + CLOSING)
-    try:
+    connection.deadline = min(connection.deadline, clock.monotonic() + CLOSE_TIMEOUT_SECONDS)
+    with suppress(NotReady):
         while connection.read_some():
             pass
-    except NotReady:
-        pass
     return reply
 
 

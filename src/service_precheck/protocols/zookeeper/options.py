@@ -57,16 +57,18 @@ class Spec:
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    wrong = list(check_login(target))
+    mistakes = list(check_login(target))
     spec = Spec.from_target(target)
     if target.text("path") and target.path not in ("", "/"):
-        wrong.append("the target has two paths: after the hosts and as #path=; remove one of them")
+        mistakes.append(
+            "the target has two paths: after the hosts and as #path=; remove one of them"
+        )
     elif spec.path:
-        wrong += _check_path(spec.path)
+        mistakes += _check_path(spec.path)
     if target.query:
-        wrong.append("a ZooKeeper target has no query; remove the part after ?")
+        mistakes.append("a ZooKeeper target has no query; remove the part after ?")
     if spec.voters and spec.mode != "any":
-        wrong.append(
+        mistakes.append(
             "#voters= counts all leaders and followers, so it cannot be combined with #mode=; remove one of them"
         )
     # A host name may have the addresses of several servers, so check the number only if all hosts are
@@ -74,10 +76,10 @@ def check(target: Target) -> tuple[str, ...]:
     names = len(target.hosts)
     if spec.voters > names and all(is_address(host) for host, _ in target.hosts):
         few = f"#voters={spec.voters} needs {spec.voters} servers, but the target has {names}"
-        wrong.append(f"{few}; add hosts, or use a lower number")
+        mistakes.append(f"{few}; add hosts, or use a lower number")
     if ":" in spec.user:
-        wrong.append(COLON_IN_USER)
-    return tuple(wrong)
+        mistakes.append(COLON_IN_USER)
+    return tuple(mistakes)
 
 
 def _check_path(path: str) -> list[str]:

@@ -37,7 +37,7 @@ PRIORITY = (
     Cause.UNSUPPORTED,
 )
 # The shortest time between two sessions, in seconds. Each session costs the ensemble two writes.
-NEXT_SESSION = 0.5
+SESSION_INTERVAL_SECONDS = 0.5
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -52,7 +52,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     serving: list[Server] = []
     # Read the password before opening a session. If the password is missing, a session would cost the
     # ensemble two writes for nothing.
-    password = _password(target, spec)
+    password = credentials.password(target) if spec.user else ""
     untried = find_servers(target, spec.voters, attempt, obstacles)
     need = spec.voters or 1
     with SharedSession(target, attempt) as session:
@@ -97,13 +97,6 @@ def _check_mode(target: Target, spec: Spec, server: Server, attempt: Attempt) ->
         raise blocked(Cause.NOT_READY, f"{server} is not in {spec.mode} mode")
 
 
-def _password(target: Target, spec: Spec) -> str:
-    """Return the user's password, or an empty text if the target has no user. Raises NotReady (`local`)."""
-    if not spec.user:
-        return ""
-    return credentials.password(target)
-
-
 def _judge(spec: Spec, session: SharedSession, password: str) -> Verdict:
     """Check the login and the znode, then end the session. Ending it proves that there is a quorum."""
     proof = _check_znode(spec, session.client, password)
@@ -143,8 +136,8 @@ def _check_znode(spec: Spec, client: Client, password: str) -> str:
 
 
 def _later(error: NotReady) -> NotReady:
-    """Return the error with NEXT_SESSION as the delay before the next attempt."""
-    return NotReady(error.verdict.replace(retry_after=NEXT_SESSION))
+    """Return the error with SESSION_INTERVAL_SECONDS as the delay before the next attempt."""
+    return NotReady(error.verdict.replace(retry_after=SESSION_INTERVAL_SECONDS))
 
 
 SCHEMES = (

@@ -238,12 +238,12 @@ def alarm(rabbit: RabbitMQ, *resources: str) -> Iterator[None]:
         "memory": "vm_memory_monitor:set_vm_memory_high_watermark(0.9)",
         "disk": 'rabbit_disk_monitor:set_disk_free_limit("1MB")',
     }
-    rabbit.eval(*(start[one] for one in resources))
+    rabbit.eval(*(start[resource] for resource in resources))
     wait_for_alarms(rabbit, len(resources))
     try:
         yield
     finally:
-        rabbit.eval(*(end[one] for one in resources))
+        rabbit.eval(*(end[resource] for resource in resources))
         wait_for_alarms(rabbit, 0)
 
 

@@ -174,21 +174,23 @@ def test_gate_while_nodes_start(gate: Callable[..., Gate], driver: Driver) -> No
     The nodes accept only the newest version of the protocol.
     """
     newest = {"native_transport_allow_older_protocols": False}
-    with Cassandra(settings=newest, started=False) as one:
-        first = gate("--output", "json", "-v", f"cassandra://{one.place}")
+    with Cassandra(settings=newest, started=False) as newest_node:
+        first = gate("--output", "json", "-v", f"cassandra://{newest_node.place}")
         first.wait_output('"refused"')
-        one.start()
-        assert opened(first, lambda: driver.works(one.place)) == {"refused"}
+        newest_node.start()
+        assert opened(first, lambda: driver.works(newest_node.place)) == {"refused"}
 
         replication = "{'class': 'SimpleStrategy', 'replication_factor': 2}"
         create = f"CREATE KEYSPACE shop WITH replication = {replication}"
-        assert driver.works(one.place, create, "CREATE TABLE shop.orders (id int PRIMARY KEY)")
-        target = f"cassandra://{one.place}/shop#table=orders"
+        assert driver.works(
+            newest_node.place, create, "CREATE TABLE shop.orders (id int PRIMARY KEY)"
+        )
+        target = f"cassandra://{newest_node.place}/shop#table=orders"
         second = gate("--output", "json", "-v", f"{target}#consistency=quorum")
         second.wait_output('"no-quorum"')
-        with Cassandra(settings=newest, seed=one, started=False) as two:
+        with Cassandra(settings=newest, seed=newest_node, started=False) as two:
             two.start()
             read = "SELECT * FROM shop.orders"
-            causes = opened(second, lambda: driver.works(one.place, read, level="QUORUM"))
+            causes = opened(second, lambda: driver.works(newest_node.place, read, level="QUORUM"))
             # The second node may not know the new table at first.
             assert {"no-quorum"} <= causes <= {"no-quorum", "not-ready"}

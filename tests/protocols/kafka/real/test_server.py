@@ -132,15 +132,15 @@ def test_ready(cluster: Kafka, ask: Ask, driver: Driver) -> None:
     """A ready verdict lists what the probe has checked: brokers, leaders of topics and in-sync replicas."""
     place = cluster.place
     limit = " (controllers not checked)"
-    one = f"{place} lists 2 brokers; broker 1 answers at its advertised address"
+    one_broker = f"{place} lists 2 brokers; broker 1 answers at its advertised address"
     both = f"{place} lists 2 brokers; brokers 1, 2 answer at their advertised addresses"
-    assert ask(f"kafka://{place}").seen == one + limit
+    assert ask(f"kafka://{place}").seen == one_broker + limit
     assert ask(f"kafka://{place}#brokers=2").seen == both + limit
     orders = f"{both}; topic orders has 4 partitions, each with a leader that answers"
     assert ask(f"kafka://{place}#topic=orders").seen == orders + limit
     synced = f"{orders} and at least 2 in-sync replicas that answer"
     assert ask(f"kafka://{place}#topic=orders#partitions=4#min-isr=2").seen == synced + limit
-    other = f"{one}; topic other has 1 partition, each with a leader that answers"
+    other = f"{one_broker}; topic other has 1 partition, each with a leader that answers"
     assert ask(f"kafka://{place}#topic=other").seen == other + limit
     two = ask(f"kafka://{place}#topic=other#topic=lonely")
     assert two.ready
@@ -482,15 +482,15 @@ def test_gate_during_start(ask: Ask, gate: Callable[..., Gate], driver: Driver) 
 
         kafka.stop(1, signal.SIGKILL)
         again = gate("--output", "json", "-v", f"kafka://{kafka.place}#topic=orders#partitions=3")
-        wrong = gate("--output", "json", "-v", f"kafka://{kafka.controller}")
+        rejected = gate("--output", "json", "-v", f"kafka://{kafka.controller}")
         again.wait_output('"refused"')
         kafka.begin()
         # The controller is already running. The broker must wait until its session from before the restart
         # has expired.
-        wrong.wait_output('"protocol"')
+        rejected.wait_output('"protocol"')
         assert not accepts(kafka.place)
         assert again.running()
         causes = opened(again, lambda: driver.works(kafka.place, "orders", 0.5))
         assert "refused" in causes
         assert causes <= {"refused", "no-leader", "too-few", "missing-object"}
-        assert wrong.running()
+        assert rejected.running()

@@ -38,37 +38,37 @@ class Three:
 
     def __init__(self, *members: MongoDB) -> None:
         self.a, self.b, self.c = self.members = members
-        self.places = [one.place for one in members]
+        self.places = [node.place for node in members]
         self.url = f"mongodb://{','.join(self.places)}/"
 
     def elect(self, leader: MongoDB) -> None:
         """Make one member the primary and the others its secondaries."""
-        for one in self.members:
+        for node in self.members:
             # This ends the effect of `depose`. A primary refuses the command.
             with contextlib.suppress(OperationFailure):
-                one.run("replSetFreeze", 0)
+                node.run("replSetFreeze", 0)
         leader.elect()
         self._wait_primary(leader.place)
 
     def depose(self) -> None:
         """Make all members secondaries, and prevent elections."""
-        primary = next(one for one in self.members if one.run("hello")["isWritablePrimary"])
-        for one in self.members:
-            if one is not primary:
-                one.run("replSetFreeze", 600)
+        primary = next(node for node in self.members if node.run("hello")["isWritablePrimary"])
+        for node in self.members:
+            if node is not primary:
+                node.run("replSetFreeze", 600)
         primary.run("replSetStepDown", 600, force=True)
         self._wait_primary(None)
 
     def _wait_primary(self, place: str | None) -> None:
-        for one in self.members:
-            one.wait_until(lambda one=one: one.run("hello").get("primary") == place)  # type: ignore[misc]
+        for node in self.members:
+            node.wait_until(lambda node=node: node.run("hello").get("primary") == place)  # type: ignore[misc]
 
     def configure(self, number: int, **fields: object) -> None:
         """Change a member's entry in the configuration, or add an entry if there is none."""
         config = self.a.run("replSetGetConfig")["config"]
         config["version"] += 1
-        others = [one for one in config["members"] if one["_id"] != number]
-        mine = [one for one in config["members"] if one["_id"] == number]
+        others = [node for node in config["members"] if node["_id"] != number]
+        mine = [node for node in config["members"] if node["_id"] == number]
         config["members"] = [*others, {"_id": number, **(mine[0] if mine else {}), **fields}]
         self.a.run("replSetReconfig", config)
 
@@ -78,8 +78,8 @@ def rs0() -> Iterator[Three]:
     """Return a replica set. Tests use the fixture `three` instead."""
     with contextlib.ExitStack() as stack:
         members = [MongoDB(set_name="rs0") for _ in range(3)]
-        for one in members:
-            stack.enter_context(one)
+        for node in members:
+            stack.enter_context(node)
         initiate(*members)
         members[0].add_user("app", "app-secret", "SCRAM-SHA-256")
         yield Three(*members)
@@ -95,12 +95,12 @@ def three(rs0: Three) -> Three:
 @contextlib.contextmanager
 def recovering(*members: MongoDB) -> Iterator[None]:
     """Put secondaries into the state RECOVERING, in which they serve no reads."""
-    for one in members:
-        one.run("replSetMaintenance", True)
+    for node in members:
+        node.run("replSetMaintenance", True)
     yield
-    for one in members:
-        one.run("replSetMaintenance", False)
-        one.wait_until(lambda one=one: one.run("hello")["secondary"])  # type: ignore[misc]
+    for node in members:
+        node.run("replSetMaintenance", False)
+        node.wait_until(lambda node=node: node.run("hello")["secondary"])  # type: ignore[misc]
 
 
 def forward(connect: Callable[[], socket.socket]) -> Behaviour:

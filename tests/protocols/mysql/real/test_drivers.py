@@ -72,8 +72,8 @@ def places(authority: Authority) -> Iterator[dict[str, object]]:
     made.key.chmod(0o644)
     options = (f"--ssl-ca={authority.file}", f"--ssl-cert={made.chain}", f"--ssl-key={made.key}")
     with MariaDB(*options) as server, MariaDB() as plain, Authority() as other:
-        for each in (server, plain):
-            each.sql(
+        for database in (server, plain):
+            database.sql(
                 f"CREATE USER app@'%' IDENTIFIED BY '{PASSWORD}'",
                 "CREATE DATABASE shop",
                 "GRANT ALL ON shop.* TO app@'%'",

@@ -16,7 +16,7 @@ import pymysql
 import pytest
 
 from service_precheck.protocols.mysql import tls as mysql_tls
-from service_precheck.protocols.mysql.client import MAX_RESULT, Client
+from service_precheck.protocols.mysql.client import MAX_RESULT_BYTES, Client
 from tests.bed.asking import Ask
 from tests.bed.tls import Authority, Certificate
 from tests.protocols.mysql.mariadb import MariaDB
@@ -186,7 +186,7 @@ def test_a_cached_login(ask: Ask, mysql: MySQL, monkeypatch: pytest.MonkeyPatch)
     packets: list[bytes] = []
     receive = Client.receive
 
-    def record(client: Client, limit: int = MAX_RESULT) -> bytes:
+    def record(client: Client, limit: int = MAX_RESULT_BYTES) -> bytes:
         packets.append(receive(client, limit))
         return packets[-1]
 
@@ -281,7 +281,7 @@ def test_unix_user(ask: Ask, maria: MariaDB) -> None:
 def test_unknown_account_with_error_1698(ask: Ask, maria: MariaDB) -> None:
     """For an unknown name, MariaDB imitates one of its accounts. This may be one with `unix_socket`."""
     verdicts = (ask(f"mysql://unknown{at}:wrong@{maria.place}") for at in range(200))
-    verdict = next(one for one in verdicts if "error 1698" in one.seen)
+    verdict = next(candidate for candidate in verdicts if "error 1698" in candidate.seen)
     assert "the account may not exist" in verdict.hint
 
 

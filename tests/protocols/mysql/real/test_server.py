@@ -500,8 +500,8 @@ def test_too_many_connections(ask: Ask, enter: Enter, db: MariaDB) -> None:
         not_ready(verdict, "overloaded", "1040: Too many connections", "max_connections")
         not_ready(ask(f"mysql://{db.place}"), "overloaded", "1040")
         assert not driver(db)
-        for each in connections:
-            each.close()
+        for client in connections:
+            client.close()
     finally:
         db.sql("SET GLOBAL max_connections = 100")
     with closing(db.connect(user="one", password="geheim-17")):

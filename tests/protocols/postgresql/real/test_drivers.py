@@ -83,9 +83,9 @@ def places(authority: Authority) -> Iterator[dict[str, object]]:
         PostgreSQL(hba=HBA) as plain,
         Authority() as other,
     ):
-        for each in (server, plain):
-            each.sql(role)
-            each.sql("CREATE DATABASE shop")
+        for database in (server, plain):
+            database.sql(role)
+            database.sql("CREATE DATABASE shop")
         standby.wait_until(
             lambda: bool(standby.sql("SELECT 1 FROM pg_database WHERE datname='shop'"))
         )

@@ -121,7 +121,7 @@ def test_too_many_rounds(server: PostgreSQL, ask: Ask) -> None:
     salted = hashlib.pbkdf2_hmac("sha256", WORD.encode(), b"salt-salt-salt-s", 1_000_001)
     stored = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest()
     signing = hmac.digest(salted, b"Server Key", "sha256")
-    salt, key, proof = (b64encode(one).decode() for one in (b"salt-salt-salt-s", stored, signing))
+    salt, key, proof = (b64encode(item).decode() for item in (b"salt-salt-salt-s", stored, signing))
     verifier = f"SCRAM-SHA-256$1000001:{salt}${key}:{proof}"
     server.sql(f"CREATE ROLE slow LOGIN PASSWORD '{verifier}'")
     target = f"postgresql://slow:{WORD}@{server.address}/shop"

@@ -138,9 +138,9 @@ def test_a_pooler_that_accepts_everybody_for_another_database(server: PostgreSQL
 
 def test_errors_with_one_code(pooler: PgBouncer, ask: Ask) -> None:
     """pgbouncer returns the same code for many errors, so the cause depends on the error's message."""
-    wrong = target(pooler).replace(WORD, "wrong-word")
+    bad_login = target(pooler).replace(WORD, "wrong-word")
     for text, cause, message in (
-        (wrong, "auth-refused", "SASL authentication failed"),
+        (bad_login, "auth-refused", "SASL authentication failed"),
         (target(pooler, user="nobody"), "auth-refused", "SASL authentication failed"),
         (target(pooler, user="unknown-there"), "auth-refused", "password authentication failed"),
         (target(pooler, "missing"), "no-such-database", "no such database: missing"),

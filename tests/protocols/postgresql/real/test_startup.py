@@ -142,7 +142,7 @@ def test_old_connection_is_given_up(server: PostgreSQL) -> None:
             probe.probe(old, first)
         kept = first.kept
         assert isinstance(kept, Stream)
-        kept.opened -= probe.LONGEST_KEPT
+        kept.opened -= probe.MAX_KEPT_SECONDS
         second = Attempt(clock.monotonic() + 5, Shared())
         second.kept = kept
         assert verdict_on(new, second).ready

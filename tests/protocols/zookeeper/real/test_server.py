@@ -202,7 +202,7 @@ def test_leader_dies(ensemble: Ensemble, gate: Callable[..., Gate]) -> None:
     made = threading.Event()
 
     def make() -> None:
-        others = ",".join(one.place for one in ensemble.servers if one is not leader)
+        others = ",".join(node.place for node in ensemble.servers if node is not leader)
         # The servers may still be electing a leader.
         client = KazooClient(others, timeout=5)
         client.start(timeout=30)
@@ -457,10 +457,11 @@ def test_login(
             )
             monkeypatch.setenv("ZK_PASSWORD", "right-secret")
             assert ask(f"zookeeper://{where}#user=hdfs#password-env=ZK_PASSWORD").ready
-            wrong = ask(f"zookeeper://hdfs:wrong-secret@{where}")
-            assert wrong.cause == "auth-refused"
+            rejected = ask(f"zookeeper://hdfs:wrong-secret@{where}")
+            assert rejected.cause == "auth-refused"
             assert (
-                wrong.seen == f"{alone.place} does not allow hdfs to read /hadoop-ha: NoAuth (-102)"
+                rejected.seen
+                == f"{alone.place} does not allow hdfs to read /hadoop-ha: NoAuth (-102)"
             )
             # In ZooKeeper 3.8.0, a user without permissions may still check whether a znode exists.
             assert ask(f"zookeeper://{where}").ready
