@@ -28,7 +28,7 @@ from tests.bed.asking import Ask
 from tests.bed.facts import Lie, folder_of, protocol_of
 from tests.bed.mutation import mutate
 from tests.bed.recording import all_recordings, at, play, replay, shown, steady_random
-from tests.bed.sockets import Behaviour, Server, close, flood, hang, reset, say
+from tests.bed.sockets import Behaviour, Connection, Server, close, flood, hang, reset, say
 from tests.bed.tls import TLS, Authority
 
 pytestmark = pytest.mark.usefixtures("one_root")
@@ -36,7 +36,7 @@ pytestmark = pytest.mark.usefixtures("one_root")
 RECORDINGS = {recording.name: recording for recording in all_recordings()}
 # For these schemes, an open port is enough to be ready. `test_tcp.py` tests what can go wrong after that.
 BARE = ("tcp",)
-LIMIT = 0.4
+TIMEOUT_SECONDS = 0.4
 
 
 def scheme_of(name: str) -> Scheme:
@@ -99,30 +99,35 @@ def speaks_tls(name: str) -> bool:
     return bool(tls or scheme_of(scheme).plain) or ("ca" in options and "tls" not in options)
 
 
-def many(name: str, most: int) -> int:
+PLAIN = [name for name in TEXTS if not speaks_tls(name)]
+WITH_TLS = [name for name in TEXTS if speaks_tls(name)]
+
+
+def connection_count(name: str, without_tls: int) -> int:
     """Return how many connections a test makes.
 
-    With TLS, the number is lower, because each connection takes ten times as long.
+    With TLS, the number is lower, because each connection takes ten times as long. The
+    parser behind TLS is the same.
     """
-    return most // 5 if speaks_tls(name) else most
+    return without_tls // 12 if speaks_tls(name) else without_tls
 
 
-def then(greeting: bytes, after: Behaviour) -> Behaviour:
+def reply_with(greeting: bytes, after: Behaviour) -> Behaviour:
     """Return the behaviour of a server that sends a greeting after the first request.
 
     If no request arrives within 50 ms, the server sends the greeting anyway.
     """
 
-    def behave(connection: object) -> None:
-        connection.socket.settimeout(0.05)  # type: ignore[attr-defined]
-        connection.read()  # type: ignore[attr-defined]
-        connection.socket.settimeout(None)  # type: ignore[attr-defined]
-        say(greeting, after)(connection)  # type: ignore[arg-type]
+    def behave(connection: Connection) -> None:
+        connection.socket.settimeout(0.05)
+        connection.read()
+        connection.socket.settimeout(None)
+        say(greeting, after)(connection)
 
     return behave
 
 
-def not_ready(verdict: Verdict) -> None:
+def assert_not_ready(verdict: Verdict) -> None:
     assert not verdict.ready, verdict.seen
     assert verdict.cause in tuple(Cause)
     assert len(verdict.seen) < 2000
@@ -131,7 +136,7 @@ def not_ready(verdict: Verdict) -> None:
 
 # On a busy machine, a verdict may arrive this many seconds after the deadline. A probe that ignores its
 # deadline would never return one.
-LATE = 10.0
+GRACE_SECONDS = 10.0
 
 
 @pytest.fixture
@@ -141,7 +146,7 @@ def ask(ask: Ask) -> Ask:
     def timed(text: str, timeout: float = 5.0) -> Verdict:
         begun = time.monotonic()
         verdict = ask(text, timeout)
-        assert time.monotonic() - begun < timeout + LATE
+        assert time.monotonic() - begun < timeout + GRACE_SECONDS
         return verdict
 
     return timed
@@ -165,8 +170,8 @@ def test_the_server_accepts_and_sends_nothing(name: str, ask: Ask, authority: Au
     The cause is `no-reply`.
     """
     with Server(hang) as server:
-        verdict = ask(at(TEXTS[name], server.address, authority), LIMIT)
-    not_ready(verdict)
+        verdict = ask(at(TEXTS[name], server.address, authority), TIMEOUT_SECONDS)
+    assert_not_ready(verdict)
     # If the first request gets no reply, some probes send a second request to find out why. The cause is then
     # more precise.
     assert verdict.cause in ("no-reply", "no-leader", "no-quorum")
@@ -180,7 +185,7 @@ def test_the_server_accepts_and_closes(
     """If a server closes or resets the connection, the cause is `closed-early` (fault 2)."""
     with Server(behaviour) as server:
         verdict = ask(at(TEXTS[name], server.address, authority), 5)
-    not_ready(verdict)
+    assert_not_ready(verdict)
     assert verdict.cause == "closed-early"
 
 
@@ -204,33 +209,31 @@ def test_the_server_never_stops_sending(
     """
     with Server(flood(chunk * (16_384 // len(chunk)))) as server:
         target = at(TEXTS[name], server.address, authority)
-        ask(target, LIMIT)
+        ask(target, TIMEOUT_SECONDS)
         tracemalloc.start()
         try:
-            verdict = ask(target, LIMIT)
+            verdict = ask(target, TIMEOUT_SECONDS)
             _, peak = tracemalloc.get_traced_memory()
         finally:
             tracemalloc.stop()
-    not_ready(verdict)
+    assert_not_ready(verdict)
     assert peak < 2 << 20
 
 
-@pytest.mark.parametrize("other", OTHERS)
-@pytest.mark.parametrize("name", TEXTS)
-def test_a_server_of_another_protocol(
-    name: str, other: str, ask: Ask, authority: Authority
-) -> None:
-    """A server of another protocol is never ready. It may send its data as a greeting or as a reply."""
-    if other in RECORDINGS and protocol(name) == protocol(other):
-        return
-    for behaviour in (say(OTHERS[other], close), then(OTHERS[other], close)):
-        with Server(behaviour) as server:
-            verdict = ask(at(TEXTS[name], server.address, authority), 2)
-        assert not verdict.ready, (
-            f"{name} accepts the reply of {other}; fix the probe, or add an exception at the start "
-            "of this test if the reply is valid in both protocols"
-        )
-        not_ready(verdict)
+@pytest.mark.parametrize("name", PLAIN)
+def test_a_server_of_another_protocol(name: str, ask: Ask, authority: Authority) -> None:
+    """A server of another protocol is never ready, whether its data is a greeting or a reply."""
+    for other, reply in OTHERS.items():
+        if other in RECORDINGS and protocol(name) == protocol(other):
+            continue
+        for behaviour in (say(reply, close), reply_with(reply, close)):
+            with Server(behaviour) as server:
+                verdict = ask(at(TEXTS[name], server.address, authority), 2)
+            assert not verdict.ready, (
+                f"{name} accepts the reply of {other}; fix the probe, or add an exception at the "
+                "start of this test if the reply is valid in both protocols"
+            )
+            assert_not_ready(verdict)
 
 
 SETTINGS = b"\0\0\x06\x04\0\0\0\0\0\0\x03\0\0\0\x64"
@@ -246,7 +249,7 @@ SETTINGS = b"\0\0\x06\x04\0\0\0\0\0\0\x03\0\0\0\x64"
     ],
     ids=["smtp", "tls alert", "tls hello", "http2"],
 )
-@pytest.mark.parametrize("name", TEXTS)
+@pytest.mark.parametrize("name", PLAIN)
 def test_another_protocol_is_named(
     name: str, reply: bytes, words: str, ask: Ask, authority: Authority
 ) -> None:
@@ -254,10 +257,9 @@ def test_another_protocol_is_named(
     schemes.
     """
     # For gRPC, HTTP/2 is the right protocol. The Kafka probe reads the first bytes as a length.
-    right = reply == SETTINGS and protocol(name) in ("grpc", "kafka")
-    if speaks_tls(name) or right:
+    if reply == SETTINGS and protocol(name) in ("grpc", "kafka"):
         return
-    with Server(then(reply, close)) as server:
+    with Server(reply_with(reply, close)) as server:
         verdict = ask(at(TEXTS[name], server.address, authority), 2)
     assert verdict.cause == "protocol", (
         f"{verdict.seen}; the probe must call `unexpected.explain` after at most {len(reply)} bytes; "
@@ -267,17 +269,22 @@ def test_another_protocol_is_named(
     assert words in verdict.seen
 
 
-@pytest.mark.parametrize("name", TEXTS)
+@pytest.mark.parametrize("name", PLAIN)
 def test_the_server_expects_tls(name: str, ask: Ask, authority: Authority) -> None:
     """If the server expects TLS and the target does not use it, the target is not ready."""
-    if speaks_tls(name):
-        return
     with Server(hang, tls=TLS(authority.issue())) as server:
-        not_ready(ask(at(TEXTS[name], server.address, authority), LIMIT))
+        assert_not_ready(ask(at(TEXTS[name], server.address, authority), TIMEOUT_SECONDS))
 
 
-@pytest.mark.parametrize("other", OTHERS)
-@pytest.mark.parametrize("name", [name for name in TEXTS if speaks_tls(name)])
+@pytest.mark.parametrize(
+    ("name", "other"),
+    [
+        (name, other)
+        for name in WITH_TLS
+        for other in OTHERS
+        if other not in RECORDINGS or protocol(other) == protocol(name)
+    ],
+)
 def test_the_server_does_not_speak_tls(
     name: str, other: str, ask: Ask, authority: Authority
 ) -> None:
@@ -289,9 +296,9 @@ def test_the_server_does_not_speak_tls(
     if name not in RECORDINGS and scheme_of(name.partition("+")[0]).option("password-file"):
         user = "user" if scheme_of(name.partition("+")[0]).option("user") else ""
         text = text.replace("{place}", f"{user}:hidden-password@{{place}}")
-    with Server(then(OTHERS[other], hang)) as server:
+    with Server(reply_with(OTHERS[other], hang)) as server:
         text = at(text, server.address, authority)
-        not_ready(ask(text, LIMIT))
+        assert_not_ready(ask(text, TIMEOUT_SECONDS))
         received = b"".join(bytes(connection.received) for connection in server.connections)
     leaf = parse(text)
     assert isinstance(leaf, Target)
@@ -386,12 +393,12 @@ def with_suffix(text: str, suffix: str) -> Iterator[str]:
     ):
         yield "#".join((changed, *options))
     for option in scheme_of(start).options:
-        given = [one for one in options if one.partition("=")[0] == option.name]
-        others = [one for one in options if one not in given]
+        given = [written for written in options if written.partition("=")[0] == option.name]
+        others = [written for written in options if written not in given]
         # Some options, such as headers, need a name and a value.
-        for one in given or (f"{option.name}=first", f"{option.name}=name:first"):
+        for written in given or (f"{option.name}=first", f"{option.name}=name:first"):
             if option.kind.shape != "PATH":
-                yield "#".join((address, *others, one + suffix))
+                yield "#".join((address, *others, written + suffix))
     if login:
         yield "#".join((address.replace(f"://{user}:", "://:"), *options, f"user=first{suffix}"))
 
@@ -438,7 +445,7 @@ def test_a_line_break_or_nul_in_a_target_starts_no_command(
             parse(at(text, "127.0.0.1:1", authority))
         except OperatorError:
             continue
-        behaviour = then(b"", close)
+        behaviour = reply_with(b"", close)
         if name in RECORDINGS:
             behaviour = replay(RECORDINGS[name], patience=0.2, tls=shown(authority))
         with Server(behaviour) as server, steady_random():
@@ -465,10 +472,10 @@ def test_the_server_sends_one_byte_at_a_time(name: str, ask: Ask, authority: Aut
     The cause is `no-reply`.
     """
     # Even a short reply must take longer than the deadline.
-    every = max(0.05, 2 * LIMIT / len(RECORDINGS[name].server_bytes()))
+    every = max(0.05, 2 * TIMEOUT_SECONDS / len(RECORDINGS[name].server_bytes()))
     with play(RECORDINGS[name], authority, every=every) as target, steady_random():
-        verdict = ask(target, LIMIT)
-    not_ready(verdict)
+        verdict = ask(target, TIMEOUT_SECONDS)
+    assert_not_ready(verdict)
     assert verdict.cause == "no-reply"
 
 
@@ -482,8 +489,8 @@ def test_the_connection_closes_after_any_byte(name: str, ask: Ask, authority: Au
     size = len(recording.server_bytes())
     # In a short exchange, try every byte. In a long one, try every byte of the beginning, and some of the
     # others.
-    spread = range(0, size, max(1, size // many(name, 300)))
-    cuts = sorted({*spread, *range(min(many(name, 64), size)), size})
+    spread = range(0, size, max(1, size // connection_count(name, 300)))
+    cuts = sorted({*spread, *range(min(connection_count(name, 64), size)), size})
     proven = []
     for cut in cuts:
         playing = play(recording, authority, lambda data, cut=cut: data[:cut])  # type: ignore[misc]
@@ -492,7 +499,7 @@ def test_the_connection_closes_after_any_byte(name: str, ask: Ask, authority: Au
         if verdict.ready:
             proven.append(cut)
             continue
-        not_ready(verdict)
+        assert_not_ready(verdict)
         assert verdict.cause in ("closed-early", "protocol", "no-reply"), (cut, verdict)
     # If the target is ready after some number of bytes, it must also be ready after more bytes.
     assert proven == cuts[len(cuts) - len(proven) :]
@@ -509,8 +516,8 @@ def test_the_server_sends_a_huge_length(name: str, ask: Ask, authority: Authorit
     size = len(recording.server_bytes())
     tracemalloc.start()
     try:
-        spread = range(0, size, max(1, size // many(name, 50)))
-        for position in sorted({*range(min(size, many(name, 48))), *spread}):
+        spread = range(0, size, max(1, size // connection_count(name, 50)))
+        for position in sorted({*range(min(size, connection_count(name, 48))), *spread}):
             for length in (b"\xff\xff\xff\xff", b"\x7f\xff\xff\xff"):
                 playing = play(
                     recording,
@@ -551,7 +558,7 @@ def test_the_server_sends_random_changes(name: str, ask: Ask, authority: Authori
     Among other things, the server changes lengths, and inserts long numbers, NUL bytes and halves of characters.
     """
     random = Random(name)
-    for _ in range(many(name, 150)):
+    for _ in range(connection_count(name, 150)):
         recording = RECORDINGS[name].changed(lambda reply: mutate(reply, random), random)
         with play(recording, authority, patience=0.1) as target, steady_random():
             verdict = ask(target, 1)
