@@ -130,8 +130,8 @@ def test_tab_completes_what_was_typed(shell: str, tmp_path: Path) -> None:
     """Tab completes options, values, files, schemes and verbs, also in quotes and in groups."""
     (tmp_path / "wanted.txt").write_text("")
     with typing(shell, tmp_path) as tab:
-        # zsh escapes each #.
-        completed = {line: tab(line).rstrip("' ").replace("\\#", "#") for line in COMPLETED}
+        # zsh escapes each # and ?.
+        completed = {line: tab(line).rstrip("' ").replace("\\", "") for line in COMPLETED}
     assert completed == COMPLETED
 
 

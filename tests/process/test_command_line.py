@@ -160,7 +160,7 @@ def test_mistakes_on_the_command_line(arguments: tuple[str, ...]) -> None:
         (("-h", "db", "-p", "3306"), "write HOST:PORT"),
         (("nc", "-z", "db", "5432"), "write db:5432"),
         (("getent", "hosts", "db"), "write db"),
-        (("-wait", "tcp://db:1"), "write tcp://db:1"),
+        (("-wait", "tcp://db:1"), "write db:1"),
         # dockerize needs no -- before the command.
         (("db:1", "/app/start.sh"), "put -- before it; to wait for the file, write file:///app/"),
         (("db:1", "sh", "-c", "./start"), "put -- before the command"),

@@ -203,7 +203,7 @@ def test_the_termination_log_is_rarely_rewritten(
         report = TerminationLog(str(log))
         monkeypatch.setattr(
             TerminationLog,
-            "_write",
+            "write",
             lambda self, text: written.append(sim.now - sim.begun),
         )
         refused, timeout = DOWN, Verdict(Cause.CONNECT_TIMEOUT, "no answer")

@@ -16,7 +16,7 @@ def main() -> int:
         signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
     signals.keep_exit_statuses()
     try:
-        from . import verbs
+        from . import verbs  # noqa: PLC0415 without a handler, PID 1 would lose SIGTERM meanwhile
 
         return verbs.run(sys.argv[1:], os.environ)
     except KeyboardInterrupt:

@@ -84,7 +84,7 @@ def read_request(
 
 def _suggest(arguments: Sequence[str], environment: Mapping[str, str]) -> Mistake | None:
     """Return a mistake with the targets to write, if the input is meant for another tool."""
-    from service_precheck.stack.shell import suggestions
+    from service_precheck.stack.shell import suggestions  # noqa: PLC0415 it loads tree-sitter
 
     words = before_command(arguments)
     return suggestions.suggest(words) or suggestions.suggest_for_variables(environment)

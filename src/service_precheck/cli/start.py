@@ -12,6 +12,6 @@ from service_precheck.system import signals
 def main() -> NoReturn:
     """Run the gate, and end the process with its exit status."""
     signals.install_handlers()
-    from . import gate
+    from . import gate  # noqa: PLC0415 without handlers, PID 1 would lose a signal meanwhile
 
     gate.run_and_exit(sys.argv[1:], os.environ)

@@ -68,7 +68,7 @@ def choose(format_name: str, verbose: bool, quiet: bool, termination_log: str) -
     if format_name == "json":
         reports.append(JsonLines(output.STDOUT, verbose, quiet))
     elif format_name == "live" and not quiet and not output.is_closed(output.STDERR):
-        from .live import Live
+        from .live import Live  # noqa: PLC0415 it loads rich
 
         reports.append(Live(output.STDERR, verbose))
     else:
