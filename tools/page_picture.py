@@ -6,7 +6,6 @@ real one with a history would take hours.
 
 from __future__ import annotations
 
-import os
 import re
 from pathlib import Path
 from unittest import mock
@@ -14,8 +13,8 @@ from unittest import mock
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.engine.state import State
-from service_precheck.monitor.health import DOUBTFUL, DOWN, UP, Change, Dependency, Health
-from service_precheck.monitor.people import STYLE, html
+from service_precheck.monitor.health import Change, Condition, Dependency, Health
+from service_precheck.monitor.status_page import STYLE, render
 
 PICTURE = Path(__file__).resolve().parent.parent / "docs" / "monitor.svg"
 # Some fonts need less space than this.
@@ -30,12 +29,19 @@ OTHERS = ("auth", "prices", "stock", "search", "images", "payments", "ledger", "
 
 
 def dependency(
-    name: str, target: str, condition: str, verdict: Verdict, *changes: tuple[float, Verdict]
+    name: str, target: str, condition: Condition, verdict: Verdict, *changes: tuple[float, Verdict]
 ) -> Dependency:
     """Return a dependency. Each change is a number of minutes before `NOW`, and what the probe saw."""
-    state = State(name, target, ready=condition != DOWN, optional=name == "mail", verdict=verdict)
+    state = State(
+        name, target, ready=condition != Condition.DOWN, optional=name == "mail", verdict=verdict
+    )
     history = tuple(
-        Change(NOW - minutes * 60, UP if seen.ready else DOWN, seen.cause, seen.seen)
+        Change(
+            NOW - minutes * 60,
+            Condition.UP if seen.ready else Condition.DOWN,
+            seen.cause,
+            seen.seen,
+        )
         for minutes, seen in changes
     )
     return Dependency(
@@ -51,9 +57,9 @@ def outage() -> Health:
     mail = "tcp://mail.shop.svc:25#name=mail#optional=true"
     return Health(
         (
-            dependency("orders-db", address, DOWN, REFUSED, *history),
-            dependency("mail", mail, DOUBTFUL, SLOW, (170, good)),
-            *(dependency(name, name, UP, good, (170, good)) for name in OTHERS),
+            dependency("orders-db", address, Condition.DOWN, REFUSED, *history),
+            dependency("mail", mail, Condition.DOUBTFUL, SLOW, (170, good)),
+            *(dependency(name, name, Condition.UP, good, (170, good)) for name in OTHERS),
         ),
         was_ready=True,
     )
@@ -63,12 +69,13 @@ def draw() -> str:
     """Return the picture."""
     with (
         mock.patch("time.time", return_value=NOW),
-        mock.patch.object(os, "uname", return_value=mock.Mock(nodename="shop-5d8c9f7b6-x2x4q")),
+        mock.patch("socket.gethostname", return_value="shop-5d8c9f7b6-x2x4q"),
     ):
-        page = "".join(html(outage()))
+        page = render(outage())
     page = page[page.index("<h1") : page.index("<script>")].replace(
         "<details", '<details open=""', 1
     )
+    page = " ".join(page.split())
     # In a browser, the page's script shortens the times.
     page = re.sub(r"<time[^>]*>\S+ (\S+) UTC</time>", r"\1", page)
     return (

@@ -1,4 +1,4 @@
-"""`precheck monitor`: its log, its mistakes, its end, and the modules that it loads."""
+"""`precheck monitor`: its log, its mistakes, and its end."""
 
 from __future__ import annotations
 
@@ -14,45 +14,9 @@ from tests.bed.fixtures import Enter
 from tests.bed.limits import PID1, Cgroup
 from tests.bed.pages import ScriptedHTTP, page
 from tests.bed.ports import free_port
-from tests.bed.process import SOURCE, TOOLBOX, Gate, Wrapper, run
+from tests.bed.process import TOOLBOX, Gate, Wrapper, run
 from tests.bed.sockets import Full, Server, hang
 from tests.bed.world import Pod
-from tests.test_imports import LEAN, LOOKUP, interpreters, split
-
-# This runs the verb like the image does: without the module `site`, and the modules that `site` imports. When the
-# process ends, it writes the names of all loaded modules.
-REPORT = f"""
-import sys
-before = set(sys.modules)
-sys.path.insert(0, {str(SOURCE)!r})
-import posix
-leave = posix._exit
-def report(status):
-    posix.write(1, " ".join(sorted(set(sys.modules) - before)).encode())
-    leave(status)
-posix._exit = report
-from service_precheck.cli.precheck import main
-sys.exit(main())
-"""
-# The modules that the monitor loads besides those of every gate, and besides those of its targets.
-OWN = {
-    *("library", "monitor", "toolbox", "toolbox.monitor", "toolbox.targets", "net.digests"),
-    *(
-        f"monitor.{part}"
-        for part in (
-            "board",
-            "family",
-            "forks",
-            "health",
-            "helpers",
-            "pages",
-            "runner",
-            "server",
-            "watcher",
-        )
-    ),
-    *("protocols", "protocols.dns", "protocols.tcp", "report.words"),
-}
 
 
 def start(
@@ -209,10 +173,10 @@ def test_one_address(enter: Enter, address: str) -> None:
 
 def test_targets_of_the_gate(enter: Enter, tmp_path: Path) -> None:
     """The monitor reads `--from` and `PRECHECK_TARGETS`, like the gate, so that both can share them."""
-    one, two = enter(Server(hang)), enter(Server(hang))
-    (tmp_path / "targets").write_text(f"# a comment\n{one.address}\n")
+    first, second = enter(Server(hang)), enter(Server(hang))
+    (tmp_path / "targets").write_text(f"# a comment\n{first.address}\n")
     port = free_port()
-    environment = {"PRECHECK_TARGETS": two.address}
+    environment = {"PRECHECK_TARGETS": second.address}
     monitor = start(enter, port, f"--from={tmp_path / 'targets'}", env=environment)
     assert "watching 2 targets" in monitor.stderr
 
@@ -241,23 +205,6 @@ def test_process_1_reaps_orphans(enter: Enter) -> None:
         most = max(most, len(children.read_text().split()))
         time.sleep(0.02)
     assert most < 10
-
-
-def test_loads_only_what_it_needs(enter: Enter) -> None:
-    """A sidecar runs in every pod, so each module costs memory many times."""
-    server = enter(Server(hang))
-    for python in interpreters().values():
-        port = free_port()
-        command = [python, "-IS", "-c", REPORT]
-        words = ("monitor", f"--port={port}", server.address, "localhost")
-        with Gate(*words, command=command, inside=[enter(Pod())]) as monitor:
-            monitor.wait_output("; see http://")
-            until_ready(port)
-            monitor.signal(signal.SIGTERM)
-            modules = set(monitor.wait().stdout.split())
-        ours, others = split(modules | {"service_precheck.cli.start"})
-        assert others <= LEAN | {"_contextvars", "_sha256", "_sha2", "atexit", "fcntl"}
-        assert ours == OWN | LOOKUP
 
 
 @pytest.mark.parametrize("pids", [1, 2])

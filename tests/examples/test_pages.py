@@ -37,7 +37,7 @@ def test_the_check_on_the_page_gives_its_reason() -> None:
         while health["model_loaded"] is not False:
             assert time.monotonic() < end
             time.sleep(0.01)
-        (verdict,) = (one.verdict for one in health.states() if one.name == "model_loaded")
+        (verdict,) = (state.verdict for state in health.states() if state.name == "model_loaded")
         assert verdict is not None
         assert verdict.seen == "the model is still loading"
     finally:

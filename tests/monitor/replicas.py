@@ -142,7 +142,7 @@ def ready_all_the_time(*replicas: Replica, port: int | None = None) -> Iterator[
             if reply not in ((200, "pass\n"), (200, "warn\n")):
                 others.append(reply)
 
-    threads = [threading.Thread(target=watch, args=(one,)) for one in replicas]
+    threads = [threading.Thread(target=watch, args=(replica,)) for replica in replicas]
     for thread in threads:
         thread.start()
     try:

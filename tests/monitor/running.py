@@ -1,7 +1,7 @@
 """`Running(*targets)`: a watcher in real time, without the rest of the monitor.
 
 with Running("127.0.0.1:6379") as running:
-    running.wait_for(UP)
+    running.wait_for(Condition.UP)
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Self
 
-from service_precheck.monitor.health import Dependency, Health
+from service_precheck.monitor.health import Condition, Dependency, Health
 from service_precheck.monitor.watcher import Watcher
 from service_precheck.targets.grammar import parse_all
 
@@ -49,6 +49,6 @@ class Running:
         """What the watcher knows."""
         return self.watcher.health().dependencies
 
-    def wait_for(self, *conditions: str) -> None:
+    def wait_for(self, *conditions: Condition) -> None:
         """Wait until the dependencies have these conditions."""
-        until(lambda: tuple(one.condition for one in self.dependencies) == conditions)
+        until(lambda: tuple(dependency.condition for dependency in self.dependencies) == conditions)

@@ -9,7 +9,6 @@ import sys
 import threading
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import closing, contextmanager
-from pathlib import Path
 
 import pytest
 
@@ -17,12 +16,10 @@ from service_precheck import Monitor, OperatorError
 from service_precheck.core.causes import Cause
 from service_precheck.monitor import checks
 from service_precheck.monitor.checks import Checks
-from service_precheck.monitor.health import DOWN, UP
+from service_precheck.monitor.health import Condition
 from service_precheck.plugin import blocked
 from tests.bed.ports import free_port
 from tests.bed.process import SOURCE
-from tests.bed.sockets import Server
-from tests.monitor.replicas import Replica
 from tests.monitor.running import Running, until
 
 SECRET = "kettle-of-fish"
@@ -65,8 +62,15 @@ def test_what_a_check_returns_and_raises() -> None:
     """A check is good unless it raises anything or returns False. The text of an exception may contain secrets, so only
     its type and place are shown. `blocked` shows a text."""
     with watched(good, empty, false, raises, ends, explains) as running:
-        running.wait_for(UP, UP, DOWN, DOWN, DOWN, DOWN)
-        seen = {one.state.name: one.state.verdict for one in running.dependencies}
+        running.wait_for(
+            Condition.UP,
+            Condition.UP,
+            Condition.DOWN,
+            Condition.DOWN,
+            Condition.DOWN,
+            Condition.DOWN,
+        )
+        seen = {check.state.name: check.state.verdict for check in running.dependencies}
     assert {name: verdict and verdict.cause for name, verdict in seen.items()} == {
         "good": None,
         "empty": None,
@@ -90,7 +94,7 @@ def test_a_check_with_yield() -> None:
         yield
 
     with watched(generator, asynchronous, lambda: iter(())) as running:
-        running.wait_for(DOWN, DOWN, UP)
+        running.wait_for(Condition.DOWN, Condition.DOWN, Condition.UP)
 
 
 @pytest.fixture
@@ -119,7 +123,7 @@ def test_asynchronous_checks(
 ) -> None:
     """Asynchronous checks run in the application's event loop, which survives whatever they raise. One that never ends
     is cancelled."""
-    monkeypatch.setattr(checks, "PATIENCE", 1.0)
+    monkeypatch.setattr(checks, "CHECK_TIMEOUT_SECONDS", 1.0)
     used, cancelled = set(), threading.Event()
 
     async def fine() -> None:
@@ -135,7 +139,7 @@ def test_asynchronous_checks(
             cancelled.set()
 
     with watched_in(loop, fine, leaves, waits) as running:
-        running.wait_for(UP, DOWN, DOWN)
+        running.wait_for(Condition.UP, Condition.DOWN, Condition.DOWN)
         assert used == {loop}
         assert cancelled.wait(30)
         assert loop.is_running()
@@ -145,7 +149,7 @@ def test_a_check_whose_cleanup_hangs_is_called_again(
     loop: asyncio.AbstractEventLoop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """After a silent failover, asyncpg's pool waits for the old server even when the query is cancelled."""
-    monkeypatch.setattr(checks, "PATIENCE", 0.3)
+    monkeypatch.setattr(checks, "CHECK_TIMEOUT_SECONDS", 0.3)
     cleaning = threading.Event()
 
     async def query() -> None:
@@ -159,14 +163,14 @@ def test_a_check_whose_cleanup_hangs_is_called_again(
 
     with watched_in(loop, query) as running:
         assert cleaning.wait(30)
-        running.wait_for(UP)
+        running.wait_for(Condition.UP)
 
 
 def test_a_hanging_asynchronous_check_has_the_same_cause_as_a_plain_one(
     loop: asyncio.AbstractEventLoop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The monitor's own time limit does not look like an exception in the check. A real TimeoutError does."""
-    monkeypatch.setattr(checks, "PATIENCE", 0.5)
+    monkeypatch.setattr(checks, "CHECK_TIMEOUT_SECONDS", 0.5)
 
     calls = []
 
@@ -207,9 +211,9 @@ def test_line_in_the_check(loop: asyncio.AbstractEventLoop) -> None:
         json.loads("")
 
     with watched_in(loop, plain, awaited) as running:
-        running.wait_for(DOWN, DOWN)
-        for one, offset in zip(running.dependencies, (8, 11), strict=True):
-            assert f"in monitor/test_checks.py, line {line + offset}" in repr(one.state.verdict)
+        running.wait_for(Condition.DOWN, Condition.DOWN)
+        for check, offset in zip(running.dependencies, (8, 11), strict=True):
+            assert f"in monitor/test_checks.py, line {line + offset}" in repr(check.state.verdict)
 
 
 def test_event_loop_of_the_application() -> None:
@@ -233,29 +237,29 @@ def test_blocked_event_loop(
     loop: asyncio.AbstractEventLoop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """An asynchronous check also notices that the application's event loop no longer responds."""
-    monkeypatch.setattr(checks, "PATIENCE", 0.2)
+    monkeypatch.setattr(checks, "CHECK_TIMEOUT_SECONDS", 0.2)
     go_on = threading.Event()
 
     async def fine() -> None:
         """Return."""
 
     with watched_in(loop, fine) as running:
-        running.wait_for(UP)
+        running.wait_for(Condition.UP)
         loop.call_soon_threadsafe(go_on.wait, 30)
-        running.wait_for(DOWN)
+        running.wait_for(Condition.DOWN)
         go_on.set()
-        running.wait_for(UP)
+        running.wait_for(Condition.UP)
 
 
 def test_without_an_event_loop() -> None:
     """An asynchronous check never gets a loop of its own. There, it would pass while the application hangs."""
     with watched(lambda: asyncio.sleep(0)) as running:
-        running.wait_for(DOWN)
+        running.wait_for(Condition.DOWN)
         assert "no event loop" in repr(running.dependencies[0].state.verdict)
 
 
 def test_start_before_the_event_loop(loop: asyncio.AbstractEventLoop) -> None:
-    """`serve` and `start` need the loop. After `wait` or a read, the checks wait for it."""
+    """`serve` and `start` need the loop. After `wait`, the checks wait for it."""
     used = []
     with closing(Monitor("file:///etc/passwd", every=0.1)) as health:
 
@@ -288,7 +292,7 @@ health = Monitor("file:///etc/passwd#name=pool", every=0.1)
 async def event_loop(): ...
 
 def probes():
-    return sum(one.probes for one in health.health().dependencies)
+    return sum(dependency.probes for dependency in health.health().dependencies)
 
 def statuses():
     seen, end = set(), probes() + 6
@@ -310,27 +314,9 @@ asyncio.run(main())
     assert printed == b"{'pass'}\n"
 
 
-def test_stuck() -> None:
-    """If a check never returns, only one thread hangs. A few seconds later, the state of the check shows it, and
-    everything else goes on."""
-    code = """
-@health.check
-def hangs():
-    threading.Event().wait()
-"""
-    with Server() as server, Replica(server.address, code="import threading\n" + code) as replica:
-        replica.wait_for("/healthz", "hangs has not returned for")
-        # By now, the check has failed several times.
-        server.wait_connections(len(server.connections) + 5)
-        assert replica.ask("/livez") == (200, "pass\n")
-        (worker,) = replica.workers()
-        names = [path.read_text() for path in Path(f"/proc/{worker}/task").glob("*/comm")]
-        assert names.count("precheck-hangs\n") == 1
-
-
 def test_a_late_result_does_not_count(monkeypatch: pytest.MonkeyPatch) -> None:
     """After a call has timed out, neither its success nor its failure counts. Only a new call changes the state."""
-    monkeypatch.setattr(checks, "PATIENCE", 0.1)
+    monkeypatch.setattr(checks, "CHECK_TIMEOUT_SECONDS", 0.1)
     entered, go_on = threading.Barrier(3), threading.Event()
 
     def is_late() -> bool:
@@ -344,51 +330,12 @@ def test_a_late_result_does_not_count(monkeypatch: pytest.MonkeyPatch) -> None:
 
     with watched(is_late, is_in_time) as running:
         entered.wait(30)
-        running.wait_for(DOWN, DOWN)
+        running.wait_for(Condition.DOWN, Condition.DOWN)
         go_on.set()
-        until(lambda: [one.cause for one in running.dependencies] == ["failed", None])
+        until(lambda: [check.cause for check in running.dependencies] == ["failed", None])
         broken, repaired = running.dependencies
     assert broken.last_good is None
     assert "failed" not in dict(repaired.failures)
-
-
-def test_restart_during_a_call() -> None:
-    """After a change of the user, two watchers run for a moment. Each gets the result of its own call."""
-    made, both = Checks(), threading.Barrier(2)
-    calls: list[int] = []
-
-    def slow() -> None:
-        calls.append(1)
-        if len(calls) <= 2:
-            both.wait(30)
-
-    made.add(slow, "slow", ())
-    with Running(root=made.root()) as old:
-        until(lambda: len(calls) == 1)
-        made.begin()
-        with Running(root=made.root()) as new:
-            watchers = (old.watcher, new.watcher)
-            until(lambda: all(one.health().was_ready for one in watchers))
-            for one in watchers:
-                (check,) = one.health().dependencies
-                assert check.failures == ()
-
-
-def test_stuck_check_in_a_child_process() -> None:
-    """A child process does not wait for the calls of its parent."""
-    made, go_on, calls = Checks(), threading.Event(), []
-
-    def hangs() -> None:
-        calls.append(1)
-        go_on.wait(30)
-
-    made.add(hangs, "hangs", ())
-    with Running(root=made.root()):
-        until(lambda: len(calls) == 1)
-        made.begin()
-        with Running(root=made.root()):
-            until(lambda: len(calls) == 2)
-            go_on.set()
 
 
 def test_a_name_in_place_of_the_function() -> None:
@@ -398,3 +345,23 @@ def test_a_name_in_place_of_the_function() -> None:
         pytest.raises(OperatorError, match=r"write check\(name="),
     ):
         health.check("queue")  # type: ignore[call-overload]
+
+
+def test_a_stuck_check_takes_one_thread(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A check that never returns is not called again, except after a new start, as in a child."""
+    monkeypatch.setattr(checks, "CHECK_TIMEOUT_SECONDS", 0.05)
+    release, calls = threading.Event(), []
+    with closing(Monitor("file:///", every=0.1)) as health:
+
+        @health.check
+        def hangs() -> None:
+            calls.append("hangs")
+            release.wait(30)
+
+        health.start()
+        until(lambda: health.health().by_name()["hangs"].probes >= 3 and bool(calls))
+        assert (health["hangs"], len(calls)) == (False, 1)
+        health.close()
+        health.start()
+        until(lambda: len(calls) == 2)
+        release.set()

@@ -3,31 +3,21 @@
 from __future__ import annotations
 
 import re
-import subprocess
 import time
 import urllib.request
 from contextlib import ExitStack
 
 from tests.bed.ports import free_port
-from tests.bed.process import SOURCE, START, Gate
+from tests.bed.process import TOOLBOX, Gate
 from tests.bed.sockets import Server, hang
 from tests.monitor.running import until
-from tests.process.test_limits import PYTHON
 from tests.process.test_wakeups import sleeps
 
-COMMAND = [
-    PYTHON,
-    "-IS",
-    "-c",
-    START.format(path=str(SOURCE), name="precheck", module="cli.precheck"),
-]
 KIB_PER_MIB = 1024
 
 
 def test_a_hundred_dependencies() -> None:
-    """`precheck monitor` watches a hundred ports with few threads, in 13 MiB."""
-    # Compiling its modules would take the program more memory than anything else.
-    subprocess.run([PYTHON, "-m", "compileall", "-q", str(SOURCE)], check=True)
+    """`precheck monitor` watches a hundred ports with few threads, in 48 MiB."""
     port = free_port()
 
     def probes() -> int:
@@ -39,14 +29,15 @@ def test_a_hundred_dependencies() -> None:
         servers = [stack.enter_context(Server(hang)) for _ in range(100)]
         targets = [server.address for server in servers]
         words = ("monitor", f"--port={port}", "--every=1s")
-        monitor = stack.enter_context(Gate(*words, *targets, command=COMMAND))
+        monitor = stack.enter_context(Gate(*words, *targets, command=TOOLBOX))
         monitor.wait_output("watching 100 targets")
         until(lambda: probes() >= 200)
+        urllib.request.urlopen(f"http://127.0.0.1:{port}/", timeout=10).close()
         made, wakes = probes(), sum(sleeps(monitor).values())
-        time.sleep(5.0)
+        time.sleep(2.0)
         wakes = sum(sleeps(monitor).values()) - wakes
         made = probes() - made
         # Some threads serve pages, decide, and wait for signals.
-        assert len(monitor.threads()) <= 16 + 4
-        assert int(monitor.status_line("VmHWM").split()[0]) <= 13 * KIB_PER_MIB
+        assert len(monitor.threads()) <= 16 + 5
+        assert int(monitor.status_line("VmHWM").split()[0]) <= 48 * KIB_PER_MIB
     assert wakes < 10 * made

@@ -5,70 +5,57 @@ from __future__ import annotations
 import sys
 from urllib.request import urlopen
 
-import pytest
-
 from tests.bed.ports import free_port
 from tests.bed.process import SOURCE, Gate
+from tests.bed.sockets import Server
 
-PATCH = "from gevent import monkey; monkey.patch_all()"
-# While this program computes, none of its greenlets runs.
+# The check uses a connection that the application has used before. Only a greenlet can do that.
 PROGRAM = """
-import sys
-{first}
+from gevent import monkey; monkey.patch_all()
+import gevent, os, socket, sys
 from service_precheck import Monitor
-health = Monitor("file:///etc/passwd")
-{check}
-health.serve(int(sys.argv[1]))
-{later}
-import gevent
-while health.status() != "pass":
-    gevent.sleep(0.01)
-print("computing", flush=True)
-while True:
-    pass
-"""
-# A connection that the application has used before.
-CHECK = """
-import gevent, socket
-ours, theirs = socket.socketpair()
 
-def server():
+ours, theirs = socket.socketpair()
+parent = os.getpid()
+
+def echo():
     while data := theirs.recv(9):
         gevent.sleep(0.001)
         theirs.send(data)
 
 def ask():
-    try:
-        ours.send(b"ping")
-        assert ours.recv(9) == b"ping"
-    except BaseException as error:
-        print("failed:", error, flush=True)
+    if os.getpid() != parent:
+        print("the child runs a check", flush=True)
+    ours.send(b"ping")
+    return ours.recv(9) == b"ping"
 
-gevent.spawn(server)
+server = gevent.spawn(echo)
 ask()
+health = Monitor(*sys.argv[2:], every=0.1)
 health.check(ask)
+health.serve(int(sys.argv[1]))
+while not (health["ask"] and health["db"] and health.status() == "warn"):
+    gevent.sleep(0.01)
+if os.fork() == 0:
+    server.kill()
+    gevent.sleep(0.5)
+    print("done", flush=True)
+    os._exit(0)
+gevent.sleep(60)
 """
 
 
-@pytest.mark.parametrize(
-    ("first", "later"), [(PATCH, ""), ("", PATCH)], ids=["patched-first", "patched-later"]
-)
-def test_the_pages_answer_while_the_application_computes(first: str, later: str) -> None:
-    """The monitor runs in real threads. `gunicorn --preload` patches the modules after it has loaded the
-    application."""
-    port = free_port()
-    program = PROGRAM.format(first=first, later=later, check="")
-    command = [sys.executable, "-c", program]
-    with Gate(str(port), command=command, env={"PYTHONPATH": str(SOURCE)}) as application:
-        application.wait_output("computing")
-        assert urlopen(f"http://127.0.0.1:{port}/readyz", timeout=20).read() == b"pass\n"
-        assert application.status_line("Name") == "python"
-
-
-def test_a_check_is_a_greenlet() -> None:
-    """The application's own checks run among its greenlets, because only these can use its connections."""
-    program = PROGRAM.format(first=PATCH, later="", check=CHECK)
-    command = [sys.executable, "-c", program]
-    with Gate(str(free_port()), command=command, env={"PYTHONPATH": str(SOURCE)}) as application:
-        application.wait_output("computing")
-        assert application.stdout == "computing\n"
+def test_greenlets() -> None:
+    """Probes, checks and pages work while a dependency is silent. A forked child stops them."""
+    port, command = free_port(), [sys.executable, "-c", PROGRAM]
+    with Server() as server:
+        targets = (
+            f"{server.address}#name=db",
+            f"http://{server.address}/#attempt-timeout=60s#optional",
+        )
+        with Gate(str(port), *targets, command=command, env={"PYTHONPATH": str(SOURCE)}) as program:
+            program.wait_output("done")
+            assert urlopen(f"http://127.0.0.1:{port}/readyz", timeout=20).read() == b"warn\n"
+            # A call that the parent has just begun also continues in the child.
+            assert program.stdout.count("the child runs a check") <= 1
+            assert "Traceback" not in program.stderr

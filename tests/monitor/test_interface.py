@@ -5,27 +5,22 @@ from __future__ import annotations
 import asyncio
 import json
 import logging
-import os
 import socket
-import subprocess
-import sys
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from functools import partial
 from pathlib import Path
-from types import SimpleNamespace
 from typing import assert_type
 from urllib.request import urlopen
 
 import pytest
 
 from service_precheck import Monitor, OperatorError, WaitTimeout
-from service_precheck.monitor.forks import running
+from service_precheck.monitor.runner import running
 from tests.bed.fixtures import Enter
 from tests.bed.ports import free_port
-from tests.bed.process import SOURCE, Gate
 from tests.bed.sockets import Server as Occupant
 from tests.bed.sockets import answer
 from tests.monitor.running import until
@@ -159,54 +154,6 @@ def test_names() -> None:
         health["x"]
 
 
-@pytest.mark.parametrize(
-    ("read", "result"),
-    [
-        (lambda health: health["db"], True),
-        (Monitor.status, "pass"),
-        (lambda health: [state.ready for state in health.states()], [True]),
-    ],
-)
-def test_first_read(
-    monkeypatch: pytest.MonkeyPatch, read: Callable[[Monitor], object], result: object
-) -> None:
-    """Without `serve` or `wait`, the first read starts the monitor, and already returns a result."""
-    monkeypatch.setattr("service_precheck.monitor.api.FIRST_READ", 30)
-    with closing(Monitor(TARGET)) as health:
-        # prometheus_client does this when the application registers the monitor.
-        list(health.collect())
-        assert running == set()
-        assert read(health) == result
-    read(health)
-    assert running == set()
-
-
-def test_first_read_of_a_silent_dependency(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The first read does not wait for the end of a probe that hangs."""
-    monkeypatch.setattr("service_precheck.monitor.api.FIRST_READ", 0.05)
-    with Occupant() as silent, closing(Monitor(f"http://{silent.address}/#name=api")) as health:
-        assert health["api"] is None
-
-
-def test_serve_after_a_read() -> None:
-    """Asynchronous checks run in the event loop of `serve`, even if a read has started the monitor before."""
-    with closing(Monitor(TARGET, every=0.1)) as health:
-        loops = []
-
-        @health.check
-        async def event_loop() -> None:
-            loops.append(asyncio.get_running_loop())
-
-        async def main() -> None:
-            health.serve(free_port())
-            await asyncio.to_thread(until, lambda: loop in loops)
-
-        health.status()
-        with asyncio.Runner() as runner:
-            loop = runner.get_loop()
-            runner.run(main())
-
-
 def test_two_dependencies_with_one_name() -> None:
     """An application must not use a dependency if half of it is down."""
     health = Monitor("file:///no/such/file#name=db", TARGET, every=0.1)
@@ -221,81 +168,6 @@ def test_two_dependencies_with_one_name() -> None:
         health.close()
 
 
-def test_serve_twice() -> None:
-    """A second identical call does nothing, because each test of an application may start it again.
-    Any other port is a mistake, whether this monitor or another program uses it."""
-    health, other, port = Monitor(TARGET), Monitor("file:///etc/passwd"), free_port()
-    try:
-        health.serve(port)
-        health.serve(port)
-        with pytest.raises(OperatorError, match=f"already serves port {port} .*only once"):
-            health.serve(free_port())
-        with pytest.raises(
-            OperatorError, match=r"already running .*before you call `serve` or `wrap`"
-        ):
-            health.check(print)
-        with pytest.raises(OSError, match="Address already in use"):
-            other.serve(port)
-    finally:
-        health.close()
-        other.close()
-
-
-RELOAD = """
-import multiprocessing, sys
-from service_precheck import Monitor
-
-def work(target, port, pipe):
-    Monitor(target).serve(port)
-    pipe.send("serving")
-    pipe.recv()
-
-def worker(target):
-    ours, theirs = context.Pipe()
-    context.Process(target=work, args=(target, int(sys.argv[2]), theirs), daemon=True).start()
-    theirs.close()
-    ours.recv()
-    return ours
-
-if __name__ == "__main__":
-    context = multiprocessing.get_context(sys.argv[1])
-    old, new = worker("file:///etc/passwd"), worker("file:///etc/group")
-    old.send("end")
-    print("reloaded", flush=True)
-    new.recv()
-"""
-
-
-@pytest.mark.parametrize("method", ["fork", "spawn"])
-def test_an_older_worker_still_serves_the_port(enter: Enter, tmp_path: Path, method: str) -> None:
-    """After a reload with other targets, the new worker waits for the port. An error would end the
-    application. gunicorn forks its workers, and uvicorn spawns them."""
-    port, program = free_port(), tmp_path / "server.py"
-    program.write_text(RELOAD)
-    command = [sys.executable, str(program), method, str(port)]
-    server = enter(Gate(command=command, env={"PYTHONPATH": str(SOURCE)}))
-    server.wait_output("reloaded")
-    until(lambda: b"/etc/group" in page(port))
-    # A reloader that has imported the application never ends, so the wait must not be silent.
-    server.wait_output(f"an older process serves port {port} with other targets")
-
-
-def test_another_application_serves_the_port() -> None:
-    """Two applications with the same parent and process group, as in a shell script, cannot share a port."""
-    serve = (
-        f"import sys, service_precheck; service_precheck.Monitor(sys.argv[1]).serve({free_port()})"
-    )
-    command = [sys.executable, "-uc", f"{serve}; print('serving'); sys.stdin.read()"]
-    env, pipe = os.environ | {"PYTHONPATH": str(SOURCE)}, subprocess.PIPE
-    with subprocess.Popen([*command, TARGET], env=env, stdin=pipe, stdout=pipe) as first:
-        assert first.stdout is not None
-        assert first.stdout.readline() == b"serving\n"
-        second = subprocess.run(
-            [*command, "file:///etc/group"], env=env, input=b"", capture_output=True
-        )
-    assert b"OSError: [Errno 98] cannot listen on port" in second.stderr
-
-
 def page(port: int) -> bytes:
     try:
         with urlopen(f"http://127.0.0.1:{port}/healthz", timeout=10) as reply:
@@ -308,8 +180,8 @@ def page(port: int) -> bytes:
 def test_serve_after_a_mistake() -> None:
     """If `serve` fails, nothing runs. After the mistake is corrected, the same monitor works."""
     health, port = Monitor(TARGET), free_port()
-    with Occupant() as other, pytest.raises(OSError, match="Address already in use"):
-        health.serve(other.port)
+    with pytest.raises(OSError, match="cannot listen"):
+        health.serve(port, host="192.0.2.1")
     with pytest.raises(OperatorError, match="is not an IP address"):
         health.serve(port, host="localhost")
     assert running == set()
@@ -318,27 +190,6 @@ def test_serve_after_a_mistake() -> None:
         until(lambda: health.status() == "pass")
     finally:
         health.close()
-
-
-@pytest.mark.parametrize("has_master", [True, False])
-def test_uwsgi_must_fork_first(monkeypatch: pytest.MonkeyPatch, has_master: bool) -> None:
-    """Workers that inherit a monitor from uWSGI get no results, and share the connections of its checks."""
-    uwsgi = SimpleNamespace(worker_id=lambda: 0, masterpid=os.getpid if has_master else lambda: 0)
-    monkeypatch.setitem(sys.modules, "uwsgi", uwsgi)
-    with closing(Monitor(TARGET)) as health:
-        with pytest.raises(OperatorError, match="start uWSGI with --lazy-apps"):
-            health.serve(free_port())
-        assert running == set()
-        uwsgi.worker_id = lambda: 1
-        health.serve(free_port())
-        until(lambda: health.status() == "pass")
-
-
-def test_wrong_address_without_a_shared_folder(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Only a port in use can mean that another worker serves the pages."""
-    monkeypatch.setattr("service_precheck.monitor.board.FOLDER", "/does/not/exist")
-    with closing(Monitor(TARGET)) as health, pytest.raises(OSError, match="cannot listen"):
-        health.serve(free_port(), host="192.0.2.1")
 
 
 def test_one_port_on_two_addresses() -> None:
@@ -362,15 +213,15 @@ def test_types() -> None:
     with closing(Monitor(TARGET)) as health:
 
         @health.check
-        def one() -> int:
+        def plain() -> int:
             return 1
 
         @health.check(optional=True)
-        async def two() -> int:
+        async def awaited() -> int:
             return 2
 
-        assert assert_type(one(), int) == 1
-        assert assert_type(asyncio.run(two()), int) == 2
+        assert assert_type(plain(), int) == 1
+        assert assert_type(asyncio.run(awaited()), int) == 2
     with closing(Monitor(TARGET)) as health:
         app = App()
         assert assert_type(health.wrap(app), App) is app
@@ -428,7 +279,7 @@ def test_addresses_of_the_application(
 
     def checks() -> dict[str, str]:
         with urlopen(f"http://127.0.0.1:{port}/healthz", timeout=10) as page:
-            return {name: one["status"] for name, (one,) in json.load(page)["checks"].items()}
+            return {name: check["status"] for name, (check,) in json.load(page)["checks"].items()}
 
     with (
         socket.create_server(("127.0.0.1", 0)) as tcp,
@@ -476,40 +327,6 @@ def test_wait_in_a_restarted_worker(how: str, tmp_path: Path) -> None:
                 health.wait(0.05)
 
 
-CHILD = """
-import importlib, os, sys, time
-from service_precheck import Monitor, WaitTimeout
-
-flag, module = sys.argv[1:]
-importlib.import_module(module)
-health = Monitor(f"file://{flag}#name=db", every=0.1)
-health.wait()
-os.remove(flag)
-while health["db"] is not False:
-    time.sleep(0.01)
-if os.fork():
-    os.wait()
-else:
-    try:
-        print("returned", bool(health.wait(0.2)))
-    except WaitTimeout:
-        print("waited")
-"""
-
-
-@pytest.mark.parametrize(
-    ("module", "expected"),
-    [("json", "waited"), ("gunicorn.arbiter", "returned False"), ("uvicorn", "returned False")],
-)
-def test_wait_in_a_child(module: str, expected: str, tmp_path: Path) -> None:
-    """Only the worker of a web server must answer requests in an outage. The child of a script waits."""
-    flag = tmp_path / "flag"
-    flag.touch()
-    command = [sys.executable, "-c", CHILD, str(flag), module]
-    with Gate(command=command, env={"PYTHONPATH": str(SOURCE)}) as script:
-        assert script.wait().stdout == f"{expected}\n"
-
-
 def test_every_worker_knows_the_port_of_the_application(caplog: pytest.LogCaptureFixture) -> None:
     """Reads and metrics agree with the pages. The log reports a loss once, and is silent about the start."""
     port = free_port()
@@ -517,9 +334,9 @@ def test_every_worker_knows_the_port_of_the_application(caplog: pytest.LogCaptur
     def all_see(status: str, up: bool) -> bool:
         def seen(health: Monitor) -> tuple[object, ...]:
             ready = next(health.collect()).samples[0].value
-            return health.status(), health["app"], ready, [one.name for one in health.states()]
+            return health.status(), health["app"], ready, [state.name for state in health.states()]
 
-        return all(seen(one) == (status, up, up, ["db", "app"]) for one in workers)
+        return all(seen(worker) == (status, up, up, ["db", "app"]) for worker in workers)
 
     with ExitStack() as stack:
         app = stack.enter_context(Occupant())
@@ -544,8 +361,8 @@ def test_port_that_never_opens(
     caplog: pytest.LogCaptureFixture, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The log reports a wrong `app=`, but not while `wait` may block the start. `wait` ignores this port."""
-    monkeypatch.setattr("service_precheck.monitor.app.GRACE", 0.05)
-    monkeypatch.setattr("service_precheck.monitor.api.CATCH_UP", 600)
+    monkeypatch.setattr("service_precheck.monitor.worker.APP_GRACE_SECONDS", 0.05)
+    monkeypatch.setattr("service_precheck.monitor.api.CATCH_UP_SECONDS", 600)
     flag = tmp_path / "flag"
     with closing(Monitor(f"file://{flag}#name=db", every=0.1)) as health:
         health.serve(free_port(), app=":1")
@@ -576,3 +393,34 @@ def test_restart_before_the_port_opens(caplog: pytest.LogCaptureFixture) -> None
             app.open()
             until(lambda: new.status() == "pass")
     assert not caplog.messages
+
+
+def test_a_read_starts_nothing(caplog: pytest.LogCaptureFixture) -> None:
+    """Without a start, nothing is known or ready. The log explains this once."""
+    health = Monitor(f"{TARGET}#attempt-timeout=7s")
+    assert (health["db"], health.status(), health.states()) == (None, "fail", ())
+    assert running == set()
+    assert caplog.text.count("call start()") == 1
+
+
+def test_serve_twice() -> None:
+    """A second identical call does nothing, because each test of an application may start it."""
+    port = free_port()
+    with closing(Monitor(TARGET)) as health:
+        health.serve(port)
+        health.serve(port)
+        with pytest.raises(OperatorError, match=f"already serves port {port} .*only once"):
+            health.serve(free_port())
+        with pytest.raises(OperatorError, match="already running"):
+            health.check(print)
+
+
+def test_an_older_worker_still_serves_the_port(caplog: pytest.LogCaptureFixture) -> None:
+    """After a reload with other targets, a worker waits for the port. An error would end gunicorn."""
+    port = free_port()
+    with closing(Monitor(TARGET)) as old, closing(Monitor("file:///etc/group")) as new:
+        old.serve(port)
+        new.serve(port)
+        assert caplog.text.count(f"another program uses port {port}") == 1
+        old.close()
+        until(lambda: b"/etc/group" in page(port))

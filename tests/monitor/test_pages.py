@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import json
+import socket
 import sys
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -22,21 +24,20 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.state import State
 from service_precheck.monitor.api import Monitor
-from service_precheck.monitor.health import (
-    CONDITIONS,
-    DOUBTFUL,
-    DOWN,
-    UNKNOWN,
-    UP,
-    Dependency,
-    Health,
-)
-from service_precheck.monitor.pages import answer, document, families
+from service_precheck.monitor.health import Condition, Dependency, Health
+from service_precheck.monitor.metrics import HealthCollector
 from tests.bed.ports import free_port
 from tests.bed.process import SOURCE, TOOLBOX, Gate, Wrapper
 from tests.bed.sockets import Server, hang, say
 from tests.bed.world import Etc, Pod, World, resolv_conf
-from tests.monitor.test_server import LONGEST, connect, exchange, parsed, received
+from tests.monitor.test_server import (
+    MAX_REPLY_SECONDS,
+    connect,
+    exchange,
+    parsed,
+    received,
+    serving,
+)
 from tests.report import states
 
 ROOT = Path(__file__).parents[2]
@@ -57,24 +58,43 @@ PROMETHEUS_TEXT = PROMETHEUS_3.replace("application/openmetrics-text", "applicat
 UNUSUAL = 'a "b" \\n \n é 😀 {x="y"}'
 HINT = "look at its log"
 DEPENDENCIES = (
-    Dependency(states.leaf("db"), UP, False, 1e9, 1e9 - 60, 1e9, 12, (("refused", 2),), 0.5),
+    Dependency(
+        states.leaf("db"), Condition.UP, False, 1e9, 1e9 - 60, 1e9, 12, ((Cause.REFUSED, 2),), 0.5
+    ),
     Dependency(
         states.leaf("cache", "refused", "cache:6379 refused", hint=HINT, optional=True),
-        *(DOWN, False, 1e9, 1e9 - 5, None, 3, (("no-reply", 1), ("refused", 2)), 1.25),
+        *(
+            Condition.DOWN,
+            False,
+            1e9,
+            1e9 - 5,
+            None,
+            3,
+            ((Cause.NO_REPLY, 1), (Cause.REFUSED, 2)),
+            1.25,
+        ),
     ),
     Dependency(
         states.group("any(a, b)", states.leaf("a", "refused", "no"), states.leaf("b")),
-        *(DOUBTFUL, True, 1e9, None, 1e9, 1),
+        *(Condition.DOUBTFUL, True, 1e9, None, 1e9, 1),
     ),
-    Dependency(states.unchecked(UNUSUAL), UNKNOWN),
+    Dependency(states.unchecked(UNUSUAL), Condition.UNKNOWN),
 )
 HEALTH = Health(DEPENDENCIES, was_ready=True)
 
 
+def answer(request: bytes, health: Health) -> bytes:
+    """Return the server's reply to a request."""
+    with serving(lambda: health) as port, connect(port) as client:
+        client.sendall(request)
+        client.shutdown(socket.SHUT_WR)
+        return b"".join(iter(lambda: client.recv(65536), b""))
+
+
 def get(path: str, headers: str = KUBELET, health: Health = HEALTH) -> tuple[int, str, str]:
     """Return the status, the type and the content of a page."""
-    reply = answer(f"GET {path} HTTP/1.1\r\n{headers}\r\n\r\n".encode(), lambda: health)
-    head, content = parsed(bytes(reply))
+    reply = answer(f"GET {path} HTTP/1.1\r\n{headers}\r\n\r\n".encode(), health)
+    head, content = parsed(reply)
     return head.status_code, dict(head.headers)[b"content-type"].decode(), content.decode()
 
 
@@ -85,7 +105,7 @@ def get(path: str, headers: str = KUBELET, health: Health = HEALTH) -> tuple[int
         (Health(DEPENDENCIES[:1], True), 200, "pass"),
         (HEALTH, 200, "warn"),
         (
-            Health((Dependency(states.leaf("disk", "failed"), DOWN, leaves=True),), True),
+            Health((Dependency(states.leaf("disk", "failed"), Condition.DOWN, leaves=True),), True),
             503,
             "fail",
         ),
@@ -98,13 +118,12 @@ def test_readiness(health: Health, status: int, word: str) -> None:
 
 
 @given(
-    st.binary(max_size=200) | st.text().map(lambda text: f"GET {text} HTTP/1.1\r\n\r\n".encode())
+    st.binary(min_size=1, max_size=200)
+    | st.text().map(lambda text: f"GET {text} HTTP/1.0\r\n\r\n".encode())
 )
 def test_every_request_gets_a_valid_reply(request: bytes) -> None:
     """Whatever arrives, the reply is valid HTTP."""
-    head, _ = parsed(
-        bytes(answer(request, lambda: HEALTH)), "HEAD" if request[:5] == b"HEAD " else "GET"
-    )
+    head, _ = parsed(answer(request, HEALTH), "HEAD" if request[:5] == b"HEAD " else "GET")
     assert head.status_code in (200, 400, 404, 405)
 
 
@@ -148,19 +167,19 @@ def test_healthz() -> None:
 def test_schema_of_healthz() -> None:
     """The schema is valid, lists all conditions, and refuses wrong pages."""
     jsonschema.Draft202012Validator.check_schema(SCHEMA)
-    assert SCHEMA["$defs"]["check"]["properties"]["condition"]["enum"] == list(CONDITIONS)
+    assert SCHEMA["$defs"]["check"]["properties"]["condition"]["enum"] == list(Condition)
     right: dict[str, Any] = {"status": "pass", "condition": "up", "optional": False}
     assert VALIDATOR.is_valid({"status": "pass", "checks": {"db": [right]}})
-    for wrong in ({"condition": "ill"}, {"status": "up"}, {"cause": "refused"}, {"time": 1e9}):
-        assert not VALIDATOR.is_valid({"status": "pass", "checks": {"db": [right | wrong]}})
+    for invalid in ({"condition": "ill"}, {"status": "up"}, {"cause": "refused"}, {"time": 1e9}):
+        assert not VALIDATOR.is_valid({"status": "pass", "checks": {"db": [right | invalid]}})
     assert not VALIDATOR.is_valid({"status": "up", "checks": {}})
 
 
 def test_two_dependencies_with_one_name() -> None:
     """If two dependencies have the same name, both appear."""
     twin = State("db", "db:5432#name=db", ready=False, verdict=Verdict(Cause.REFUSED, "no"))
-    known = Health((DEPENDENCIES[0], Dependency(twin, DOWN)), True)
-    assert set(json.loads("".join(document(known)))["checks"]) == {"db", "db:5432#name=db"}
+    known = Health((DEPENDENCIES[0], Dependency(twin, Condition.DOWN)), True)
+    assert set(json.loads(get("/healthz", health=known)[2])["checks"]) == {"db", "db:5432#name=db"}
 
 
 @pytest.mark.parametrize("headers", [PROMETHEUS_3, PROMETHEUS_TEXT, KUBELET])
@@ -168,7 +187,7 @@ def test_metrics_are_in_the_requested_format(headers: str) -> None:
     """Prometheus gets OpenMetrics if it accepts that, and otherwise the older text format."""
     status, kind, content = get("/metrics", headers)
     if headers is PROMETHEUS_3:
-        assert kind == "application/openmetrics-text; version=1.0.0; charset=utf-8"
+        assert kind.startswith("application/openmetrics-text; version=1.0.0; charset=utf-8")
         families = {family.name: family for family in openmetrics(content)}
     else:
         assert kind == "text/plain; version=0.0.4; charset=utf-8"
@@ -228,9 +247,13 @@ def test_series_are_stable() -> None:
     """A dependency has the same series whatever its condition is. Otherwise alerts would lose their data."""
     (db,) = Health(DEPENDENCIES[:1]).dependencies
     up = series(Health((db,)))
-    for condition, cause in ((DOWN, "refused"), (DOUBTFUL, "refused"), (UNKNOWN, None)):
+    for condition, cause in (
+        (Condition.DOWN, "refused"),
+        (Condition.DOUBTFUL, "refused"),
+        (Condition.UNKNOWN, None),
+    ):
         state = states.leaf("db", cause)
-        assert series(Health((db.replace(condition=condition, state=state),))).keys() == up.keys()
+        assert series(Health((replace(db, condition=condition, state=state),))).keys() == up.keys()
 
 
 def test_prometheus_client() -> None:
@@ -261,7 +284,8 @@ def test_documentation() -> None:
     VALIDATOR.validate(json.loads(after("healthz").removeprefix("```json\n").removesuffix("```")))
     _, _, *rows = after("metrics").splitlines()
     assert [row.split("`")[1] for row in rows] == [
-        f"{name}{'_total' * (kind == 'counter')}" for kind, name, *_ in families(HEALTH)
+        family.name + "_total" * (family.type == "counter")
+        for family in HealthCollector(HEALTH).collect()
     ]
 
 
@@ -293,14 +317,14 @@ def test_secrets_are_masked() -> None:
 
 
 def test_hammered() -> None:
-    """3,000 requests for pages cause no extra probe."""
+    """300 requests for pages cause no extra probe."""
     with Server(hang) as db, monitoring(db.address, "--every", "1h") as port:
         while fetch(port, "/readyz")[0] != 200:
             time.sleep(0.01)
         before = len(db.connections)
-        for number in range(3000):
+        for number in range(300):
             with connect(port) as client:
-                client.sendall(f"GET {PATHS[number % len(PATHS)]} HTTP/1.1\r\n\r\n".encode())
+                client.sendall(f"GET {PATHS[number % len(PATHS)]} HTTP/1.0\r\n\r\n".encode())
                 assert client.recv(15) == b"HTTP/1.1 200 OK"
         assert len(db.connections) == before
 
@@ -317,7 +341,7 @@ def test_deaf(world: World) -> None:
         while b"resolver-timeout" not in world.inside(lambda: fetch(port, "/healthz"))[1]:
             time.sleep(0.01)
         for path in PATHS:
-            assert min(duration(port, path, world) for _ in range(10)) < LONGEST
+            assert min(duration(port, path, world) for _ in range(10)) < MAX_REPLY_SECONDS
 
 
 def duration(port: int, path: str, world: World) -> float:

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from tests.bed.fixtures import Enter
-from tests.bed.pages import HOLD, Request, ScriptedHTTP, page
+from tests.bed.pages import Request, ScriptedHTTP, page
 from tests.bed.ports import free_port
 from tests.bed.process import SOURCE, TOOLBOX, Gate, run
 from tests.bed.sockets import Server
@@ -43,8 +43,8 @@ def test_alone(enter: Enter) -> None:
     shared = enter(Server())
     own = [enter(Server()) for _ in range(3)]
     replicas = [
-        enter(Replica(f"{shared.address}#name=db", f"{one.address}#name=disk#on-lost=leave"))
-        for one in own
+        enter(Replica(f"{shared.address}#name=db", f"{disk.address}#name=disk#on-lost=leave"))
+        for disk in own
     ]
     for replica in replicas:
         replica.wait_for("/readyz", "pass")
@@ -260,165 +260,6 @@ def test_end_of_the_parent(enter: Enter) -> None:
     server.wait_connections(seen + 2)
 
 
-def test_fork_during_a_probe(enter: Enter) -> None:
-    """A child process does not keep a connection of its parent open."""
-    server = enter(ScriptedHTTP())
-    server.on("/", [HOLD])
-    code = f"""
-signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
-{PRELOADED}
-signal.sigwait([signal.SIGUSR1])
-"""
-    replica = enter(Replica(f"{server.url}/#attempt-timeout=2s", workers=2, code=code))
-    server.wait_connections(1)
-    replica.signal(signal.SIGUSR1)
-    replica.wait_until(lambda: len(replica.workers()) == 2)
-    assert not server.connections[0].ended.is_set()
-    assert server.connections[0].ended.wait(30)
-
-
-FORK_DURING_AN_IMPORT = """
-import os, sys
-from service_precheck import Monitor
-from service_precheck.system import clock, threads
-
-Monitor("127.0.0.1:1").start()
-threads.spawn(lambda: __import__("slow"), "test")
-while "slow" not in sys.modules:
-    pass
-if os.fork() == 0:
-    import slow
-    print(slow.complete, flush=True)
-    os._exit(0)
-os.wait()
-"""
-
-
-def test_fork_during_an_import(tmp_path: Path) -> None:
-    """A child process can import the module that a thread of its parent was importing."""
-    (tmp_path / "slow.py").write_text("import time; time.sleep(0.3); complete = True")
-    env = {"PYTHONPATH": f"{SOURCE}:{tmp_path}"}
-    done = run(command=[sys.executable, "-c", FORK_DURING_AN_IMPORT], env=env, timeout=20)
-    assert done.stdout == "True\n"
-
-
-FORK_DURING_A_LOG_LINE = """
-import io, os, signal, sys, threading, time
-from service_precheck import Monitor
-
-writing = threading.Event()
-
-class Slow(io.FileIO):
-    def write(self, data):
-        writing.set()
-        time.sleep(0.3)
-        return super().write(data)
-
-sys.stderr = io.TextIOWrapper(io.BufferedWriter(Slow(2, "w")))
-Monitor("127.0.0.1:1").start()
-writing.wait()
-if os.fork() == 0:
-    signal.alarm(5)
-    sys.stderr.flush()
-    os._exit(0)
-print(os.wait()[1])
-"""
-
-
-def test_fork_during_a_log_line() -> None:
-    """A child process can use standard error, although the monitor of its parent was writing to it."""
-    command = [sys.executable, "-c", FORK_DURING_A_LOG_LINE]
-    assert run(command=command, env={"PYTHONPATH": str(SOURCE)}, timeout=20).stdout == "0\n"
-
-
-MAIN_THREAD = """
-import sys, time
-from service_precheck import Monitor
-
-health = Monitor("127.0.0.1:1")
-health.start()
-while not hasattr(sys.modules.get("logging"), "shutdown"):
-    time.sleep(0.01)
-import threading
-print(threading.main_thread().ident == threading.get_ident())
-"""
-
-
-def test_the_log_does_not_steal_the_main_thread() -> None:
-    """Before Python 3.13, the thread that imports `threading` first counts as the main thread."""
-    command = [sys.executable, "-S", "-c", MAIN_THREAD]
-    assert run(command=command, env={"PYTHONPATH": str(SOURCE)}, timeout=20).stdout == "True\n"
-
-
-FORK_WITHOUT_THREADS = """
-import os, signal, time
-from service_precheck import Monitor
-from service_precheck.system import clock, threads
-
-def fail(*_):
-    raise RuntimeError("can't start new thread")
-
-def probes():
-    return sum(one.probes for one in health.health().dependencies)
-
-health = Monitor("127.0.0.1:1#name=db", every=0.1)
-health.start()
-start_thread, threads.start_thread = threads.start_thread, fail
-child = os.fork()
-if child == 0:
-    signal.pause()
-threads.start_thread = start_thread
-health.close()
-health.start()
-before, until = probes(), time.monotonic() + 10
-while probes() < before + 5 and time.monotonic() < until:
-    time.sleep(0.01)
-print(probes() >= before + 5)
-os.kill(child, signal.SIGKILL)
-"""
-
-
-def test_fork_without_threads() -> None:
-    """A child process that cannot start threads does not keep others from probing."""
-    done = run(
-        command=[sys.executable, "-c", FORK_WITHOUT_THREADS], env={"PYTHONPATH": str(SOURCE)}
-    )
-    assert done.stdout == "True\n"
-
-
-FORKS_DURING_TLS = """
-import os, signal, ssl, sys
-from service_precheck import Monitor
-from service_precheck.system import clock, threads
-from service_precheck.net import tls
-
-Monitor("127.0.0.1:1").start()
-
-def read() -> None:
-    while True:
-        tls._read(tls.Settings())
-        clock.sleep(0.01)
-
-threads.spawn(read, "test")
-children = []
-for _ in range(20):
-    clock.sleep(0.01)
-    children.append(os.fork())
-    if children[-1] == 0:
-        signal.alarm(10)
-        ssl.create_default_context()
-        os._exit(0)
-print([os.waitpid(child, 0)[1] for child in children], flush=True)
-os._exit(0)
-"""
-
-
-def test_fork_during_tls() -> None:
-    """A child process can use TLS, even if a thread of its parent was reading certificates."""
-    done = run(command=[sys.executable, "-c", FORKS_DURING_TLS], env={"PYTHONPATH": str(SOURCE)})
-    assert done.stdout == f"{[0] * 20}\n"
-
-
 CHANGED_USER = """
 import os, sys, time
 from service_precheck import Monitor
@@ -429,6 +270,7 @@ while health.status() != "pass":
     time.sleep(0.01)
 if os.fork() == 0:
     os.setuid(65534)
+    health.start()
     while health.status() != "pass":
         time.sleep(0.01)
     print(health.status(), flush=True)
@@ -530,47 +372,3 @@ def test_each_application_reports_changes(enter: Enter, tmp_path: Path) -> None:
             program.wait_output(expected)
             assert program.stdout == expected
         act()
-
-
-BLOCKS_LATER = """
-import os, signal, time
-from service_precheck import Monitor
-
-health = Monitor("file:///etc/passwd")
-health.serve(int(os.environ["PORT"]), host="127.0.0.1")
-health.wait()
-assert not signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
-os.kill(os.getpid(), signal.SIGTERM)
-time.sleep(0.2)
-print(signal.sigwait([signal.SIGTERM]).name)
-"""
-
-
-def test_blocked_signal() -> None:
-    """A signal that the application blocks after `serve` stays pending."""
-    env = {"PYTHONPATH": str(SOURCE), "PORT": str(free_port())}
-    assert run(command=[sys.executable, "-c", BLOCKS_LATER], env=env).stdout == "SIGTERM\n"
-
-
-MASKS = """
-import queue, signal, subprocess, sys
-from service_precheck import Monitor
-
-masks = queue.Queue()
-show = "import signal; print(*map(int, signal.pthread_sigmask(signal.SIG_BLOCK, ())))"
-
-def child(*_):
-    masks.put(subprocess.check_output([sys.executable, "-c", show], text=True))
-
-signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGHUP])
-health = Monitor("127.0.0.1:1", changed=child)
-health.check(child)
-health.start()
-print(masks.get(), masks.get(), sep="", end="")
-"""
-
-
-def test_mask_of_subprocesses() -> None:
-    """The subprocesses of a check and of `changed` get the application's mask, and not that of our threads."""
-    done = run(command=[sys.executable, "-c", MASKS], env={"PYTHONPATH": str(SOURCE)})
-    assert done.stdout == "1\n1\n"

@@ -45,13 +45,13 @@ def test_panels_have_their_own_places() -> None:
     assert len({panel["id"] for panel in panels}) == len(panels)
     places = [panel["gridPos"] for panel in panels]
     assert all(place["x"] + place["w"] <= 24 for place in places)
-    for one, other in itertools.combinations(places, 2):
+    for panel, other in itertools.combinations(places, 2):
         assert (
-            one["x"] + one["w"] <= other["x"]
-            or other["x"] + other["w"] <= one["x"]
-            or one["y"] + one["h"] <= other["y"]
-            or other["y"] + other["h"] <= one["y"]
-        ), (one, other)
+            panel["x"] + panel["w"] <= other["x"]
+            or other["x"] + other["w"] <= panel["x"]
+            or panel["y"] + panel["h"] <= other["y"]
+            or other["y"] + other["h"] <= panel["y"]
+        ), (panel, other)
 
 
 def test_variables_are_defined() -> None:

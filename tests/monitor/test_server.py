@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import _socket
 import contextlib
-import errno
 import resource
 import socket
 import ssl
@@ -13,22 +11,21 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
-from types import SimpleNamespace
 
 import h11
 import pytest
 
 from service_precheck.monitor import server
-from service_precheck.monitor.health import UP, Dependency, Health
-from service_precheck.monitor.server import MOST, SPARE, Server
+from service_precheck.monitor.health import Condition, Dependency, Health
+from service_precheck.monitor.server import MAX_CLIENTS, SPARE_DESCRIPTORS, Server
 from tests.bed.ports import free_port
 from tests.bed.process import SOURCE, Gate
 from tests.bed.sockets import Server as Occupant
 from tests.report import states
 
-GOOD = Health((Dependency(states.leaf("db"), UP),), was_ready=True)
+GOOD = Health((Dependency(states.leaf("db"), Condition.UP),), was_ready=True)
 # What a page may take at most, in seconds.
-LONGEST = 0.05
+MAX_REPLY_SECONDS = 0.05
 
 
 @contextlib.contextmanager
@@ -36,7 +33,6 @@ def serving(health: Callable[[], Health] = lambda: GOOD, host: str = "127.0.0.1"
     """Serve pages, and return the port."""
     port = free_port()
     serving = Server(health, port, host)
-    serving.open()
     thread = threading.Thread(target=serving.run)
     thread.start()
     try:
@@ -86,7 +82,7 @@ def is_quick(port: int) -> bool:
     for _ in range(10):
         begun = time.monotonic()
         assert exchange(port, b"GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n") == (200, b"pass\n")
-        if time.monotonic() - begun < LONGEST:
+        if time.monotonic() - begun < MAX_REPLY_SECONDS:
             return True
     return False
 
@@ -99,13 +95,14 @@ def is_quick(port: int) -> bool:
         (b"GET /livez HTTP/1.0\r\n\r\n", 200),
         (b"HEAD /livez HTTP/1.1\r\nHost: x\r\n\r\n", 200),
         (b"GET http://10.0.0.1:8081/livez HTTP/1.1\r\nHost: x\r\n\r\n", 200),
-        (b"GET /livez HTTP/1.1\r\nCookie: %b\r\n\r\n" % (b"x" * 20_000), 200),
+        (b"GET /livez HTTP/1.0\r\nCookie: %b\r\n\r\n" % (b"x" * 20_000), 200),
         (b"GET /nowhere HTTP/1.1\r\nHost: x\r\n\r\n", 404),
         (b"GET http://10.0.0.1:8081 HTTP/1.1\r\nHost: x\r\n\r\n", 200),
         (b"OPTIONS * HTTP/1.1\r\nHost: x\r\n\r\n", 405),
         (b"GET\r\n\r\n", 400),
         (b"\0\xff\r\n", 400),
-        (b"x" * 100_000, 400),
+        (b"x" * 100_000, 431),
+        (b"GET //[ HTTP/1.0\r\n\r\n", 400),
     ],
 )
 def test_each_request_gets_a_valid_reply(request_: bytes, status: int) -> None:
@@ -135,7 +132,7 @@ def test_content_of_a_request_does_not_destroy_the_reply() -> None:
 def test_tls_on_the_plain_port() -> None:
     """A client that tries TLS fails at once, and not after a timeout."""
     with serving() as port, connect(port) as client:
-        client.settimeout(server.PATIENCE / 2)
+        client.settimeout(server.CLIENT_TIMEOUT_SECONDS / 2)
         with pytest.raises(ssl.SSLError, match=r"(?i)wrong.version|packet length|record layer"):
             ssl.create_default_context().wrap_socket(client, server_hostname="localhost")
 
@@ -144,7 +141,7 @@ def test_half_open_requests_hold_up_nobody() -> None:
     """Hundreds of clients send half a request. A probe still gets its reply in time, and the oldest of these
     clients make room for it."""
     with serving() as port, contextlib.ExitStack() as stack:
-        slow = [stack.enter_context(connect(port)) for _ in range(MOST + 100)]
+        slow = [stack.enter_context(connect(port)) for _ in range(MAX_CLIENTS + 100)]
         for client in slow:
             with contextlib.suppress(ConnectionError):
                 client.sendall(b"GET /livez HTTP/1.1\r\nHost: ")
@@ -158,8 +155,10 @@ def test_half_open_requests_hold_up_nobody() -> None:
 
 def test_client_that_never_reads(monkeypatch: pytest.MonkeyPatch) -> None:
     """A client requests a large page and never reads it. Others do not notice, and the server gives up."""
-    monkeypatch.setattr(server, "PATIENCE", 1.0)
-    many = Health(tuple(Dependency(states.leaf(f"db-{n}"), UP) for n in range(10_000)), True)
+    monkeypatch.setattr(server, "CLIENT_TIMEOUT_SECONDS", 1.0)
+    many = Health(
+        tuple(Dependency(states.leaf(f"db-{n}"), Condition.UP) for n in range(10_000)), True
+    )
     with serving(lambda: many) as port, socket.socket() as client:
         client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
         client.settimeout(30)
@@ -168,14 +167,16 @@ def test_client_that_never_reads(monkeypatch: pytest.MonkeyPatch) -> None:
         assert client.recv(15) == b"HTTP/1.1 200 OK"
         assert is_quick(port)
         # The client could notice the end only by reading.
-        time.sleep(server.PATIENCE)
+        time.sleep(server.CLIENT_TIMEOUT_SECONDS)
         with pytest.raises(h11.RemoteProtocolError):
             received(client)
 
 
 def test_many_clients_that_never_read() -> None:
     """A hundred clients request a large page and never read it. They share a few copies, and delay no probe."""
-    many = Health(tuple(Dependency(states.leaf(f"db-{n}"), UP) for n in range(1000)), True)
+    many = Health(
+        tuple(Dependency(states.leaf(f"db-{n}"), Condition.UP) for n in range(1000)), True
+    )
     made = []
 
     def health() -> Health:
@@ -195,7 +196,7 @@ def test_many_clients_that_never_read() -> None:
 def test_client_that_resets_the_connection() -> None:
     """Clients that reset their connections, before or after their request, do no harm."""
     with serving() as port:
-        for request in (b"", b"GET", b"GET /livez HTTP/1.1\r\n\r\n"):
+        for request in (b"", b"GET", b"GET /livez HTTP/1.0\r\n\r\n"):
             client = connect(port)
             client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             client.sendall(request)
@@ -210,8 +211,8 @@ def test_defect_in_a_page(capfd: pytest.CaptureFixture[str]) -> None:
         raise KeyError("secret")
 
     with serving(health) as port:
-        assert exchange(port, b"GET /readyz HTTP/1.1\r\n\r\n")[0] == 500
-        assert exchange(port, b"GET /livez HTTP/1.1\r\n\r\n") == (200, b"pass\n")
+        assert exchange(port, b"GET /readyz HTTP/1.0\r\n\r\n")[0] == 500
+        assert exchange(port, b"GET /livez HTTP/1.0\r\n\r\n") == (200, b"pass\n")
     log = capfd.readouterr().err
     assert "KeyError" in log
     assert "secret" not in log.partition("raise")[0]
@@ -219,10 +220,9 @@ def test_defect_in_a_page(capfd: pytest.CaptureFixture[str]) -> None:
 
 FULL = """
 import sys
-from service_precheck.monitor.health import Health
+from service_precheck.monitor.health import Change, Condition, Dependency, Health, Status
 from service_precheck.monitor.server import Server
 server = Server(Health, int(sys.argv[1]))
-server.open()
 print("open", flush=True)
 server.run()
 """
@@ -240,13 +240,13 @@ def test_full_table_of_descriptors() -> None:
         used = program.fds()
         first_free = next(number for number in range(1000) if number not in used)
         # The server reads the limit when it starts to run, so lower the limit only after a reply.
-        livez = b"GET /livez HTTP/1.1\r\n\r\n"
+        livez = b"GET /livez HTTP/1.0\r\n\r\n"
         assert exchange(port, livez) == (200, b"pass\n")
         before = resource.prlimit(program.pid, resource.RLIMIT_NOFILE)
         resource.prlimit(program.pid, resource.RLIMIT_NOFILE, (first_free, before[1]))
-        for _ in range(10 * SPARE):
+        for _ in range(10 * SPARE_DESCRIPTORS):
             assert exchange(port, livez) == (200, b"pass\n")
-        for _ in range(SPARE):
+        for _ in range(SPARE_DESCRIPTORS):
             stack.enter_context(connect(port))
         with connect(port) as client:
             client.sendall(livez)
@@ -270,47 +270,40 @@ def test_both_families() -> None:
     """Without a host, the server accepts connections over IPv4 and IPv6."""
     with serving(host="") as port:
         for host in ("127.0.0.1", "::1"):
-            assert exchange(port, b"GET /livez HTTP/1.1\r\n\r\n", host)[0] == 200
+            assert exchange(port, b"GET /livez HTTP/1.0\r\n\r\n", host)[0] == 200
 
 
 def test_one_address() -> None:
     """With a host, the server listens only there."""
     with serving(host="::1") as port:
-        assert exchange(port, b"GET /livez HTTP/1.1\r\n\r\n", "::1")[0] == 200
+        assert exchange(port, b"GET /livez HTTP/1.0\r\n\r\n", "::1")[0] == 200
         with pytest.raises(ConnectionRefusedError):
             connect(port)
 
 
 def test_machine_without_ipv6(monkeypatch: pytest.MonkeyPatch) -> None:
     """If the kernel has no IPv6, the server uses IPv4. Only a boot parameter of the kernel turns IPv6 off."""
-
-    def ipv4_only(family: int = -1, *rest: int, **named: int) -> _socket.socket:
-        if family == _socket.AF_INET6:
-            raise OSError(errno.EAFNOSUPPORT, "Address family not supported by protocol")
-        return _socket.socket(family, *rest, **named)
-
-    monkeypatch.setattr(server, "_socket", SimpleNamespace(**vars(_socket) | {"socket": ipv4_only}))
+    monkeypatch.setattr(socket, "has_dualstack_ipv6", lambda: False)
     with serving(host="") as port:
-        assert exchange(port, b"GET /livez HTTP/1.1\r\n\r\n")[0] == 200
+        assert exchange(port, b"GET /livez HTTP/1.0\r\n\r\n")[0] == 200
 
 
 def test_port_in_use() -> None:
     """If another program uses the port, the error names the port."""
     with Occupant() as other, pytest.raises(OSError, match=f"port {other.port}: Address already"):
-        Server(Health, other.port).open()
+        Server(Health, other.port)
 
 
 def test_close_frees_the_port() -> None:
     """After `close`, another server can use the port at once, even if a client is still connected."""
     port = free_port()
     first = Server(Health, port)
-    first.open()
     thread = threading.Thread(target=first.run)
     thread.start()
     with connect(port) as client:
         client.sendall(b"GET")
         first.close()
-        second = server._listener("::", port)
+        second = socket.create_server(("", port))
         second.close()
         thread.join(30)
         with contextlib.suppress(ConnectionResetError):
@@ -319,10 +312,10 @@ def test_close_frees_the_port() -> None:
 
 def test_clients_leave_descriptors_for_the_application(monkeypatch: pytest.MonkeyPatch) -> None:
     """With a limit of 256 descriptors, the server keeps only the newest 32 connections."""
-    monkeypatch.setattr("posix.sysconf", lambda _: 256)
+    monkeypatch.setattr("os.sysconf", lambda _: 256)
     with serving() as port, contextlib.ExitStack() as stack:
         slow = [stack.enter_context(connect(port)) for _ in range(40)]
-        slow[7].settimeout(server.PATIENCE / 2)
+        slow[7].settimeout(server.CLIENT_TIMEOUT_SECONDS / 2)
         assert slow[7].recv(1) == b""
-        slow[8].sendall(b"GET /livez HTTP/1.1\r\n\r\n")
+        slow[8].sendall(b"GET /livez HTTP/1.0\r\n\r\n")
         assert received(slow[8]) == (200, b"pass\n")

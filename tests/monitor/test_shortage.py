@@ -12,7 +12,7 @@ from unittest.mock import Mock
 import pytest
 
 from service_precheck.monitor.checks import Checks
-from service_precheck.monitor.health import DOWN, UNKNOWN, UP
+from service_precheck.monitor.health import Condition
 from service_precheck.net import sockets
 from service_precheck.system import threads
 from tests.bed.pages import ScriptedHTTP
@@ -21,25 +21,27 @@ from tests.monitor.running import Running, until
 
 def outcome(running: Running) -> str:
     """Return the condition of a failing dependency, once it is no longer doubtful."""
-    until(lambda: running.dependencies[0].condition in (DOWN, UNKNOWN))
+    until(lambda: running.dependencies[0].condition in (Condition.DOWN, Condition.UNKNOWN))
     return running.dependencies[0].condition
 
 
 @pytest.mark.parametrize(
     ("target", "call", "code", "condition"),
     [
-        ("exec:///usr/bin/true", "os.pipe", errno.EMFILE, UNKNOWN),
-        ("exec:///usr/bin/true", "os.posix_spawnp", errno.EAGAIN, UNKNOWN),
-        ("exec:///usr/bin/true", "os.posix_spawnp", errno.ENOMEM, UNKNOWN),
-        ("exec:///usr/bin/true", "os.posix_spawnp", errno.EACCES, DOWN),
-        ("file://FOLDER/file#contains=a", "os.open", errno.EMFILE, UNKNOWN),
-        ("file://FOLDER/file#contains=a", "os.open", errno.EACCES, DOWN),
-        ("file://FOLDER/file#contains=a", "os.open", errno.EIO, DOWN),
-        ("unix://FOLDER/s", "start_connecting_unix", errno.ENFILE, UNKNOWN),
-        ("unix://FOLDER/s", "start_connecting_unix", errno.EACCES, DOWN),
+        ("exec:///usr/bin/true", "os.pipe", errno.EMFILE, Condition.UNKNOWN),
+        ("exec:///usr/bin/true", "os.posix_spawnp", errno.EAGAIN, Condition.UNKNOWN),
+        ("exec:///usr/bin/true", "os.posix_spawnp", errno.ENOMEM, Condition.UNKNOWN),
+        ("exec:///usr/bin/true", "os.posix_spawnp", errno.EACCES, Condition.DOWN),
+        ("file://FOLDER/file#contains=a", "os.open", errno.EMFILE, Condition.UNKNOWN),
+        ("file://FOLDER/file#contains=a", "os.open", errno.EACCES, Condition.DOWN),
+        ("file://FOLDER/file#contains=a", "os.open", errno.EIO, Condition.DOWN),
+        ("unix://FOLDER/s", "start_connecting_unix", errno.ENFILE, Condition.UNKNOWN),
+        ("unix://FOLDER/s", "start_connecting_unix", errno.EACCES, Condition.DOWN),
     ],
 )
-def test_on_this_machine(tmp_path: Path, target: str, call: str, code: int, condition: str) -> None:
+def test_on_this_machine(
+    tmp_path: Path, target: str, call: str, code: int, condition: Condition
+) -> None:
     """Only a shortage makes a program, a file or a socket unknown. Other errors make it down."""
     (tmp_path / "file").write_text("a")
     with socket.socket(socket.AF_UNIX) as listener:
@@ -49,7 +51,7 @@ def test_on_this_machine(tmp_path: Path, target: str, call: str, code: int, cond
             Running(target.replace("FOLDER", str(tmp_path))) as running,
             pytest.MonkeyPatch.context() as patch,
         ):
-            running.wait_for(UP)
+            running.wait_for(Condition.UP)
             owner = os if call.startswith("os.") else sockets
             patch.setattr(owner, call.removeprefix("os."), Mock(side_effect=OSError(code, "")))
             assert outcome(running) == condition
@@ -60,11 +62,11 @@ def test_behind_a_proxy(monkeypatch: pytest.MonkeyPatch) -> None:
     with ScriptedHTTP() as proxy:
         proxy.on("http://web.invalid/", lambda _: b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
         with Running(f"http://web.invalid/#proxy=http://{proxy.host}:{proxy.port}") as running:
-            running.wait_for(UP)
+            running.wait_for(Condition.UP)
             monkeypatch.setattr(
                 sockets, "start_connecting", Mock(side_effect=OSError(errno.EMFILE, ""))
             )
-            assert outcome(running) == UNKNOWN
+            assert outcome(running) == Condition.UNKNOWN
 
 
 def wrapped() -> Exception:
@@ -77,20 +79,20 @@ def wrapped() -> Exception:
 @pytest.mark.parametrize(
     ("error", "has_threads", "condition"),
     [
-        (wrapped, True, UNKNOWN),
-        (MemoryError, True, UNKNOWN),
-        (BlockingIOError, False, UNKNOWN),
-        (RuntimeError, False, UNKNOWN),
-        (BlockingIOError, True, DOWN),
-        (RuntimeError, True, DOWN),
-        (PermissionError, False, DOWN),
+        (wrapped, True, Condition.UNKNOWN),
+        (MemoryError, True, Condition.UNKNOWN),
+        (BlockingIOError, False, Condition.UNKNOWN),
+        (RuntimeError, False, Condition.UNKNOWN),
+        (BlockingIOError, True, Condition.DOWN),
+        (RuntimeError, True, Condition.DOWN),
+        (PermissionError, False, Condition.DOWN),
     ],
 )
 def test_own_check(
     monkeypatch: pytest.MonkeyPatch,
     error: Callable[[], Exception],
     has_threads: bool,
-    condition: str,
+    condition: Condition,
 ) -> None:
     """An exception makes a check unknown only if it comes from a shortage."""
     errors: list[Exception] = []
@@ -102,7 +104,7 @@ def test_own_check(
     checks = Checks()
     checks.add(check, "mine", ())
     with Running(root=checks.root()) as running:
-        running.wait_for(UP)
+        running.wait_for(Condition.UP)
         if not has_threads:
             monkeypatch.setattr(threads, "spawn", Mock(side_effect=RuntimeError))
         errors.append(error())

@@ -19,17 +19,9 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.engine import prober
 from service_precheck.engine.state import State
 from service_precheck.monitor import watcher
-from service_precheck.monitor.health import (
-    DOUBTFUL,
-    DOWN,
-    FAIL,
-    PASS,
-    UNKNOWN,
-    UP,
-    Dependency,
-    Health,
-)
-from service_precheck.monitor.watcher import Listener, Watcher
+from service_precheck.monitor.changes import Listener
+from service_precheck.monitor.health import Condition, Dependency, Health, Status
+from service_precheck.monitor.watcher import Watcher
 from service_precheck.system import threads
 from service_precheck.targets import schemes
 from service_precheck.targets.grammar import parse_all
@@ -165,7 +157,12 @@ def test_three_failures_in_a_row(sim: Simulation) -> None:
     watched = Watched(sim, "x://a")
     watched.run(55.0)
     assert sim.probed["a"] == pytest.approx([0, 10, 20, 21, 22, 32, 42, 52], abs=0.01)
-    assert [condition for _, condition in watched.conditions] == [UP, DOUBTFUL, DOWN, UP]
+    assert [condition for _, condition in watched.conditions] == [
+        Condition.UP,
+        Condition.DOUBTFUL,
+        Condition.DOWN,
+        Condition.UP,
+    ]
     assert watched.changes == [(22, False), (42, True)]
 
 
@@ -175,10 +172,10 @@ def test_new_cause_during_an_outage(sim: Simulation) -> None:
     outage = (REFUSED, REFUSED, REFUSED, full, REFUSED, full)
     sim.returns("a", ACCEPTED, *outage, ACCEPTED, *outage)
     watched = Watched(sim, "x://a")
-    (one,) = watched.run(200.0).dependencies
-    assert [change.cause for change in one.changes] == [None, REFUSED.cause, "overloaded"] * 2
+    (dependency,) = watched.run(200.0).dependencies
+    assert [change.cause for change in dependency.changes] == [None, REFUSED.cause, "overloaded"] * 2
     assert [usable for _, usable in watched.changes] == [False, False, True, False, False]
-    assert one.since == one.changes[-2].at
+    assert dependency.since == dependency.changes[-2].at
 
 
 def test_blip(sim: Simulation) -> None:
@@ -186,7 +183,7 @@ def test_blip(sim: Simulation) -> None:
     sim.script("a", fails_at(9, of=10))
     watched = Watched(sim, "x://a")
     health = watched.run(24 * HOUR)
-    assert {condition for _, condition in watched.conditions} == {UP, DOUBTFUL}
+    assert {condition for _, condition in watched.conditions} == {Condition.UP, Condition.DOUBTFUL}
     assert watched.changes == []
     (known,) = health.dependencies
     assert known.probes == len(sim.probed["a"]) > 9000
@@ -199,7 +196,12 @@ def test_problem_of_this_process(sim: Simulation) -> None:
     sim.script("a", lambda t: full if 15.0 < t < 600.0 else ACCEPTED)
     watched = Watched(sim, "x://a#on-lost=leave")
     watched.run(700.0)
-    assert [condition for _, condition in watched.conditions] == [UP, DOUBTFUL, UNKNOWN, UP]
+    assert [condition for _, condition in watched.conditions] == [
+        Condition.UP,
+        Condition.DOUBTFUL,
+        Condition.UNKNOWN,
+        Condition.UP,
+    ]
     assert watched.changes == [(22, None), (602, True)]
 
 
@@ -208,10 +210,10 @@ def test_next_watcher_cannot_probe(sim: Simulation, then: str, changes: list[boo
     """After a restart, the dependency stays unknown without a second report, until it is really down."""
     sim.returns("a", ACCEPTED, *[Verdict(Cause.LOCAL, "no descriptor")] * 3, Verdict(then, "fails"))
     before = Watched(sim, "x://a").run(15.0)
-    assert before.dependencies[0].condition == UNKNOWN
+    assert before.dependencies[0].condition == Condition.UNKNOWN
     watched = Watched(sim, "x://a", before=before)
     watched.run(100.0)
-    assert DOUBTFUL not in [condition for _, condition in watched.conditions]
+    assert Condition.DOUBTFUL not in [condition for _, condition in watched.conditions]
     assert [usable for _, usable in watched.changes] == changes
 
 
@@ -225,7 +227,7 @@ def test_application_with_a_full_queue() -> None:
         port = busy.getsockname()[1]
         with Running(f"127.0.0.1:{port}#attempt-timeout=50ms") as running:
             until(lambda: running.dependencies[0].probes > 3)
-            running.wait_for(UP)
+            running.wait_for(Condition.UP)
             assert "too busy" in str(running.dependencies[0].state.verdict)
 
 
@@ -236,7 +238,7 @@ def test_a_busy_unix_socket(tmp_path: Path) -> None:
         listener.listen(0)
         with Running(f"unix://{tmp_path}/s") as running:
             until(lambda: "too busy" in str(running.dependencies[0].state.verdict))
-            running.wait_for(UP)
+            running.wait_for(Condition.UP)
 
 
 def test_a_doubtful_dependency_is_not_ready(sim: Simulation) -> None:
@@ -244,7 +246,7 @@ def test_a_doubtful_dependency_is_not_ready(sim: Simulation) -> None:
     sim.script("a", lambda t: REFUSED if 9.0 < t < 60.0 else ACCEPTED)
     sim.up("b", 10.5)
     watched = Watched(sim, "x://a", "x://b")
-    assert watched.run(59.0).status == FAIL
+    assert watched.run(59.0).status == Status.FAIL
     assert watched.ready_at is None
 
 
@@ -255,17 +257,26 @@ def test_optional_dependencies_do_not_delay_readiness(sim: Simulation) -> None:
     watched = Watched(sim, "x://a#optional", "x://b")
     health = watched.run(1.0)
     assert watched.ready_at == pytest.approx(0.0, abs=0.01)
-    assert [one.condition for one in health.dependencies] == [DOWN, UP]
+    assert [dependency.condition for dependency in health.dependencies] == [Condition.DOWN, Condition.UP]
 
 
 @pytest.mark.parametrize(
     ("group", "expected"),
     [
         # From second 100 on, `a` refuses connections, from 200 on also `b`, and from 300 on `c` accepts them.
-        ("all(x://a, x://b)", [(0, UP), (100, DOUBTFUL), (102, DOWN)]),
-        ("any(x://a, x://b)", [(0, UP), (200, DOUBTFUL), (202, DOWN)]),
-        ("not(x://c)", [(0, UP), (300, DOUBTFUL), (302, DOWN)]),
-        ("any(not(x://c), all(x://a, x://b))", [(0, UP), (300, DOUBTFUL), (302, DOWN)]),
+        (
+            "all(x://a, x://b)",
+            [(0, Condition.UP), (100, Condition.DOUBTFUL), (102, Condition.DOWN)],
+        ),
+        (
+            "any(x://a, x://b)",
+            [(0, Condition.UP), (200, Condition.DOUBTFUL), (202, Condition.DOWN)],
+        ),
+        ("not(x://c)", [(0, Condition.UP), (300, Condition.DOUBTFUL), (302, Condition.DOWN)]),
+        (
+            "any(not(x://c), all(x://a, x://b))",
+            [(0, Condition.UP), (300, Condition.DOUBTFUL), (302, Condition.DOWN)],
+        ),
     ],
 )
 def test_groups(sim: Simulation, group: str, expected: list[tuple[int, str]]) -> None:
@@ -340,11 +351,11 @@ def test_complete_job(sim: Simulation) -> None:
     sim.up("b", 30.0)
     watched = Watched(sim, "all(x://a)", "x://b")
     health = watched.run(100.0)
-    assert health.status == PASS
+    assert health.status == Status.PASS
     assert len(sim.probed["a"]) == 2
     sim.up("b", 130.0)
     again = Watched(sim, "all(x://a)", "x://b", before=Health(health.dependencies))
-    assert again.run(200.0).status == PASS
+    assert again.run(200.0).status == Status.PASS
     assert len(sim.probed["a"]) == 2
 
 
@@ -356,9 +367,15 @@ def test_next_watcher_continues(sim: Simulation) -> None:
     sim.now += 5.0
     watched = Watched(sim, "all(x://a)", before=health)
     after = watched.run(130.0)
-    assert [condition for _, condition in watched.conditions] == [DOUBTFUL, DOWN]
+    assert [condition for _, condition in watched.conditions] == [
+        Condition.DOUBTFUL,
+        Condition.DOWN,
+    ]
     assert [usable for _, usable in watched.changes] == [False]
-    assert [change.condition for change in after.dependencies[0].changes] == [UP, DOWN]
+    assert [change.condition for change in after.dependencies[0].changes] == [
+        Condition.UP,
+        Condition.DOWN,
+    ]
     assert after.dependencies[0].probes == len(sim.probed["a"])
 
 
@@ -366,9 +383,9 @@ def test_watchers_that_each_see_one_failure(sim: Simulation) -> None:
     """uWSGI kills workers that hang on a frozen database. The dependency still becomes down."""
     sim.returns("a", ACCEPTED, REFUSED)
     health = Watched(sim, "x://a").run(10.5)
-    assert health.dependencies[0].condition == DOUBTFUL
+    assert health.dependencies[0].condition == Condition.DOUBTFUL
     watched = Watched(sim, "x://a", before=health)
-    assert watched.run(11.0).dependencies[0].condition == DOWN
+    assert watched.run(11.0).dependencies[0].condition == Condition.DOWN
     assert len(sim.probed["a"]) == 3
     assert [usable for _, usable in watched.changes] == [False]
 
@@ -386,7 +403,7 @@ def test_suspended_process(sim: Simulation) -> None:
 
     sim.at(25.0, stop_and_continue)
     watched.run(HOUR + 60.0)
-    assert seen == [UNKNOWN]
+    assert seen == [Condition.UNKNOWN]
     assert sim.probed["a"] == pytest.approx(
         [0, 10, 20, HOUR + 25, HOUR + 35, HOUR + 45, HOUR + 55], abs=1
     )
@@ -456,7 +473,11 @@ def test_probes_that_wait_for_a_thread(sim: Simulation) -> None:
     sim.at(15.0, lambda: setattr(sim, "takes", 100.0))
     watched = Watched(sim, "x://a")
     watched.run(130.0)
-    assert [condition for _, condition in watched.conditions] == [UP, UNKNOWN, UP]
+    assert [condition for _, condition in watched.conditions] == [
+        Condition.UP,
+        Condition.UNKNOWN,
+        Condition.UP,
+    ]
     assert watched.conditions[1][0] == pytest.approx(50, abs=10)
     assert watched.changes == []
 
@@ -479,20 +500,22 @@ def test_attempt_that_never_ends(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(schemes, "load", lambda name: scheme if name == "x" else load(name))
     monkeypatch.setattr(prober, "LATE_SECONDS", 0.1)
     with Server(hang) as server, Running("x://a", server.address) as running:
-        running.wait_for(DOWN, UP)
+        running.wait_for(Condition.DOWN, Condition.UP)
         count = len(server.connections)
         server.wait_connections(count + 5)
         assert len(hanging) == 1
         go_on.set()
-        running.wait_for(UP, UP)
+        running.wait_for(Condition.UP, Condition.UP)
 
 
 @pytest.mark.parametrize(
     ("text", "condition"),
-    [("tcp://127.0.0.1:1", UNKNOWN), ("file:///etc/hostname", DOWN)],
+    [("tcp://127.0.0.1:1", Condition.UNKNOWN), ("file:///etc/hostname", Condition.DOWN)],
     ids=["server", "file"],
 )
-def test_file_system_that_hangs(monkeypatch: pytest.MonkeyPatch, text: str, condition: str) -> None:
+def test_file_system_that_hangs(
+    monkeypatch: pytest.MonkeyPatch, text: str, condition: Condition
+) -> None:
     """A file system that hangs proves nothing about a server. But a file is itself the dependency."""
     responds = threading.Event()
     responds.set()
@@ -508,14 +531,14 @@ def test_file_system_that_hangs(monkeypatch: pytest.MonkeyPatch, text: str, cond
         name, real.form, probe, proves="", not_proves="", example=text, attempt_timeout=0.1
     )
     load = schemes.load
-    monkeypatch.setattr(schemes, "load", lambda each: scheme if each == name else load(each))
+    monkeypatch.setattr(schemes, "load", lambda wanted: scheme if wanted == name else load(wanted))
     monkeypatch.setattr(prober, "LATE_SECONDS", 0.1)
     with Running(text) as running:
-        running.wait_for(UP)
+        running.wait_for(Condition.UP)
         responds.clear()
         running.wait_for(condition)
         responds.set()
-        running.wait_for(UP)
+        running.wait_for(Condition.UP)
 
 
 def test_no_threads(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -531,7 +554,7 @@ def test_no_threads(monkeypatch: pytest.MonkeyPatch) -> None:
 
     monkeypatch.setattr(threads, "spawn", limited)
     with Server(hang) as server, Running(server.address, "127.0.0.1:1") as running:
-        running.wait_for(UP, DOWN)
+        running.wait_for(Condition.UP, Condition.DOWN)
         server.wait_connections(5)
         assert running.watcher._workers.runs_inline
         assert refusals
@@ -544,17 +567,17 @@ def test_listener_that_blocks_and_raises(capsys: pytest.CaptureFixture[str]) -> 
     go_on, ended = threading.Event(), threading.Event()
     got: list[Dependency] = []
 
-    def changed(one: Dependency) -> None:
+    def changed(dependency: Dependency) -> None:
         go_on.wait(30)
-        got.append(one)
-        if one is changes[-1]:
+        got.append(dependency)
+        if dependency is changes[-1]:
             ended.set()
-        raise SystemExit(one.state.name)
+        raise SystemExit(dependency.state.name)
 
     listener = Listener(changed)
     changes = [Dependency(State(f"x{number}", "", ready=True)) for number in range(10)]
-    for one in changes:
-        listener.tell(one)
+    for dependency in changes:
+        listener.notify(dependency)
     go_on.set()
     assert ended.wait(30)
     with listener._calling:

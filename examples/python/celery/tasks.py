@@ -4,7 +4,7 @@ celery --app tasks worker
 """
 
 from celery import Celery, Task
-from celery.signals import worker_init
+from celery.signals import worker_process_init
 
 from service_precheck import Monitor
 
@@ -15,9 +15,9 @@ health = Monitor(
 app = Celery("tasks", broker="redis://queue.shop.svc", backend="redis://queue.shop.svc")
 
 
-@worker_init.connect
+@worker_process_init.connect
 def start_monitor(**_: object) -> None:
-    """Start only in workers. Programs that send tasks import this module, too."""
+    """Start in each process that runs tasks, and not in programs that only send them."""
     health.serve(8081)
 
 

@@ -1,6 +1,6 @@
 """A Flask application that stays in service without its cache.
 
-gunicorn app:app --bind :8000 --workers 4 --preload
+gunicorn app:app --bind :8000 --workers 4
 """
 
 from flask import Flask

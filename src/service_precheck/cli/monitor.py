@@ -1,20 +1,20 @@
-"""`precheck monitor`: watch targets while an application runs, and answer the probes of Kubernetes.
-
-It often runs as a sidecar in every pod, so it loads as little as the gate does, and must fit in 13 MiB of memory.
-"""
+"""`precheck monitor`: watch targets beside an application, and answer the probes of Kubernetes."""
 
 from __future__ import annotations
 
-import _signal
+import errno
 import os
+import signal
+import threading
 import time
 from collections.abc import Mapping
-from errno import EADDRNOTAVAIL
+from typing import NoReturn
 
 from service_precheck.engine.state import ExitStatus
-from service_precheck.monitor.api import OLD_TARGETS, described
-from service_precheck.monitor.health import DOWN, Dependency
-from service_precheck.monitor.runner import Runner, Site
+from service_precheck.monitor.changes import described
+from service_precheck.monitor.health import Condition, Dependency
+from service_precheck.monitor.runner import Runner
+from service_precheck.monitor.settings import Settings, Site
 from service_precheck.net.addresses import host_port, is_address
 from service_precheck.report import output
 from service_precheck.system import cleanup, signals
@@ -71,55 +71,60 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     host, port = given if isinstance(given, tuple) else ("", given)
     assert isinstance(port, int)
     assert isinstance(every, float)
-    began = time.time()
     output.find_closed_descriptors()
-    runner = Runner(request.root, every, _log_change)
+    return _watch(Settings(request.root, every), Site(port, host))
+
+
+def _watch(settings: Settings, site: Site) -> int:
+    began = time.time()
+    announced = threading.Event()
+
+    def log_change(dependency: Dependency) -> None:
+        announced.wait()
+        output.write_log(output.STDERR, described(dependency))
+
+    runner = Runner(settings, log_change)
+    if problem := _serve(runner, site):
+        runner.close()
+        output.write(output.STDERR, f"precheck monitor: {problem}\n")
+        return ExitStatus.MISTAKE
+    count = len(settings.targets.members)
+    targets = "1 target" if count == 1 else f"{count} targets"
+    address = host_port(site.host or "localhost", site.port)
+    output.write_log(output.STDERR, [f"watching {targets}; see http://{address}/"])
+    announced.set()
+    for dependency in runner.health().dependencies:
+        # After a restart of the container, nothing else would mention an earlier outage.
+        is_old = dependency.since is not None and dependency.since < began
+        if is_old and (dependency.condition == Condition.DOWN or dependency.cannot_probe):
+            log_change(dependency)
+    return _wait_for_signals()
+
+
+def _serve(runner: Runner, site: Site) -> str:
+    """Start the monitor. Return an error message, or an empty string after a success."""
     try:
-        board = runner.serve(Site(port, host, app=""))
+        if runner.serve(site):
+            return ""
+        code = errno.EADDRINUSE
     except OSError as error:
-        why = os.strerror(error.errno or 0)
-        where = host_port(host, port) if host else f"port {port}"
-        right = "choose another --port"
-        if error.errno == EADDRNOTAVAIL:
-            right = f"use an address of this machine, or --port={port} for all addresses"
-        output.write(output.STDERR, f"precheck monitor: cannot listen on {where}: {why}; {right}\n")
-        return ExitStatus.MISTAKE
+        code = error.errno or 0
     except RuntimeError:
-        text = "precheck monitor: cannot start a thread; raise the limit on processes (pids) to 20 or more\n"
-        output.write(output.STDERR, text)
-        return ExitStatus.MISTAKE
-    if board.waits_for_old_targets:
-        _log(OLD_TARGETS.format(port=port))
-    targets = request.root.members
-    count = "1 target" if len(targets) == 1 else f"{len(targets)} targets"
-    _log(f"watching {count}; see http://{host_port(host or 'localhost', port)}/")
-    for one in runner.health().dependencies:
-        # After a restart of the container, nothing else would mention what went down before.
-        is_old = one.since is not None and one.since < began
-        if is_old and (one.condition == DOWN or one.cannot_probe):
-            _log_change(one)
-    alarm = _alarm()
-    while True:
-        os.read(alarm, 4096)
+        return "cannot start a thread; raise the limit on processes (pids) to 20 or more"
+    advice = "choose another --port"
+    if code == errno.EADDRNOTAVAIL:
+        advice = f"use an address of this machine, or --port={site.port} for all addresses"
+    return f"cannot listen on {site}: {os.strerror(code)}; {advice}"
 
 
-def _log_change(dependency: Dependency) -> None:
-    _log(*described(dependency))
-
-
-def _log(*lines: str) -> None:
-    output.write_log(output.STDERR, lines)
-
-
-def _alarm() -> int:
-    """Return a descriptor from which you can read a byte after each signal.
-
-    So a signal ends the process even if it arrives just before the main thread starts to sleep.
-    """
-    reading, writing = os.pipe()
-    os.set_blocking(writing, False)
-    _signal.set_wakeup_fd(writing, warn_on_full_buffer=False)
+def _wait_for_signals() -> NoReturn:
+    """Sleep until a signal handler ends the process."""
     if os.getpid() == 1:
         # Process 1 must reap the processes that the commands of `exec` targets leave behind.
-        _signal.signal(_signal.SIGCHLD, lambda *_: cleanup.reap_orphans())
-    return reading
+        signal.signal(signal.SIGCHLD, lambda *_: cleanup.reap_orphans())
+    # Unlike `signal.pause`, the pipe also reports a signal that another thread has received.
+    reading, writing = os.pipe()
+    os.set_blocking(writing, False)
+    signal.set_wakeup_fd(writing, warn_on_full_buffer=False)
+    while True:
+        os.read(reading, 4096)

@@ -1,20 +1,20 @@
 """The application's own checks: functions that raise an exception if something is wrong.
 
-Each call runs in a thread of its own. If a function never returns, only this thread hangs, and the check keeps
-failing. An asynchronous function runs in the application's event loop, and never in another one: there, it could
-neither use the application's connections nor notice a deadlock. With gevent, each call is a greenlet instead of a
-thread, because gevent's sockets belong to one thread.
+Each call runs in its own thread. If a function never returns, only this thread hangs, and the
+check keeps failing. An asynchronous function runs in the application's event loop. In another
+loop, it could neither use the application's connections nor notice a deadlock.
 
-The text of an exception may contain any secret of the application, so nobody sees more than its type and place. To
-show a reason, a check raises `blocked` of `service_precheck.plugin`.
+The text of an exception may contain any secret, so we show only its type and place. To show a
+reason, a check raises `service_precheck.plugin.blocked`.
 """
 
 from __future__ import annotations
 
-import os
-import sys
+import asyncio
+import inspect
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any
+from concurrent.futures import Future
+from contextlib import suppress
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import SHORTAGES, NotReady, blocked, origin
@@ -25,16 +25,7 @@ from service_precheck.system import clock, threads
 from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Scheme, Target
 
-from . import helpers
-
-if TYPE_CHECKING:
-    import asyncio
-
-    # The calls that have not returned yet, and when they began.
-    Calls = dict[str, tuple[threads.Background, float]]
-
-# If a function has not returned after this many seconds, the check fails. An asynchronous one is then cancelled.
-PATIENCE = 5.0
+CHECK_TIMEOUT_SECONDS = 5.0
 LOOP_ADVICE = (
     "call `serve` in the application's event loop, such as in `lifespan` or `async def main`; "
     "with Django's ASGI application, write `application = health.wrap(application)` instead; "
@@ -43,107 +34,77 @@ LOOP_ADVICE = (
 
 
 class Checks:
-    """The checks of one application. Each is a target of the scheme `check`, so a watcher can probe it."""
+    """The checks of an application. Each is a target of the scheme `check`, for a watcher."""
 
     def __init__(self) -> None:
         self._functions: dict[str, Callable[[], object]] = {}
-        self._options: list[tuple[str, tuple[tuple[str, object], ...]]] = []
-        self.loop: asyncio.AbstractEventLoop | None = None
-        # The name of an asynchronous check, if there is one.
-        self.needs_loop = ""
-        # True in a worker that gives up root soon after its fork.
-        self.leaves_root = False
-        # With gevent, the hub that runs the application's greenlets.
-        self._hub: Any = None
+        self._targets: list[Target] = []
+        self._loop: asyncio.AbstractEventLoop | None = None
+        # The calls that have timed out, and when they began.
+        self._overdue: dict[str, tuple[Future[Verdict], float]] = {}
+        self._scheme = Scheme(
+            "check",
+            "object",
+            self._probe,
+            proves="the function returned",
+            not_proves="anything else",
+            example="check://model_loaded",
+            floor=0.1,
+            attempt_timeout=CHECK_TIMEOUT_SECONDS,
+        )
 
     def add(
         self, function: Callable[[], object], name: str, given: tuple[tuple[str, object], ...]
     ) -> None:
         """Add a function. `given` contains the options of its target."""
         self._functions[name] = function
-        self._options.append((name, (("name", name), *given)))
-
-    @property
-    def lacks_loop(self) -> bool:
-        """True if a check needs an event loop, and this process has found none."""
-        return bool(self.needs_loop) and self.loop is None
-
-    def begin(self) -> None:
-        """Prepare for calls in this process."""
-        # Our own threads would find a hub that never runs.
-        if not helpers.in_our_thread():
-            self._find_hub()
-
-    def find_loop(self) -> None:
-        """Choose where the checks run.
-
-        Asynchronous checks will run in the event loop of the caller, if there is one. With gevent, all checks will run
-        as greenlets in the thread of the caller. Only there, they can use the application's connections.
-        """
-        asyncio = sys.modules.get("asyncio")
-        if asyncio is not None:
-            # The public function would raise an exception without a loop.
-            self.loop = asyncio._get_running_loop() or self.loop  # noqa: SLF001
-        self._find_hub()
-
-    def _find_hub(self) -> None:
-        monkey = sys.modules.get("gevent.monkey")
-        # The hub runs nothing until its thread waits in gevent. In gunicorn's worker, that is after the patches.
-        if monkey is not None and (monkey.is_module_patched("socket") or _in_gevent_worker()):
-            self._hub = sys.modules["gevent"].get_hub()
+        self._targets.append(Target(self._scheme, path=name, given=(("name", name), *given)))
 
     def root(self) -> Group:
-        """Return a group of all checks, for one watcher.
+        """Return a group of all checks."""
+        return Group("all", len(self._targets), tuple(self._targets))
 
-        Each group has its own calls. After a restart, the last watcher may still wait for one. After a fork, the
-        threads of the parent's calls do not exist.
-        """
-        calls: Calls = {}
-        scheme = Scheme(
-            "check",
-            "object",
-            lambda target, attempt: self._probe(target, attempt, calls),
-            proves="the function returned",
-            not_proves="anything else",
-            example="check://model_loaded",
-            floor=0.1,
-            attempt_timeout=PATIENCE,
-        )
-        targets = tuple(Target(scheme, path=name, given=given) for name, given in self._options)
-        return Group("all", len(targets), targets)
+    def reset(self) -> None:
+        """Forget the event loop and the calls of an earlier start, or of the parent process."""
+        self._loop = None
+        self._overdue = {}
 
-    def _probe(self, target: Target, attempt: Attempt, calls: Calls) -> Verdict:
-        # As root, a check could pass although it fails for the application, or put root's connection into a pool.
-        while self.leaves_root and not os.geteuid():
-            clock.sleep(0.01)
+    def find_loop(self) -> None:
+        """Run asynchronous checks in the caller's event loop, if there is one."""
+        with suppress(RuntimeError):
+            self._loop = asyncio.get_running_loop()
+
+    def lacking_loop(self) -> list[str]:
+        """Return the names of the checks that cannot run, because there is no event loop."""
+        if self._loop is not None:
+            return []
+        return [name for name, function in self._functions.items() if is_async(function)]
+
+    def _probe(self, target: Target, attempt: Attempt) -> Verdict:
         name = target.path
+        if overdue := self._overdue.get(name):
+            # That call must end before the next one begins. Its result is too old to count.
+            previous, started = overdue
+            if not previous.done():
+                return _hanging(name, clock.monotonic() - started)
+        call: Future[Verdict] = Future()
+        try:
+            threads.spawn(lambda: call.set_result(self._call(name)), name)
+        except RuntimeError:
+            return Verdict(Cause.LOCAL, f"cannot start a thread for {name}", shortage=True)
+        try:
+            return call.result(CHECK_TIMEOUT_SECONDS)
+        except TimeoutError:
+            self._overdue[name] = call, attempt.started
+            return _hanging(name, CHECK_TIMEOUT_SECONDS)
+
+    def _call(self, name: str) -> Verdict:
+        """Call a function, and return the verdict on its result."""
         function = self._functions[name]
         try:
-            if name in calls:
-                # This call has timed out. It must end before the next one begins, but its result is too old to count.
-                calls[name][0].get(0)
-                del calls[name]
-            call = self._call(lambda: helpers.call(self._verdict, name, function), name)
-            calls[name] = call, attempt.started
-            verdict: Verdict = call.get(PATIENCE)
-        except TimeoutError:
-            return _hanging(name, clock.monotonic() - calls[name][1])
-        del calls[name]
-        return verdict
-
-    def _call(self, function: Callable[[], Verdict], name: str) -> threads.Background:
-        if self._hub is None:
-            return threads.background(function, name)
-        call = threads.Background()
-        self._hub.loop.run_callback_threadsafe(sys.modules["gevent"].spawn, call.run, function)
-        return call
-
-    def _verdict(self, name: str, function: Callable[[], object]) -> Verdict:
-        """Call a function, and return what its end means."""
-        try:
             result = function()
-            if hasattr(result, "__await__"):
-                result = self._awaited(name, result)
+            if inspect.isawaitable(result):
+                result = self._run_in_loop(name, result)
         except BaseException as error:
             result = error
         if isinstance(result, NotReady):
@@ -154,63 +115,58 @@ class Checks:
             return Verdict(Cause.LOCAL if shortage else Cause.FAILED, seen, shortage=shortage)
         if result is False:
             return Verdict(Cause.FAILED, f"{name} returned False")
-        if hasattr(result, "gi_frame") or hasattr(result, "ag_frame"):
+        if inspect.isgenerator(result) or inspect.isasyncgen(result):
             return Verdict(Cause.FAILED, f"{name} returned a generator, whose code has not run")
         return ready(f"{name} succeeded")
 
-    def _awaited(self, name: str, result: Awaitable[object]) -> object:
-        """Return what an asynchronous function returns or raises."""
-        import asyncio
-
-        async def finish() -> object:
-            task, loop = asyncio.current_task(), asyncio.get_running_loop()
-            assert task is not None
-            overdue = 0.0
-            timer: asyncio.TimerHandle
-
-            def cancel() -> None:
-                # A driver's cleanup may hang, too: asyncpg's pool waits for the silent server to confirm.
-                nonlocal overdue, timer
-                overdue += PATIENCE
-                timer = loop.call_later(PATIENCE, cancel)
-                task.cancel()
-
-            timer = loop.call_later(PATIENCE, cancel)
-            try:
-                return await result
-            except BaseException as error:
-                # SystemExit would end the application's event loop.
-                return NotReady(_hanging(name, overdue)) if overdue else error
-            finally:
-                timer.cancel()
-
-        if self.loop is None or self.loop.is_closed():
-            if asyncio.iscoroutine(result):
-                result.close()
+    def _run_in_loop(self, name: str, call: Awaitable[object]) -> object:
+        """Return the result or the exception of an asynchronous call."""
+        if self._loop is None or self._loop.is_closed():
+            if inspect.iscoroutine(call):
+                call.close()
             return blocked(Cause.FAILED, "the check has no event loop to run in", LOOP_ADVICE)
-        return asyncio.run_coroutine_threadsafe(finish(), self.loop).result()
+        return asyncio.run_coroutine_threadsafe(_finish(name, call), self._loop).result()
 
 
-def _in_gevent_worker() -> bool:
-    """Return True in the main thread of gunicorn's gevent worker, even between its fork and its patches."""
-    frame = helpers.caller("gunicorn.arbiter", "spawn_worker")
-    worker = frame and frame.f_locals.get("worker")
-    return any(base.__module__ == "gunicorn.workers.ggevent" for base in type(worker).__mro__)
+def is_async(function: object) -> bool:
+    """Return True for an `async def`, also in a `partial` or as the `__call__` of an object."""
+    function = getattr(function, "func", function)
+    return any(map(inspect.iscoroutinefunction, (function, type(function).__call__)))
+
+
+async def _finish(name: str, call: Awaitable[object]) -> object:
+    """Return the result or the exception of a call. Cancel the call if it takes too long."""
+
+    async def outcome() -> object:
+        try:
+            return await call
+        except BaseException as error:
+            # SystemExit would end the application's event loop.
+            return error
+
+    task = asyncio.create_task(outcome())
+    await asyncio.wait([task], timeout=CHECK_TIMEOUT_SECONDS)
+    if task.done():
+        return task.result()
+    # A driver's cleanup may hang, too: asyncpg's pool waits for the silent server to confirm.
+    while task.cancel():
+        await asyncio.wait([task], timeout=CHECK_TIMEOUT_SECONDS)
+    return NotReady(_hanging(name, CHECK_TIMEOUT_SECONDS))
 
 
 def _is_shortage(error: BaseException | None) -> bool:
     """Return True if an exception comes from a lack of file descriptors, memory or processes.
 
-    Drivers wrap such errors in their own, so this also looks at the exceptions that led to this one.
+    Drivers wrap such errors in their own, so this follows the chain of exceptions.
     """
     seen = set()
     while error is not None and id(error) not in seen:
         seen.add(id(error))
-        if isinstance(error, MemoryError) or (
-            isinstance(error, OSError) and error.errno in SHORTAGES
-        ):
+        if isinstance(error, MemoryError):
             return True
-        # A process or a thread that cannot start raises one of these. But they have many other meanings.
+        if isinstance(error, OSError) and error.errno in SHORTAGES:
+            return True
+        # A process or a thread that cannot start raises these, but they have other meanings, too.
         if type(error) in (BlockingIOError, RuntimeError) and not _can_start_thread():
             return True
         error = error.__cause__ or error.__context__
@@ -230,10 +186,7 @@ def _hanging(name: str, duration: float) -> Verdict:
     return Verdict(Cause.NO_REPLY, f"{name} has not returned for {seconds(duration)}")
 
 
-def _code(function: object) -> object:
-    """Return the code that the user wrote, also behind decorators, in a `partial`, or as the `__call__` of an object."""
-    function = getattr(function, "func", function)
-    while hasattr(function, "__wrapped__"):
-        function = function.__wrapped__
-    codes = (getattr(one, "__code__", None) for one in (function, type(function).__call__))
-    return next(filter(None, codes), None)
+def _code(function: Callable[[], object]) -> object:
+    """Return the code that the user wrote, also inside decorators, a `partial` or an object."""
+    function = inspect.unwrap(getattr(function, "func", function))
+    return getattr(function, "__code__", None) or getattr(type(function).__call__, "__code__", None)

@@ -1,109 +1,111 @@
-"""A small HTTP server: one loop over all connections, so that one slow client never holds up another.
+"""Serves the pages with h11, in one loop for all connections, so a slow client delays nobody.
 
-It understands GET and HEAD (RFC 9112), ignores the content of requests, and closes each connection after its reply.
+The server ignores the content of requests, and closes each connection after its reply.
 """
 
 from __future__ import annotations
 
-import _socket
+import errno
 import os
-import select
+import selectors
+import socket
 import sys
-from collections.abc import Callable, Iterator
-from errno import EAFNOSUPPORT
+import time
+from collections.abc import Callable, Generator, Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from http import HTTPStatus
+from urllib.parse import urlsplit
+
+import h11
 
 from service_precheck.net import sockets
 from service_precheck.net.addresses import endpoint
-from service_precheck.system import clock, threads
+from service_precheck.report.output import write_traceback
+from service_precheck.system import clock
 
 from .health import Health
-from .pages import answer, understood, wants_openmetrics
+from .pages import LARGE_PATHS, Reply, page
 
-# A client has this many seconds to send its request and to read the reply.
-PATIENCE = 5.0
-# If there are more connections than this, close the oldest ones. They also never take more than an eighth of the
-# process's file descriptors, which the application needs.
-MOST, SHARE = 200, 8
-# Read at most this much of a request, in bytes. The rest makes no difference to the reply.
-LONGEST = 16_384
-# Wait this many seconds before the next attempt to accept a connection.
-PAUSE = 0.02
-# On macOS, `close` cannot wake the thread that waits for connections. So this thread checks at this interval, in
-# seconds, whether it must stop.
-LOOK = 0.1 if sys.platform == "darwin" else None
-# Keep this many file descriptors for clients that arrive when the process has no free one. In an outage, requests to the
-# application can pile up until then. If `/livez` did not answer, Kubernetes would restart all replicas.
-SPARE = 4
-# These pages can be large. While several clients are connected, use a page again for this many times as long as it took
-# to make it, but for at most a second.
-LARGE = ("/", "/healthz", "/metrics")
-REUSE = 10
+# A client has this long to send its request and to read the reply.
+CLIENT_TIMEOUT_SECONDS = 5.0
+MAX_CLIENTS = 200
+# The application needs the rest of the process's file descriptors.
+MAX_DESCRIPTOR_SHARE = 1 / 8
+# In an outage, the application may use up all descriptors. If `/livez` then did not answer,
+# Kubernetes would restart all replicas.
+SPARE_DESCRIPTORS = 4
+MAX_HEADER_BYTES = 24_576
+CHUNK_BYTES = 4096
+ACCEPT_RETRY_SECONDS = 0.02
+# On macOS, `close` cannot wake the thread that waits for connections.
+IDLE_TIMEOUT_SECONDS = 0.1 if sys.platform == "darwin" else None
+# While clients are connected, reuse a large page for this many times as long as it took to make.
+REUSE_FACTOR = 10
+MAX_REUSE_SECONDS = 1.0
+
+
+@dataclass
+class Client:
+    """A connection. `steps` serves it, and yields the event to wait for before each step."""
+
+    sock: socket.socket
+    steps: Iterator[int]
+    deadline: float
 
 
 class Server:
-    """Serves the pages about `health()`. Call `open`, and then `run` in a thread of its own.
-
-    Without a `host`, it listens on all addresses of this machine.
-    """
+    """Listens on a port, by default on all addresses, or raises OSError. Call `run` in a thread."""
 
     def __init__(self, health: Callable[[], Health], port: int, host: str = "") -> None:
+        self._listener = _listen(host, port)
+        self._listener.setblocking(False)
         self._health = health
-        self._port = port
-        # With the address `::`, the kernel also accepts connections over IPv4.
-        self._host = host or "::"
-        self._listener: sockets.Socket | None = None
-        # The clients by their descriptors, the oldest one first.
-        self._clients: dict[int, Client] = {}
-        self._spares: list[sockets.Socket] = []
+        share = int(os.sysconf("SC_OPEN_MAX") * MAX_DESCRIPTOR_SHARE)
+        self._max_clients = min(MAX_CLIENTS, max(1, share))
+        # Unlike epoll, poll has no state in the kernel that a forked child would share.
+        self._selector = selectors.PollSelector()
+        self._selector.register(self._listener, selectors.EVENT_READ)
+        # The oldest client comes first.
+        self._clients: list[Client] = []
+        self._spares: list[socket.socket] = []
         # The newest reply for each large page, and the time at which it is too old.
-        self._replies: dict[tuple[str, bool], tuple[bytearray, float]] = {}
+        self._replies: dict[tuple[str, bool], tuple[Reply, float]] = {}
         self._closed = False
-
-    def open(self) -> None:
-        """Listen on the port. Raises OSError if that is impossible."""
-        try:
-            try:
-                self._listener = _listener(self._host, self._port)
-            except OSError as error:
-                if error.errno != EAFNOSUPPORT or self._host != "::":
-                    raise
-                # This machine has no IPv6.
-                self._listener = _listener("0.0.0.0", self._port)
-        except OSError as error:
-            text = f"cannot listen on port {self._port}: {error.strerror}"
-            raise OSError(error.errno, text) from None
-        self._reserve()
+        self._reserve_descriptors()
 
     def run(self) -> None:
         """Serve pages until somebody calls `close`."""
-        assert self._listener is not None
-        listener = self._listener.fileno()
-        most = min(MOST, max(1, os.sysconf("SC_OPEN_MAX") // SHARE))
-        poll = threads.Poll()
-        poll.register(listener, select.POLLIN)
         while not self._closed:
-            oldest = next(iter(self._clients.values()), None)
-            left = LOOK if oldest is None else max(0.0, oldest.deadline - clock.monotonic())
-            for descriptor, _ in poll.poll(None if left is None else left * 1000 + 1):
-                if descriptor == listener:
-                    self._accept(poll, most)
+            timeout = IDLE_TIMEOUT_SECONDS
+            if self._clients:
+                timeout = self._clients[0].deadline - clock.monotonic()
+            for key, _ in self._selector.select(timeout):
+                if key.data is None:
+                    self._accept()
                 else:
-                    self._go_on(descriptor, poll)
-            now = clock.monotonic()
-            for descriptor, client in tuple(self._clients.items()):
-                if client.deadline > now and len(self._clients) <= most:
-                    break
-                self._drop(descriptor, poll)
-        for sock in (*(client.sock for client in self._clients.values()), *self._spares):
-            sock.close()
-        self._listener.close()
+                    self._advance(key.data)
+            while self._clients and self._must_drop(self._clients[0]):
+                self._drop(self._clients[0])
+        self.abandon()
 
-    def _accept(self, poll: select.poll, most: int) -> None:
-        """Accept new connections, until there are more than `most`."""
-        while len(self._clients) <= most:
+    def close(self) -> None:
+        """Free the port, and make `run` return soon. Any thread may call this."""
+        self._closed = True
+        with suppress(OSError):
+            self._listener.shutdown(socket.SHUT_RDWR)
+
+    def abandon(self) -> None:
+        """Close the sockets of this process. In a forked child, the parent keeps serving."""
+        self._closed = True
+        for sock in (self._listener, *self._spares, *(client.sock for client in self._clients)):
+            sock.close()
+
+    def _accept(self) -> None:
+        """Accept new connections, until there is one too many."""
+        while len(self._clients) <= self._max_clients and not self._closed:
             try:
-                # `socket.accept` would need the module `socket`, which takes a MiB of memory.
-                descriptor, _ = self._listener._accept()  # type: ignore[union-attr]  # noqa: SLF001
+                sock, _ = self._listener.accept()
             except BlockingIOError:
                 return
             except OSError:
@@ -111,116 +113,111 @@ class Server:
                 if self._spares:
                     self._spares.pop().close()
                     continue
-                # The connection stays in the queue, so poll(2) would return at once, again and again.
-                clock.sleep(PAUSE)
-                self._reserve()
+                # The connection stays in the queue, so the loop would spin.
+                time.sleep(ACCEPT_RETRY_SECONDS)
+                self._reserve_descriptors()
                 return
-            client = self._clients[descriptor] = Client(descriptor, self._answer)
-            poll.register(descriptor, next(client.steps))
+            sock.setblocking(False)
+            client = Client(sock, self._exchange(sock), clock.monotonic() + CLIENT_TIMEOUT_SECONDS)
+            self._clients.append(client)
+            self._selector.register(sock, next(client.steps), client)
 
-    def _reserve(self) -> None:
-        """Open the spare descriptors that are missing, if possible."""
+    def _reserve_descriptors(self) -> None:
+        with suppress(OSError):
+            while len(self._spares) < SPARE_DESCRIPTORS:
+                self._spares.append(socket.socket(socket.AF_UNIX))
+
+    def _advance(self, client: Client) -> None:
         try:
-            while len(self._spares) < SPARE:
-                self._spares.append(sockets.new_socket(_socket.AF_UNIX, _socket.SOCK_STREAM))
-        except OSError:
-            return
-
-    def _answer(self, request: bytes) -> bytearray:
-        """Return the reply to a request.
-
-        Hundreds of clients can request a large page at the same time, and never read it. They share a reply, so that
-        they take little memory and never delay a probe.
-        """
-        method, path = understood(request)
-        if method != "GET" or path not in LARGE:
-            return answer(request, self._health)
-        begun = clock.monotonic()
-        key = path, wants_openmetrics(request)
-        reply, expires = self._replies.get(key, (bytearray(), begun))
-        if expires <= begun:
-            reply = answer(request, self._health)
-            now = clock.monotonic()
-            self._replies[key] = reply, now + min(1.0, REUSE * (now - begun))
-        return reply
-
-    def _go_on(self, descriptor: int, poll: select.poll) -> None:
-        """Take the next step with a client."""
-        try:
-            poll.modify(descriptor, next(self._clients[descriptor].steps))
+            self._selector.modify(client.sock, next(client.steps), client)
         except (StopIteration, OSError):
-            self._drop(descriptor, poll)
+            self._drop(client)
 
-    def _drop(self, descriptor: int, poll: select.poll) -> None:
-        poll.unregister(descriptor)
-        self._clients.pop(descriptor).sock.close()
-        self._reserve()
+    def _must_drop(self, oldest: Client) -> bool:
+        return len(self._clients) > self._max_clients or oldest.deadline <= clock.monotonic()
+
+    def _drop(self, client: Client) -> None:
+        self._selector.unregister(client.sock)
+        client.sock.close()
+        self._clients.remove(client)
+        self._reserve_descriptors()
         if not self._clients:
             self._replies.clear()
 
-    def close(self) -> None:
-        """Free the port, and make `run` return soon. Any thread may call this."""
-        self._closed = True
-        if self._listener is not None:
-            try:
-                self._listener.shutdown(_socket.SHUT_RDWR)
-            except OSError:
-                return
+    def _exchange(self, sock: socket.socket) -> Iterator[int]:
+        """Read a request, and send the reply. Raises OSError if the client has gone."""
+        parts = yield from self._respond(sock)
+        for part in parts:
+            unsent = memoryview(part)
+            while unsent:
+                yield selectors.EVENT_WRITE
+                unsent = unsent[sockets.send(sock, unsent) :]
+        sock.shutdown(socket.SHUT_WR)
+        # Let the client close the connection. If its data were still on the way, the kernel would
+        # reset the connection, and the client could lose the reply.
+        yield selectors.EVENT_READ
+        while sock.recv(MAX_HEADER_BYTES):
+            yield selectors.EVENT_READ
+
+    def _respond(self, sock: socket.socket) -> Generator[int, None, list[bytes]]:
+        """Read the head of a request, and return the parts of the reply."""
+        connection = h11.Connection(h11.SERVER, MAX_HEADER_BYTES)
+        try:
+            while (request := connection.next_event()) is h11.NEED_DATA:
+                yield selectors.EVENT_READ
+                connection.receive_data(sock.recv(CHUNK_BYTES))
+        except h11.RemoteProtocolError as error:
+            reply = Reply(HTTPStatus(error.error_status_hint), b"the request is not valid\n")
+            return [_head(connection, reply), reply.body]
+        if not isinstance(request, h11.Request):
+            return []
+        reply = self._answer(request)
+        return [_head(connection, reply), b"" if request.method == b"HEAD" else reply.body]
+
+    def _answer(self, request: h11.Request) -> Reply:
+        if request.method not in (b"GET", b"HEAD"):
+            return Reply(HTTPStatus.METHOD_NOT_ALLOWED, b"only GET and HEAD are possible\n")
+        try:
+            path = urlsplit(request.target.decode()).path or "/"
+        except ValueError:
+            return Reply(HTTPStatus.BAD_REQUEST, b"the request is not valid\n")
+        accept = b",".join(value for name, value in request.headers if name == b"accept")
+        try:
+            return self._page(path, b"application/openmetrics-text" in accept.lower())
+        except Exception as error:
+            # A defect in one page must not end the thread that serves all of them.
+            write_traceback(error, in_attempt=False)
+            return Reply(HTTPStatus.INTERNAL_SERVER_ERROR, b"the page failed; see the log\n")
+
+    def _page(self, path: str, openmetrics: bool) -> Reply:
+        """Return a page. Clients share a large one, so hundreds of them cannot delay a probe."""
+        begun = clock.monotonic()
+        reply, expires = self._replies.get((path, openmetrics), (None, begun))
+        if reply is None or expires <= begun:
+            reply = page(path, self._health, openmetrics=openmetrics)
+            if path in LARGE_PATHS:
+                now = clock.monotonic()
+                expires = now + min(MAX_REUSE_SECONDS, REUSE_FACTOR * (now - begun))
+                self._replies[path, openmetrics] = reply, expires
+        return reply
 
 
-class Client:
-    """A connection.
-
-    `steps` serves it, and yields the event to wait for before each step. `deadline` is a `monotonic()` time.
-    """
-
-    __slots__ = ("deadline", "sock", "steps")
-
-    def __init__(self, descriptor: int, answer: Callable[[bytes], bytearray]) -> None:
-        self.sock = sockets.tracked(_socket.socket(fileno=descriptor))
-        self.sock.setblocking(False)
-        self.steps = _serve(self.sock, answer)
-        self.deadline = clock.monotonic() + PATIENCE
+def _head(connection: h11.Connection, reply: Reply) -> bytes:
+    headers = [*reply.headers, ("Allow", "GET, HEAD"), ("Connection", "close")]
+    response = h11.Response(status_code=reply.status, reason=reply.status.phrase, headers=headers)
+    return connection.send(response)
 
 
-def _serve(sock: sockets.Socket, answer: Callable[[bytes], bytearray]) -> Iterator[int]:
-    """Read a request, and send the reply. Raises OSError if the client has gone."""
-    request = b""
-    while not _is_complete(request):
-        yield select.POLLIN
-        data = sock.recv(LONGEST)
-        if not data:
-            return
-        request += data
-    reply = memoryview(answer(request))
-    while reply := reply[sockets.send(sock, reply) :]:
-        yield select.POLLOUT
-    sock.shutdown(_socket.SHUT_WR)
-    # Let the client close the connection. If data from the client were still on the way, such as the content of a
-    # POST, the kernel would reset the connection, and the client could lose the reply.
-    yield select.POLLIN
-    while sock.recv(LONGEST):
-        yield select.POLLIN
-
-
-def _is_complete(request: bytes) -> bool:
-    """Return True if the reply can follow. Do not wait for the end of what is not HTTP, such as a TLS handshake."""
-    is_http = not request or request[:1].isalpha()
-    return b"\r\n\r\n" in request or len(request) >= LONGEST or not is_http
-
-
-def _listener(host: str, port: int) -> sockets.Socket:
-    """Return a socket that listens on a port of this address."""
-    where = endpoint(host, port)
-    family = _socket.AF_INET if len(where) == 2 else _socket.AF_INET6
-    sock = sockets.new_socket(family, _socket.SOCK_STREAM)
+def _listen(host: str, port: int) -> socket.socket:
+    """Return a socket that listens on this address, or on all addresses if it is empty."""
+    host = host or ("::" if socket.has_dualstack_ipv6() else "0.0.0.0")
     try:
-        sock.setsockopt(_socket.SOL_SOCKET, _socket.SO_REUSEADDR, 1)
-        if family == _socket.AF_INET6:
-            sock.setsockopt(_socket.IPPROTO_IPV6, _socket.IPV6_V6ONLY, 0)
-        sock.bind(where)
-        sock.listen(MOST)
-    except BaseException:
-        sock.close()
-        raise
-    return sock
+        return socket.create_server(
+            endpoint(host, port),
+            family=socket.AF_INET6 if ":" in host else socket.AF_INET,
+            backlog=MAX_CLIENTS,
+            dualstack_ipv6=host == "::" and socket.has_dualstack_ipv6(),
+        )
+    except OSError as error:
+        code = error.errno or errno.EINVAL
+        raise OSError(code, f"cannot listen on port {port}: {os.strerror(code)}") from None

@@ -1,4 +1,4 @@
-"""Probes dependencies for as long as the application runs, and keeps what it finds in memory.
+"""Probes dependencies for as long as the application runs, and keeps the results in memory.
 
 Until everything has been ready at the same time, the watcher probes what is not ready as often as the gate does. From
 then on, it probes each dependency after `every` seconds, and a second after a failure.
@@ -6,11 +6,10 @@ then on, it probes each dependency after `every` seconds, and a second after a f
 
 from __future__ import annotations
 
-import os
-import sys
+import random
 import time
-from collections import deque
 from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict, ready
@@ -21,25 +20,23 @@ from service_precheck.engine.tree import Leaf, Node, Tree
 from service_precheck.engine.workers import Workers
 from service_precheck.net import sockets
 from service_precheck.net.addresses import is_address
-from service_precheck.system import clock, threads
+from service_precheck.system import clock
 from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Target
 
-from . import helpers
-from .health import DOUBTFUL, DOWN, UNKNOWN, UP, Change, Dependency, Health
+from .health import Change, Condition, Dependency, Health
 
 # A dependency is down after this many failures in a row. Until then, it is doubtful.
-FAILURES = 3
+FAILURES_UNTIL_DOWN = 3
 # Probe a doubtful dependency again after this many seconds.
-DOUBT = 1.0
-# What is known expires after this many intervals without news.
-EXPIRY = 3
+DOUBTFUL_RETRY_SECONDS = 1.0
+# Results expire after this many intervals without news.
+EXPIRY_INTERVALS = 3
 # If nothing has changed, post the results of several probes together, at most this many seconds later.
-TOGETHER = 0.5
+POST_DELAY_SECONDS = 0.5
 # Remember this many changes of each dependency.
-MOST_CHANGES = 20
-# Make at most this many probes at the same time. Each thread takes 20 KiB of memory for as long as the process runs.
-MOST_PROBES = 16
+MAX_CHANGES = 20
+MAX_PARALLEL_PROBES = 16
 
 
 class Watcher:
@@ -66,21 +63,24 @@ class Watcher:
         self._changed = changed
         begun = clock.monotonic()
         self._tree = Tree(root, begun)
-        self._workers = Workers(MOST_PROBES)
+        self._workers = Workers(MAX_PARALLEL_PROBES)
         self._prober = Prober(self._tree, begun, stops_at_final=True, workers=self._workers)
         # When the attempts that run now began, how often each leaf has failed since it was last ready, and the
         # dependency that it belongs to. A leaf that was never ready is not doubtful.
         self._starts: dict[Leaf, float] = {}
-        self._failures = dict.fromkeys(self._tree.leaves, 0 if before.was_ready else FAILURES)
+        self._failures = dict.fromkeys(
+            self._tree.leaves, 0 if before.was_ready else FAILURES_UNTIL_DOWN
+        )
         self._members = {leaf: node for node in self._tree.members for leaf in _leaves(node)}
         # Replicas often see at the same time that a dependency is ready. So that they do not all probe it at the same
         # time from then on, each one shortens its next pause to another share.
-        self._share = int.from_bytes(os.urandom(2), "big") / 0x1_0000
+        self._share = random.SystemRandom().random()
         self._next_post = begun
-        self._expires = begun + EXPIRY * every
+        self._expires = begun + EXPIRY_INTERVALS * every
         self._closed = False
+        self._abandoned = False
         leave = (member.option("on-lost") == "leave" for member in root.members)
-        known = {one.state.target: one for one in before.dependencies}
+        known = {dependency.state.target: dependency for dependency in before.dependencies}
         self._dependencies: dict[Node, Dependency] = {
             node: known.get(node.text) or Dependency(self._tree.state(node), leaves=leaves)
             for node, leaves in zip(self._tree.members, leave, strict=True)
@@ -88,10 +88,10 @@ class Watcher:
         self._was_ready = before.was_ready
         # In an outage, a server may replace its workers so often that none of them sees several failures.
         for leaf, node in self._members.items():
-            if self._dependencies[node].condition == DOUBTFUL:
-                self._failures[leaf] = max(self._failures[leaf], FAILURES - 1)
+            if self._dependencies[node].condition == Condition.DOUBTFUL:
+                self._failures[leaf] = max(self._failures[leaf], FAILURES_UNTIL_DOWN - 1)
         # A complete job stays complete, even if Kubernetes has deleted it in the meantime.
-        final = dict(_final_verdicts(one.state for one in before.dependencies))
+        final = dict(_final_verdicts(dependency.state for dependency in before.dependencies))
         for leaf in self._tree.leaves:
             if leaf.text in final:
                 self._tree.note(leaf, final[leaf.text])
@@ -106,6 +106,13 @@ class Watcher:
         self._closed = True
         self._prober.wake()
 
+    def abandon(self) -> None:
+        """Stop in a forked child, without touching the parent's locks and connections.
+
+        Threads do not survive a fork, but the greenlets of gevent do.
+        """
+        self._closed = self._abandoned = True
+
     def run(self) -> None:
         """Probe the dependencies until somebody calls `close`."""
         for leaf in self._tree.leaves:
@@ -113,7 +120,7 @@ class Watcher:
                 self._prober.plan(leaf, clock.monotonic())
         while not self._closed:
             now = clock.monotonic()
-            self._expires = now + EXPIRY * self._every
+            self._expires = now + EXPIRY_INTERVALS * self._every
             for leaf in self._prober.due(now):
                 self._starts[leaf] = now
                 self._prober.start(leaf, FOREVER)
@@ -122,6 +129,8 @@ class Watcher:
                 self._next_post = now
             wake = min(self._prober.next_due, self._next_post)
             news = self._prober.take(max(0.0, wake - clock.monotonic()))
+            if self._abandoned:
+                return
             if news is not None:
                 self._note(*news)
             elif self._next_post <= clock.monotonic():
@@ -132,11 +141,11 @@ class Watcher:
         self._workers.close()
 
     def _expire_waiting(self) -> None:
-        """Forget what is known about dependencies whose probes have been waiting for a free thread for too long."""
+        """Expire the dependencies whose probes have waited too long for a free thread."""
         # Perhaps the system allows more threads now.
         self._workers.shortage = ""
         for leaf in self._prober.waiting():
-            if leaf.checked + EXPIRY * (leaf.interval or self._every) < clock.monotonic():
+            if leaf.checked + EXPIRY_INTERVALS * (leaf.interval or self._every) < clock.monotonic():
                 node = self._members[leaf]
                 self._dependencies[node] = self._dependencies[node].expired()
 
@@ -148,9 +157,8 @@ class Watcher:
         if _is_busy(leaf.target, verdict):
             # Without a listener, the kernel would have refused at once. So the application runs, but its queue of new
             # connections is full. In an outage, this happens to all replicas, and they must not all leave.
-            verdict = ready(
-                f"{leaf.target.host or leaf.target.path} listens, but is too busy to accept a connection"
-            )
+            address = leaf.target.host or leaf.target.path
+            verdict = ready(f"{address} listens, but is too busy to accept a connection")
         was_settled = leaf.settled
         self._tree.note(leaf, verdict)
         failed = not leaf.settled and not (leaf.wanted and verdict.ready)
@@ -169,14 +177,14 @@ class Watcher:
             # the same moment. Their next probes stay apart.
             return interval * self._share if came_back else interval - took % interval
         is_coming_back = leaf.wanted and leaf.successes > 0 and self._was_ready
-        if self._failures[leaf] < FAILURES or is_coming_back:
-            return min(interval, DOUBT)
+        if self._failures[leaf] < FAILURES_UNTIL_DOWN or is_coming_back:
+            return min(interval, DOUBTFUL_RETRY_SECONDS)
         return interval if self._was_ready or leaf.running else None
 
     def _longest_pause(self, leaf: Leaf, verdict: Verdict) -> float:
-        """Return the limit for the pause that a verdict requires, so that what is known stays fresh."""
+        """Return the limit for the pause after a verdict, so that the results stay fresh."""
         is_futile = leaf.greetings and not (leaf.wanted and verdict.ready)
-        if self._failures[leaf] >= FAILURES and (is_futile or _is_unfinished(verdict)):
+        if self._failures[leaf] >= FAILURES_UNTIL_DOWN and (is_futile or _is_unfinished(verdict)):
             # A server may block this address after too many unfinished logins, also for the application.
             return FOREVER
         interval = leaf.interval or self._every
@@ -191,55 +199,49 @@ class Watcher:
         state = self._tree.state(node)
         condition = self._condition(node, before, last)
         now = time.time()
-        after = before.replace(
+        after = replace(
+            before,
             state=state,
             condition=condition,
             checked=now,
-            last_good=now if condition == UP else before.last_good,
+            last_good=now if condition == Condition.UP else before.last_good,
             probes=before.probes + 1,
             failures=_counted(
                 before.failures, None if state.verdict is None else state.verdict.cause
             ),
             seconds=before.seconds + took,
         )
-        lacks_result = condition == UNKNOWN and _is_undecided(node)
-        turned = condition not in (last, DOUBTFUL) and not lacks_result
-        if turned and condition == DOWN and not self._was_ready and self._is_early():
-            turned, after = False, after.replace(since=None)
-        elif condition == UP and after.since is None:
-            after = after.replace(since=now)
-        has_new_cause = condition == last == DOWN and _has_new_cause(node, after)
+        lacks_result = condition == Condition.UNKNOWN and _is_undecided(node)
+        turned = condition not in (last, Condition.DOUBTFUL) and not lacks_result
+        if turned and condition == Condition.DOWN and not self._was_ready and self._is_early():
+            turned, after = False, replace(after, since=None)
+        elif condition == Condition.UP and after.since is None:
+            after = replace(after, since=now)
+        has_new_cause = condition == last == Condition.DOWN and _has_new_cause(node, after)
         if (turned or has_new_cause) and state.verdict is not None:
             change = Change(now, condition, state.cause, state.verdict.seen)
-            changes = (*before.changes, change)[-MOST_CHANGES:]
-            after = after.replace(since=now if turned else after.since, changes=changes)
+            changes = (*before.changes, change)[-MAX_CHANGES:]
+            after = replace(after, since=now if turned else after.since, changes=changes)
         self._dependencies[node] = after
         is_news = condition != before.condition or state.cause != before.state.cause
-        self._next_post = min(self._next_post, clock.monotonic() + (0 if is_news else TOGETHER))
-        if has_new_cause or (turned and (last is not None or condition == DOWN)):
+        self._next_post = min(
+            self._next_post, clock.monotonic() + (0 if is_news else POST_DELAY_SECONDS)
+        )
+        if has_new_cause or (turned and (last is not None or condition == Condition.DOWN)):
             self._changed(after)
 
-    def _condition(self, node: Node, before: Dependency, last: str | None) -> str:
+    def _condition(self, node: Node, before: Dependency, last: Condition | None) -> Condition:
         """Return the condition of a dependency. `last` is the newest condition in its history."""
         if node.value is True:
-            return UP
+            return Condition.UP
         if _is_undecided(node):
             return before.condition
-        if last in (None, DOWN):
-            return DOWN
+        if last in (None, Condition.DOWN):
+            return Condition.DOWN
         failing = [leaf for leaf in _leaves(node) if not leaf.settled]
-        if any(self._failures[leaf] < FAILURES for leaf in failing):
-            return UNKNOWN if last == UNKNOWN else DOUBTFUL
-        return UNKNOWN if any(map(_is_own_problem, failing)) else DOWN
-
-
-def read_until(
-    read: Callable[[], Health], is_enough: Callable[[Health], bool], patience: float
-) -> None:
-    """Wait for results, but at most `patience` seconds."""
-    until = clock.monotonic() + patience
-    while not is_enough(read()) and clock.monotonic() < until:
-        clock.sleep(0.001)
+        if any(self._failures[leaf] < FAILURES_UNTIL_DOWN for leaf in failing):
+            return Condition.UNKNOWN if last == Condition.UNKNOWN else Condition.DOUBTFUL
+        return Condition.UNKNOWN if any(map(_is_own_problem, failing)) else Condition.DOWN
 
 
 def _is_undecided(node: Node) -> bool:
@@ -248,11 +250,12 @@ def _is_undecided(node: Node) -> bool:
 
 
 def _has_new_cause(node: Node, dependency: Dependency) -> bool:
-    """Return True if the history of this outage lacks the current cause. Causes that alternate must not fill the log."""
+    """Return True if the history of this outage lacks the current cause."""
+    # Causes that alternate must not fill the log.
     if dependency.cause is None or _is_undecided(node):
         return False
     for change in reversed(dependency.changes):
-        if change.condition != DOWN:
+        if change.condition != Condition.DOWN:
             break
         if change.cause == dependency.cause:
             return False
@@ -260,14 +263,14 @@ def _has_new_cause(node: Node, dependency: Dependency) -> bool:
 
 
 def _is_unfinished(verdict: Verdict) -> bool:
-    """Return True if a probe had to break off its exchange with the server, and requires a pause for this reason."""
+    """Return True if a probe broke off its exchange with the server, and requires a pause."""
     cause = verdict.cause or ""
     broke_off = cause in (Cause.NO_REPLY, Cause.UNSUPPORTED) or cause.startswith("tls-")
     return broke_off and verdict.retry_after is not None
 
 
 def _is_busy(target: Target, verdict: Verdict) -> bool:
-    """Return True if a plain port or socket on this machine, such as that of the application, has a full queue."""
+    """Return True if a plain port or socket on this machine has a full queue."""
     if target.scheme.name == "unix":
         return verdict.cause == Cause.OVERLOADED
     if verdict.cause != Cause.CONNECT_TIMEOUT:
@@ -278,7 +281,7 @@ def _is_busy(target: Target, verdict: Verdict) -> bool:
 
 
 def _is_own_problem(leaf: Leaf) -> bool:
-    """Return True if the last probe failed because of this process, and so proves nothing about the dependency.
+    """Return True if the last probe failed because of this process.
 
     For a server, this includes a missing password file. But a file, a program or a socket on this machine is itself
     the dependency. If it is unusable, it is down, unless this process lacks descriptors, memory or processes.
@@ -291,43 +294,14 @@ def _is_own_problem(leaf: Leaf) -> bool:
 
 
 def _counted(
-    failures: tuple[tuple[str, int], ...], cause: Cause | None
-) -> tuple[tuple[str, int], ...]:
+    failures: tuple[tuple[Cause, int], ...], cause: Cause | None
+) -> tuple[tuple[Cause, int], ...]:
     """Return the numbers of failures after one more probe."""
     if cause is None:
         return failures
     counts = dict(failures)
     counts[cause] = counts.get(cause, 0) + 1
     return tuple(counts.items())
-
-
-class Listener:
-    """Passes changes to a function of the application, one after the other.
-
-    The function may block or raise an exception, so it runs in a thread of its own.
-    """
-
-    def __init__(self, function: Callable[[Dependency], None]) -> None:
-        self._function = function
-        # If the function never returns, forget the oldest changes.
-        self._waiting: deque[Dependency] = deque(maxlen=MOST_CHANGES)
-        self._calling = threads.Lock()
-
-    def tell(self, dependency: Dependency) -> None:
-        """Call the function soon. Any thread may call this."""
-        self._waiting.append(dependency)
-        threads.background(self._call, "changed")
-
-    def _call(self) -> None:
-        # If another thread is calling the function, it also takes the new change.
-        while self._waiting and self._calling.acquire(blocking=False):
-            try:
-                while self._waiting:
-                    helpers.call(self._function, self._waiting.popleft())
-            except BaseException:
-                sys.excepthook(*sys.exc_info())
-            finally:
-                self._calling.release()
 
 
 def _leaves(node: Node) -> Iterator[Leaf]:

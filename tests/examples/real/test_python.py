@@ -19,7 +19,7 @@ SERVERS = [
     ("flask", "gunicorn app:app --workers 2 --threads 4"),
     ("flask", "gunicorn app:app --workers 2 --worker-class gevent"),
     ("flask", "gunicorn app:app --workers 2 --worker-class gevent --preload"),
-    ("django", "gunicorn shop.wsgi --workers 2 --preload"),
+    ("django", "gunicorn shop.wsgi --workers 2"),
     ("django", "uvicorn shop.asgi:application --workers 2"),
     ("django", "python manage.py runserver"),
 ]

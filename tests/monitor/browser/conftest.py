@@ -66,7 +66,6 @@ def page(browser: Chrome) -> Iterator[Page]:
     port = free_port()
     page = Page(browser, port)
     server = Server(lambda: page.health, port, "127.0.0.1")
-    server.open()
     thread = threading.Thread(target=server.run)
     thread.start()
     yield page

@@ -176,10 +176,11 @@ def test_demoted(database: PostgreSQL, tmp_path: Path) -> None:
 def test_other_password(monkeypatch: pytest.MonkeyPatch, enter: Enter, login: str) -> None:
     """A monitor with a wrong password does not use the results of one with the right password."""
     redis = enter(Redis("--requirepass", "right-one"))
-    monkeypatch.setattr("service_precheck.monitor.api.FIRST_READ", 30)
     with ExitStack() as stack:
         for password, status in (("right-one", "pass"), ("wrong-one", "fail")):
             monkeypatch.setenv("PASSWORD", password)
             health = Monitor(f"redis://{login.format(password, redis.place)}")
             stack.callback(health.close)
-            assert health.status() == status
+            health.start()
+            until(lambda: any(state.verdict for state in health.states()))  # noqa: B023
+            until(lambda: health.status() == status)  # noqa: B023

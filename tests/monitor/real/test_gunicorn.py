@@ -37,8 +37,14 @@ def app(environ, start_response):
     start_response("200 OK", [])
     return [str(health["cache"]).encode()]
 
-app = health.wrap(app)
-health.serve(int(os.environ["PORT"]))
+def start():
+    health.serve(int(os.environ["PORT"]))
+    return health.wrap(app)
+"""
+HOOK = """
+def post_worker_init(worker):
+    import shop
+    worker.wsgi = shop.start()
 """
 GEVENT = ("--worker-class", "gevent")
 # Each call of this check notes whether it runs in the main thread, and whether gevent has patched the sockets.
@@ -81,14 +87,25 @@ class Gunicorn(Replica):
     """gunicorn with four workers. The application listens on the port `app`, and shows what it knows about the cache."""
 
     def __init__(
-        self, folder: Path, target: str, *options: str, in_pod: bool = True, check: str = ""
+        self,
+        folder: Path,
+        target: str,
+        *options: str,
+        in_pod: bool = True,
+        check: str = "",
+        hook: bool = True,
     ) -> None:
         (folder / "shop.py").write_text(APP.format(check=check))
         self.app = free_port()
+        if hook and "--preload" in options:
+            (folder / "hook.py").write_text(HOOK)
+            options += ("--config", str(folder / "hook.py"), "shop:app")
+        else:
+            options += ("shop:start()",)
         program = str(Path(sys.executable).with_name("gunicorn"))
         bind = ("--bind", f"127.0.0.1:{self.app}", "--chdir", str(folder))
         outside = () if in_pod else ("env", "-u", "KUBERNETES_SERVICE_HOST")
-        super().__init__(target, workers=4, argv=(*outside, program, *bind, *options, "shop:app"))
+        super().__init__(target, workers=4, argv=(*outside, program, *bind, *options))
 
     def kill_workers(self) -> None:
         """Kill all workers at the same moment, as gunicorn's timeout does when a database freezes."""
@@ -120,29 +137,12 @@ def test_recycled(tmp_path: Path, options: tuple[str, ...]) -> None:
         assert server.ask("/", server.app) == (200, "False")
 
 
-def test_all_workers_end_outside_a_pod(tmp_path: Path) -> None:
-    """The replica remembers that it was ready for as long as the master runs. A new master has to wait."""
-    with (
-        Redis() as redis,
-        Gunicorn(tmp_path, f"redis://{redis.place}#name=cache", in_pod=False) as server,
-    ):
-        server.wait_for("/readyz", "pass")
-        redis.kill()
-        server.kill_workers()
-        server.wait_for("/healthz", '"down"')
-        assert server.ask("/readyz") == (200, "warn\n")
-        server.stop()
-        server.start()
-        server.wait_for("/healthz", '"down"')
-        assert server.ask("/readyz") == (503, "fail\n")
-
-
-def test_preload(tmp_path: Path) -> None:
-    """With `--preload`, the workers notice that Redis is dead, and that it is back. The pages answer all the time,
+def test_preload_without_the_hook(tmp_path: Path) -> None:
+    """The master probes, and its passive workers notice that Redis is dead, and that it is back. The pages answer all the time,
     even if all workers end at once during the outage."""
     with (
         Redis() as redis,
-        Gunicorn(tmp_path, f"redis://{redis.place}#name=cache", "--preload") as server,
+        Gunicorn(tmp_path, f"redis://{redis.place}#name=cache", "--preload", hook=False) as server,
     ):
         server.wait_for("/", "True", port=server.app)
         server.wait_for("/readyz", "pass")
@@ -156,7 +156,7 @@ def test_preload(tmp_path: Path) -> None:
 
 
 def test_the_master_runs_no_checks(tmp_path: Path) -> None:
-    """A check in the master would open a connection that all workers inherit. The master still waits for their checks."""
+    """A check in the master would open a connection that all workers inherit."""
     (tmp_path / "with-check").touch()
     with Gunicorn(tmp_path, "file:///etc#name=cache", "--preload") as server:
         server.wait_for("/healthz", "pool returned False")
@@ -168,22 +168,9 @@ def test_the_master_runs_no_checks(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("in_pod", [True, False])
 def test_workers_with_another_user(tmp_path: Path, in_pod: bool) -> None:
-    """The master stays root, and still shows the checks of its workers, also of new ones. No check runs as root."""
+    """The hook runs after the change of the user, so no check runs as root."""
     need_root("only root can act as another user")
-    # This hook leaves time for a call between the fork and the change of the user.
-    config = tmp_path / "slow.py"
-    config.write_text(
-        "import os, time\nos.umask(0o77)\ndef post_fork(server, worker): time.sleep(0.5)"
-    )
-    options: tuple[str, ...] = (
-        "--preload",
-        "--user",
-        "65534",
-        "--group",
-        "65534",
-        "--config",
-        str(config),
-    )
+    options: tuple[str, ...] = ("--preload", "--user", "65534", "--group", "65534")
     # The workers cannot enter `tmp_path`.
     with NamedTemporaryFile(dir="/tmp") as broken:
         options += ("--env", f"BROKEN={broken.name}")
@@ -202,54 +189,10 @@ def test_workers_with_another_user(tmp_path: Path, in_pod: bool) -> None:
             assert len(list(server.pod.shared.glob("service-precheck-*"))) == 1
 
 
-# This code runs in the master before its monitor starts.
-UNUSABLE = """
-from service_precheck.monitor import board
-
-def squat(path, mode, mkdir=os.mkdir):
-    board.os.mkdir = mkdir
-    mkdir(path, mode)
-    os.chown(path, 1234, 1234)
-    raise FileExistsError(path)
-
-def drop_dac_capabilities():
-    import ctypes
-    libc, header, sets = ctypes.CDLL(None), (ctypes.c_uint * 2)(0x20080522), (ctypes.c_uint * 6)()
-    assert libc.capget(header, sets) == 0
-    sets[0] &= ~0b110
-    assert libc.capset(header, sets) == 0
-"""
-
-
-@pytest.mark.parametrize(
-    ("cause", "reason", "advice"),
-    [
-        ("board.os.mkdir = squat", "Wrong owner or mode", "remove the folder"),
-        ("drop_dac_capabilities()", "Permission denied", "CHOWN and DAC_OVERRIDE"),
-        ("board.FOLDER = '/dev/shm/no'", "No such file or directory", "mount a writable /dev/shm"),
-    ],
-)
-def test_unusable_folder(tmp_path: Path, cause: str, reason: str, advice: str) -> None:
-    """A master that cannot see the checks of its workers logs one line with the folder, the reason and what to do."""
-    need_root("only root can act as another user")
-    options = ("--preload", "--user", "65534", "--group", "65534", "--env", "BROKEN=/missing")
-    check = UNUSABLE + cause + AS_USER
-    with Gunicorn(tmp_path, "file:///etc#name=cache", *options, check=check) as server:
-        server.wait_until(lambda: "called by 65534." in server.log)
-        assert server.ask("/readyz") == (503, "fail\n")
-        (line,) = (line for line in server.log.splitlines() if "use the folder /dev/shm/" in line)
-        for part in ("/service-precheck-65534-", f"({reason})", advice):
-            assert part in line
-
-
 @pytest.mark.parametrize("options", [(), ("--preload",)])
 def test_checks_are_greenlets(tmp_path: Path, options: tuple[str, ...]) -> None:
     """In a gevent worker, even the first call is a greenlet of the main thread, and comes after gunicorn's patches.
     Other threads cannot use the application's connections."""
-    # This hook leaves time for a call between the fork and the patches.
-    config = tmp_path / "slow.py"
-    config.write_text("import time\ndef post_fork(server, worker): time.sleep(0.5)")
-    options += ("--config", str(config))
     calls = tmp_path / "calls"
     calls.touch()
     with Gunicorn(tmp_path, "file:///etc#name=cache", *GEVENT, *options, check=GREENLET) as server:
@@ -285,7 +228,7 @@ def test_the_master_does_not_reap_commands(tmp_path: Path) -> None:
     parents = tmp_path / "parents"
     parents.touch()
     target = f"exec:///bin/sh#arg=-c#arg=echo $PPID >> {parents}; exit 3#name=cache#optional"
-    with Gunicorn(tmp_path, target, "--preload") as server:
+    with Gunicorn(tmp_path, target, "--preload", hook=False) as server:
         server.wait_until(lambda: len(parents.read_text().split()) >= 5)
         assert str(server.pid) not in parents.read_text().split()
         assert server.ask("/readyz") == (200, "warn\n")

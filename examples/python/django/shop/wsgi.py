@@ -1,7 +1,6 @@
-"""gunicorn shop.wsgi --bind :8000 --workers 4 --preload
+"""gunicorn shop.wsgi --bind :8000 --workers 4
 
-Only servers import this file, and no other commands of manage.py. So this is the place to start the monitor.
-With --preload, it runs in gunicorn's master process, and answers even while gunicorn replaces all workers.
+Servers import this file, but commands such as `migrate` do not. So the monitor starts here.
 """
 
 import os

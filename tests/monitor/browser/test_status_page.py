@@ -11,8 +11,8 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support.wait import WebDriverWait
 
-from service_precheck.monitor import people
-from service_precheck.monitor.health import CONDITIONS, DOWN, UP, Change, Dependency, Health
+from service_precheck.monitor import status_page
+from service_precheck.monitor.health import Change, Condition, Dependency, Health
 from tests.bed.browser import console
 from tests.bed.ports import free_port
 from tests.bed.process import TOOLBOX, Gate
@@ -31,20 +31,22 @@ HOSTILE = (
 )
 
 
-def dependency(name: str, condition: str = UP, seen: str = "refused the connection") -> Dependency:
+def dependency(
+    name: str, condition: Condition = Condition.UP, seen: str = "refused the connection"
+) -> Dependency:
     """Return a dependency with a history."""
     now = time.time()
-    cause = None if condition == UP else "refused"
+    cause = None if condition == Condition.UP else "refused"
     state = leaf(name, cause, seen, hint=f"start {name}", optional=name.startswith("cache"))
     changes = (
-        Change(now - 90_000, UP, None, "accepts connections"),
-        Change(now - 600, DOWN, "refused", seen),
-        Change(now - 300, UP, None, "accepts connections"),
+        Change(now - 90_000, Condition.UP, None, "accepts connections"),
+        Change(now - 600, Condition.DOWN, "refused", seen),
+        Change(now - 300, Condition.UP, None, "accepts connections"),
     )
     return Dependency(state, condition, False, now, now - 300, now - 2, changes=changes)
 
 
-def hundred(*conditions: str) -> Health:
+def hundred(*conditions: Condition) -> Health:
     """Return a hundred dependencies, which have these conditions in turn."""
     return Health(
         tuple(
@@ -92,7 +94,7 @@ def test_page_follows_a_real_dependency(browser: Chrome) -> None:
 
 def test_update_keeps_what_the_reader_does(page: Page) -> None:
     """Open details, the selected text, the scroll position and the focus survive an update that moves rows."""
-    rows = [dependency(f"db-{n}", DOWN) for n in range(30)]
+    rows = [dependency(f"db-{n}", Condition.DOWN) for n in range(30)]
     page.show(Health((*rows, dependency("web")), was_ready=True))
     page.browser.set_window_size(400, 700)
     summary = page.browser.find_element(By.CSS_SELECTOR, '[id="+db-20"] summary')
@@ -102,7 +104,7 @@ def test_update_keeps_what_the_reader_does(page: Page) -> None:
         document.getElementById("-db-20").scrollIntoView();
     """)
     look = """return [
-        [...document.querySelectorAll("[open]")].map(one => one.id),
+        [...document.querySelectorAll("[open]")].map(node => node.id),
         String(getSelection()),
         document.activeElement.parentNode.id,
         Math.abs(document.getElementById("-db-20").getBoundingClientRect().top) < 2,
@@ -110,12 +112,12 @@ def test_update_keeps_what_the_reader_does(page: Page) -> None:
     before = page.run(look)
     assert before == [["+db-20"], "refused the connection [refused]", "+db-20", True]
     rows[0] = dependency("db-0")
-    page.update(Health((*rows, dependency("web", DOWN)), was_ready=True))
+    page.update(Health((*rows, dependency("web", Condition.DOWN)), was_ready=True))
     assert page.run("return document.querySelector('#others > li').id") == "-db-0"
     assert page.run(look) == before
     page.run("document.getElementById('-db-20').scrollIntoView()")
     rows[20] = dependency("db-20")
-    page.update(Health((*rows, dependency("web", DOWN)), was_ready=True))
+    page.update(Health((*rows, dependency("web", Condition.DOWN)), was_ready=True))
     assert page.run("return document.querySelector('#others [open]').id") == "+db-20"
     assert page.run("return document.activeElement.parentNode.id") == "+db-20"
 
@@ -123,7 +125,7 @@ def test_update_keeps_what_the_reader_does(page: Page) -> None:
 def test_new_version_replaces_an_open_page(page: Page, monkeypatch: pytest.MonkeyPatch) -> None:
     """After an upgrade, a page that somebody left open loads the new script and style."""
     page.show(Health((dependency("db"),), was_ready=True))
-    monkeypatch.setattr(people, "POLICY", f"{people.POLICY}; base-uri 'none'")
+    monkeypatch.setattr(status_page, "POLICY", f"{status_page.POLICY}; base-uri 'none'")
     page.run("window.old = true; update()")
     WebDriverWait(page.browser, 30, 0.05).until(lambda _: page.run("return !window.old"))
 
@@ -131,10 +133,10 @@ def test_new_version_replaces_an_open_page(page: Page, monkeypatch: pytest.Monke
 def test_text_from_servers_is_only_text(page: Page) -> None:
     """Names, messages and hints never become markup, neither at first nor in an update."""
     state = leaf(HOSTILE, "refused", HOSTILE, hint=HOSTILE)
-    changes = (Change(1.0, DOWN, "refused", HOSTILE),) * 2
+    changes = (Change(1.0, Condition.DOWN, "refused", HOSTILE),) * 2
     rows = tuple(
-        Dependency(one, condition, changes=changes)
-        for one, condition in ((state, DOWN), (group("any", state, state), UP))
+        Dependency(shown, condition, changes=changes)
+        for shown, condition in ((state, Condition.DOWN), (group("any", state, state), Condition.UP))
     )
     health = Health(rows, was_ready=True)
     page.show(health)
@@ -165,31 +167,31 @@ def test_text_is_readable(page: Page, scheme: str) -> None:
     """All text has at least the contrast that WCAG 2 requires at level AA for small text."""
     media = {"features": [{"name": "prefers-color-scheme", "value": scheme}]}
     page.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", media)
-    page.show(Health(tuple(dependency(one, one) for one in CONDITIONS), was_ready=True))
+    page.show(Health(tuple(dependency(condition, condition) for condition in Condition), was_ready=True))
     page.run(
         """
-        for (const one of document.querySelectorAll("details")) one.open = true;
+        for (const node of document.querySelectorAll("details")) node.open = true;
         document.getElementById("lost").hidden = false;
         const title = document.querySelector("h1");
         for (const condition of arguments[0]) title.after(title.cloneNode(true)), title.className = condition;
     """,
-        CONDITIONS,
+        list(Condition),
     )
     found = page.run(CONTRASTS)
     assert len(found) > 80
-    assert [one for one in found if one[0] < 4.5] == []
+    assert [contrast for contrast in found if contrast[0] < 4.5] == []
 
 
 CONTRASTS = """
 const numbers = colour => colour.match(/[0-9.]+/g).map(Number);
 const luminance = colour => {
-  const [r, g, b] = numbers(colour).map(one => one / 255).map(
-    one => one <= 0.04045 ? one / 12.92 : ((one + 0.055) / 1.055) ** 2.4);
+  const [r, g, b] = numbers(colour).map(node => node / 255).map(
+    channel => channel <= 0.04045 ? channel / 12.92 : ((channel + 0.055) / 1.055) ** 2.4);
   return 0.2126 * r + 0.7152 * g + 0.0722 * b;
 };
-const background = one => {
-  const colour = getComputedStyle(one).backgroundColor;
-  return numbers(colour)[3] === 0 ? background(one.parentElement) : colour;
+const background = node => {
+  const colour = getComputedStyle(node).backgroundColor;
+  return numbers(colour)[3] === 0 ? background(node.parentElement) : colour;
 };
 const found = [];
 const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
@@ -208,20 +210,20 @@ def test_page_fits_the_screen(page: Page, width: int) -> None:
     """Nobody has to scroll sideways, even with long names and with all details open."""
     size = {"width": width, "height": 800, "deviceScaleFactor": 1, "mobile": width < 1000}
     page.browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", size)
-    long = dependency("postgresql://" + "x" * 100, DOWN, "y" * 200)
-    health = hundred(*CONDITIONS)
+    long = dependency("postgresql://" + "x" * 100, Condition.DOWN, "y" * 200)
+    health = hundred(*list(Condition))
     page.show(Health((*health.dependencies, long), was_ready=True))
     for _ in range(2):
         hidden = "const all = document.documentElement; return all.scrollWidth - all.clientWidth"
         assert page.run(hidden) == 0
-        page.run("for (const one of document.querySelectorAll('details')) one.open = true")
+        page.run("for (const node of document.querySelectorAll('details')) node.open = true")
 
 
 def test_times_are_local(page: Page) -> None:
     """Times are in the reader's time zone. Without JavaScript, they are in UTC."""
     page.browser.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": "Asia/Tokyo"})
-    change = Change(1_782_000_000, DOWN, "refused", "x")
-    page.show(Health((Dependency(leaf("db"), UP, changes=(change,)),), was_ready=True))
+    change = Change(1_782_000_000, Condition.DOWN, "refused", "x")
+    page.show(Health((Dependency(leaf("db"), Condition.UP, changes=(change,)),), was_ready=True))
     read = "return document.querySelector('#others ul time').textContent"
     assert page.run(read) == "Jun 21, 09:00"
     page.browser.execute_cdp_cmd("Emulation.setScriptExecutionDisabled", {"value": True})

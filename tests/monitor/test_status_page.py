@@ -6,27 +6,35 @@ import re
 
 import pytest
 
-from service_precheck.monitor.health import DOUBTFUL, DOWN, UNKNOWN, UP, Dependency, Health
-from service_precheck.monitor.people import html
+from service_precheck.monitor.health import Condition, Dependency, Health
+from service_precheck.monitor.status_page import render
 from tests.report.states import group, leaf, unchecked
 
 
-def one(name: str, condition: str, minute: int = 1, *, leaves: bool = False) -> Dependency:
+def dependency(
+    name: str, condition: Condition, minute: int = 1, *, leaves: bool = False
+) -> Dependency:
     """Return a dependency that is in this condition since one minute of 1970. `cache` is optional."""
-    state = leaf(name, None if condition == UP else "refused", optional=name == "cache")
+    state = leaf(name, None if condition == Condition.UP else "refused", optional=name == "cache")
     return Dependency(state, condition, leaves, *(minute * 60.0,) * 3)
 
 
-DB, WEB, CACHE = one("db", DOWN, 2), one("web", UP), one("cache", DOWN, 3)
+DB, WEB, CACHE = (
+    dependency("db", Condition.DOWN, 2),
+    dependency("web", Condition.UP),
+    dependency("cache", Condition.DOWN, 3),
+)
 SENTENCES = {
     "db is down (since 0:02), but this replica still serves requests.": (DB, WEB, CACHE),
     "db is doubtful (last up 0:01), but this replica still serves requests.": (
-        one("db", DOUBTFUL),
+        dependency("db", Condition.DOUBTFUL),
     ),
     "a and db are doubtful (the first was last up 0:01), but this replica still serves requests.": (
-        (one("db", DOUBTFUL, 2), one("a", DOUBTFUL))
+        (dependency("db", Condition.DOUBTFUL, 2), dependency("a", Condition.DOUBTFUL))
     ),
-    "No news about db (since 0:01), but this replica still serves requests.": (one("db", UNKNOWN),),
+    "No news about db (since 0:01), but this replica still serves requests.": (
+        dependency("db", Condition.UNKNOWN),
+    ),
     "The optional cache is down (since 0:03), but this replica still serves requests.": (
         WEB,
         CACHE,
@@ -34,24 +42,24 @@ SENTENCES = {
     "web is up, and this replica serves requests.": (WEB,),
     "All 3 dependencies are up, and this replica serves requests.": (
         WEB,
-        one("a", UP),
-        one("b", UP),
+        dependency("a", Condition.UP),
+        dependency("b", Condition.UP),
     ),
     "a and db are down (the first since 0:01), but this replica still serves requests.": (
-        (DB, one("a", DOWN, 1), WEB)
+        (DB, dependency("a", Condition.DOWN, 1), WEB)
     ),
     "3 of 4 dependencies are down (the first since 0:01), but this replica still serves requests.": (
-        (DB, one("a", DOWN, 1), WEB, one("b", DOWN, 2))
+        (DB, dependency("a", Condition.DOWN, 1), WEB, dependency("b", Condition.DOWN, 2))
     ),
     "own is down (since 0:03), so this replica does not serve requests.": (
-        (DB, WEB, CACHE, one("own", DOWN, 3, leaves=True))
+        (DB, WEB, CACHE, dependency("own", Condition.DOWN, 3, leaves=True))
     ),
 }
 
 
 def first_sentence(health: Health) -> str:
     """Return the page's first sentence, with short times."""
-    (found,) = re.findall("<h1[^>]*>(.*?)</h1>", "".join(html(health)))
+    (found,) = re.findall("<h1[^>]*>(.*?)</h1>", render(health))
     return re.sub(r"<time.*? 0(\d:\d\d):00 UTC</time>", r"\1", found)
 
 
@@ -70,7 +78,10 @@ def test_first_sentence_before_the_replica_is_ready() -> None:
         ((DB, WEB), "db is down (since 0:02), so"),
         ((WEB,), "web is up, but"),
         # The application may open its port only when the database is up.
-        ((DB, one("app", DOWN, 3, leaves=True)), "db and app are down (the first since 0:02), so"),
+        (
+            (DB, dependency("app", Condition.DOWN, 3, leaves=True)),
+            "db and app are down (the first since 0:02), so",
+        ),
     ):
         sentence = f"{reason} this replica does not serve requests yet."
         assert first_sentence(Health(dependencies)) == sentence
@@ -80,8 +91,10 @@ def test_members_of_groups() -> None:
     """A group that is up reports how many members are down, and each member has its reason."""
     kafka = group("kafka", leaf("a"), leaf("b", "refused", "refused <it>", hint="start b"))
     gone = group("gone", leaf("old", "refused", "old is gone"), leaf("x"), target="not(old)")
-    page = "".join(html(Health((Dependency(kafka, UP), Dependency(gone, UP)), was_ready=True)))
+    page = render(
+        Health((Dependency(kafka, Condition.UP), Dependency(gone, Condition.UP)), was_ready=True)
+    )
     assert "<summary>kafka (1 of 2 down)</summary>" in page
-    assert "b <b>down</b>: <p>refused &lt;it> <b>[refused]</b></p>" in page
+    assert "b <b>down</b>: <p>refused &lt;it&gt; <b>[refused]</b></p>" in " ".join(page.split())
     assert "Hint: start b" in page
     assert "<summary>gone</summary>" in page

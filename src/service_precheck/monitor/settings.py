@@ -1,0 +1,58 @@
+"""The settings of a monitor. Processes with the same settings share their results."""
+
+from __future__ import annotations
+
+import os
+from dataclasses import dataclass
+
+from service_precheck.net.addresses import host_port
+from service_precheck.targets.grammar import leaves
+from service_precheck.targets.groups import Group
+from service_precheck.targets.values import VARIABLE
+
+
+@dataclass(frozen=True)
+class Site:
+    """The address of the pages. `app` contains the target for the application's own port."""
+
+    port: int
+    host: str = ""
+    app: Group | None = None
+
+    def __str__(self) -> str:
+        return host_port(self.host, self.port) if self.host else f"port {self.port}"
+
+
+@dataclass
+class Settings:
+    """The targets, the seconds between two probes, the application's checks, and the pages."""
+
+    targets: Group
+    every: float
+    checks: Group | None = None
+    site: Site | None = None
+
+    @property
+    def app(self) -> Group | None:
+        """The target for the application's own port, if there is one."""
+        return None if self.site is None else self.site.app
+
+    def names(self) -> list[str]:
+        """Return the names of all dependencies."""
+        groups = (self.targets, self.checks, self.app)
+        return [member.name for group in groups if group is not None for member in group.members]
+
+    def public_key(self) -> str:
+        """Return a text that identifies the settings, except for the site and the secrets."""
+        return f"{float(self.every)} {self.targets} {self.checks}"
+
+    def secret_key(self) -> str:
+        """Return a text with the secrets in the targets, and in the variables that they name."""
+        parts = []
+        for target in leaves(self.targets):
+            parts.append(target.spelled())
+            for name, value in target.given:
+                option = target.scheme.option(name)
+                if option is not None and option.kind is VARIABLE:
+                    parts.append(os.environ.get(str(value), ""))
+        return "\0".join(parts)

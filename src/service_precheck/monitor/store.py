@@ -1,0 +1,190 @@
+"""The files through which the workers of a replica share their results.
+
+| file             | contains                                        | writer                    |
+|------------------|-------------------------------------------------|---------------------------|
+| `leader.lock`    | nothing; its lock chooses the leader            |                           |
+| `probes.json`    | the results for the targets                     | the leader                |
+| `app-SITE.json`  | the result for the application's own port       | the worker with the pages |
+| `worker-ID.json` | a `Report`, while `worker-ID.lock` is locked    | that worker               |
+| `left.json`      | the checks that keep the replica out of service | any worker                |
+| `ready`          | nothing; exists once everything has been ready  | any worker                |
+"""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from dataclasses import dataclass, field
+
+from service_precheck.system import clock
+
+from . import records
+from .folder import Folder, digest, path_for, remove_unused
+from .health import Health, combined
+from .settings import Settings
+
+# Raise this when a shared dataclass changes, so that different versions use different folders.
+FORMAT_VERSION = 1
+
+
+@dataclass(frozen=True)
+class Report:
+    """The facts that only one worker knows: the results of its checks, and the site it serves."""
+
+    checks: Health | None = None
+    site: str = ""
+
+
+@dataclass(frozen=True)
+class Snapshot:
+    """The content of all files. `reports` come only from workers that still run."""
+
+    probes: Health = field(default_factory=Health)
+    app: Health = field(default_factory=Health)
+    reports: tuple[Report, ...] = ()
+    left: Health = field(default_factory=Health)
+    was_ready: bool = False
+
+    def checks(self) -> Health:
+        """Return the worst result of each check.
+
+        If a check has made the replica leave, its failure counts until a running worker has a
+        result. Otherwise, replacing the workers would bring the replica back.
+        """
+        now = clock.monotonic()
+        parts = [report.checks.at(now) for report in self.reports if report.checks is not None]
+        running = combined(parts or [Health()])
+        decided = {check.state.target for check in running.dependencies if check.usable is not None}
+        left = tuple(check for check in self.left.dependencies if check.state.target not in decided)
+        return combined([running, Health(left, was_ready=True)])
+
+    def without_app(self, settings: Settings) -> Health:
+        """Return the results for the targets and the checks.
+
+        The application's port does not count for `was_ready`, because it may open after `wait`.
+        """
+        health = self.probes.at(clock.monotonic())
+        if settings.checks is not None:
+            health = combined([health, self.checks()])
+        return Health(health.dependencies, self.was_ready or (health.was_ready and health.is_up))
+
+    def health(self, settings: Settings) -> Health:
+        """Return the results for all dependencies."""
+        health = self.without_app(settings)
+        if settings.app is None:
+            return health
+        return combined([health, self.app.at(clock.monotonic())])
+
+
+class Store:
+    """One process's access to the files. Only one thread may use it at a time.
+
+    Without an open folder, the process is on its own: it leads, and shares nothing. If a file
+    cannot be read or written, the last results stay until they expire.
+    """
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._key = f"{FORMAT_VERSION} {settings.public_key()}"
+        # Other users could use this hash to guess passwords if it were in the folder's name.
+        self._prefix = f"{digest(settings.secret_key())}-"
+        self._worker = f"worker-{os.urandom(8).hex()}"
+        self._folder: Folder | None = None
+        self._snapshot = Snapshot()
+
+    def open(self) -> None:
+        """Open an existing folder, only to read it. Raises OSError."""
+        self._folder = Folder(path_for(self._key))
+
+    def join(self) -> None:
+        """Open or create the folder, as a worker. Raises OSError."""
+        self.close()
+        remove_unused()
+        self._folder = Folder.join(path_for(self._key))
+
+    def close(self) -> None:
+        """Close the folder, and give up the locks."""
+        folder, self._folder = self._folder, None
+        if folder is not None:
+            folder.close()
+
+    @property
+    def is_lost(self) -> bool:
+        """True if the worker must join again. systemd empties /dev/shm when a user logs out."""
+        return self._folder is not None and self._folder.is_lost
+
+    def try_lead(self) -> bool:
+        """Return True if this worker has the leader's lock now."""
+        try:
+            return self._folder is None or self._folder.try_lock(f"{self._prefix}leader.lock")
+        except OSError:
+            # Two leaders are better than none.
+            return True
+
+    def resign(self) -> None:
+        """Let another worker lead."""
+        if self._folder is not None:
+            self._folder.unlock(f"{self._prefix}leader.lock")
+
+    def write_probes(self, health: Health) -> None:
+        """Share the results for the targets."""
+        self._write("probes.json", records.encode(health))
+
+    def write_app(self, health: Health) -> None:
+        """Share the result for the application's port."""
+        self._write(self._app_file(), records.encode(health))
+
+    def write_report(self, report: Report) -> None:
+        """Share the report of this worker."""
+        self._write(f"{self._worker}.json", records.encode(report))
+
+    def write_left(self, health: Health) -> None:
+        """Record the checks that keep the replica out of service."""
+        self._write("left.json", records.encode(health))
+
+    def mark_ready(self) -> None:
+        """Record that everything has been ready. An empty file fits even if /dev/shm is full."""
+        self._write("ready", b"")
+
+    def read(self) -> Snapshot:
+        """Return the content of the files, except for the report of this worker."""
+        if self._folder is not None:
+            with suppress(OSError):
+                names = self._folder.names()
+                self._snapshot = Snapshot(
+                    probes=self._read_health(self._folder, "probes.json"),
+                    app=self._read_health(self._folder, self._app_file()),
+                    reports=self._read_reports(self._folder, names),
+                    left=self._read_health(self._folder, "left.json"),
+                    was_ready=f"{self._prefix}ready" in names,
+                )
+        return self._snapshot
+
+    def _app_file(self) -> str:
+        return f"app-{digest(f'{self._settings.site} {self._settings.app}')}.json"
+
+    def _write(self, name: str, data: bytes) -> None:
+        worker = self._prefix + self._worker
+        with suppress(OSError):
+            if self._folder is not None and self._folder.try_lock(f"{worker}.lock"):
+                self._folder.write(self._prefix + name, data, f"{worker}.new")
+
+    def _read_health(self, folder: Folder, name: str) -> Health:
+        return records.decode(Health, folder.read(self._prefix + name)) or Health()
+
+    def _read_reports(self, folder: Folder, names: list[str]) -> tuple[Report, ...]:
+        """Return the reports of the other workers. Remove the files of those that have ended."""
+        # A lock file alone may belong to a new worker that is about to lock it.
+        workers = {
+            name.partition(".")[0]
+            for name in names
+            if name.startswith(f"{self._prefix}worker-") and not name.endswith(".lock")
+        }
+        reports = []
+        for worker in sorted(workers - {self._prefix + self._worker}):
+            if folder.is_locked(f"{worker}.lock"):
+                reports.append(records.decode(Report, folder.read(f"{worker}.json")) or Report())
+            else:
+                for suffix in (".lock", ".new", ".json"):
+                    folder.remove(worker + suffix)
+        return tuple(reports)

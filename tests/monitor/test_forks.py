@@ -1,0 +1,79 @@
+"""A forked child is passive until it starts the monitor."""
+
+from __future__ import annotations
+
+import sys
+
+from tests.bed.ports import free_port
+from tests.bed.process import SOURCE, run
+
+# The parent is ready, forks, and waits. The rest of each program runs in the child.
+PARENT = """
+import os, signal, socket, sys, threading, time
+from urllib.request import urlopen
+from service_precheck import Monitor
+
+def until(condition):
+    while not condition():
+        time.sleep(0.01)
+
+done, child_runs = os.pipe()
+if os.fork():
+    os.close(child_runs)
+    os.read(done, 1)
+    sys.exit()
+port, parent, callers = int(sys.argv[1]), os.getpid(), set()
+health = Monitor("file:///etc#name=db", every={every})
+health.check(name="own")(lambda: callers.add(os.getpid()))
+health.serve(port)
+until(lambda: health.status() == "pass")
+if os.fork():
+    os.wait()
+    sys.exit()
+until(lambda: health["db"] and health.status() == "pass")
+"""
+
+
+def run_in_child(code: str, *, every: float) -> None:
+    """Fail unless the code runs to its end in the child of a process that serves the pages."""
+    program = f"{PARENT.format(every=every)}{code}\nprint('ok', flush=True); os._exit(0)"
+    command = [sys.executable, "-c", program, str(free_port())]
+    done = run(command=command, env={"PYTHONPATH": str(SOURCE)})
+    assert done.stdout == "ok\n", done.stderr
+
+
+def test_the_child_runs_nothing() -> None:
+    """The child reads new results without a thread or a check. Its `close` spares the parent."""
+    code = """
+until(lambda: any(dependency.probes > 4 for dependency in health.health().dependencies))
+assert (threading.active_count(), callers) == (1, {parent})
+health.close()
+urlopen(f"http://127.0.0.1:{port}/readyz")
+"""
+    run_in_child(code, every=0.1)
+
+
+def test_the_child_keeps_neither_the_port_nor_the_lock() -> None:
+    """When the parent ends, its results vanish at once. The child takes over only on request."""
+    code = """
+os.kill(parent, signal.SIGKILL)
+until(lambda: os.getppid() != parent and health.status() == "fail")
+assert health["db"] is None
+until(lambda: socket.socket().connect_ex(("127.0.0.1", port)))
+health.start()
+until(lambda: health.status() == "pass" and os.getpid() in callers)
+urlopen(f"http://127.0.0.1:{port}/readyz")
+"""
+    run_in_child(code, every=3600)
+
+
+def test_the_results_of_a_frozen_parent_expire() -> None:
+    """A passive process never reports a stale "ready"."""
+    code = """
+os.kill(parent, signal.SIGSTOP)
+until(lambda: health.status() == "fail")
+assert health["db"] is None
+os.kill(parent, signal.SIGCONT)
+until(lambda: health.status() == "pass")
+"""
+    run_in_child(code, every=0.1)
