@@ -35,20 +35,20 @@ CERTIFICATES = "etc/ssl/certs"
 # Patterns for the top-level modules of the standard library that are not in the image.
 OMITTED_MODULES = (
     # tests and development tools
-    *("test", "unittest", "doctest", "pdb", "pydoc*", "venv", "_test*", "_xx*", "xx*"),
+    *("test", "unittest", "doctest", "pdb", "pydoc*", "venv", "_*test*", "_xx*", "xx*"),
     # interactive use, graphics and sound
     *("curses", "_curses*", "readline", "turtle", "audioop", "ossaudiodev"),
     # databases, mailboxes and XML
     *("sqlite3", "_sqlite3", "dbm", "_dbm", "mailbox", "xml", "xmlrpc"),
     # modules that need further shared libraries
-    *("bz2", "_bz2", "lzma", "_lzma", "ctypes", "_ctypes*", "crypt", "_crypt", "nis", "_uuid"),
+    *("bz2", "_bz2", "lzma", "_lzma", "crypt", "_crypt", "nis", "_uuid"),
     # East Asian encodings
     *("_codecs_*", "_multibytecodec"),
     # Python versions of C modules
     *("_pydecimal", "_pyio"),
 )
 # These packages contain the shared libraries that Python and the wheels need.
-LIBRARY_PACKAGES = ("libc6", "libgcc-s1", "libexpat1", "libssl3", "zlib1g")
+LIBRARY_PACKAGES = ("libc6", "libgcc-s1", "libexpat1", "libffi8", "libssl3", "zlib1g")
 # libc loads this library when a thread calls pthread_exit, without naming it in an ELF header.
 UNWINDER = "libgcc_s.so.1"
 

@@ -61,7 +61,7 @@ def test_has_no_shell_and_no_source(image: Image) -> None:
         if entry.isfile() and entry.mode & 0o111 and not re.search(r"\.so[.\d]*$", name)
     }
     assert programs == COMMANDS | {"usr/bin/python3.11"}
-    names = {Path(name).name for name in image.entries()}
+    names = {Path(name).name for name, entry in image.entries().items() if not entry.isdir()}
     assert not names & {"sh", "bash", "dash", "busybox", "env", "perl", "openssl", "ld.so.cache"}
     assert not [name for name in image.entries() if name.endswith(".py")]
 

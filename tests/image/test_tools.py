@@ -76,7 +76,7 @@ def test_containerd_imports_both_architectures(
         listed = run(*ctr, "images", "list", f"name=={name}")
         assert "linux/amd64,linux/arm64" in listed
         assert str(top(dist)["digest"]) in listed
-        assert "complete (3/3)" in run(*ctr, "images", "check", f"name=={name}")
+        assert "complete (4/4)" in run(*ctr, "images", "check", f"name=={name}")
 
 
 def test_podman_loads_its_own_architecture(archive: str, name: str, tmp_path: Path) -> None:
