@@ -12,5 +12,5 @@ jobs:
       - uses: actions/setup-python@v5
         with:
           python-version: "3.13"
-      - run: pip install 'service-precheck[lint]'
+      - run: pip install service-precheck
       - run: precheck lint deploy

@@ -3,5 +3,5 @@
 lint:
   image: python:3.13-slim
   script:
-    - pip install 'service-precheck[lint]'
+    - pip install service-precheck
     - precheck lint deploy

@@ -290,7 +290,7 @@ def test_lint_jobs(name: str, stack: str, status: int, tmp_path: Path) -> None:
     pipeline = yaml.safe_load((EXAMPLES / "ci" / name).read_text())
     job = pipeline.get("jobs", pipeline)["lint"]
     install, lint = job.get("script") or [step["run"] for step in job["steps"] if "run" in step]
-    assert install == "pip install 'service-precheck[lint]'"
+    assert install == "pip install service-precheck"
     (tmp_path / "deploy").symlink_to(ROOT / "tests/stack/stacks" / stack)
     shell = ["/bin/sh", "-c", f"cd {tmp_path} && PATH={Path(PIP[0]).parent} && {lint}"]
     done = run(command=shell)
