@@ -1,8 +1,10 @@
-"""What it costs to watch dependencies while an application runs, and how soon a program reports a loss.
+"""What it costs to watch dependencies while an application runs, and how soon a program reports a
+loss.
 
-`precheck monitor` and blackbox_exporter watch ports. A Django application watches its own PostgreSQL and Redis with our
-monitor, with django-health-check, or not at all. All programs run at the same time, in one network. Every 10 s, a
-client requests their pages, like Prometheus or the kubelet.
+`precheck monitor` and blackbox_exporter watch ports. A Django application watches its own
+PostgreSQL and Redis with our monitor, with django-health-check, or not at all. All programs run at
+the same time, in one network. Every 10 s, a client requests their pages, like Prometheus or the
+kubelet.
 """
 
 from __future__ import annotations
@@ -33,7 +35,8 @@ ROOT = Path(__file__).resolve().parents[1]
 INTERVAL_SECONDS = 10.0
 # Measure the CPU time and the load on PostgreSQL for this many intervals, which is a minute.
 TURNS = 6
-# The time limit of each request, which Prometheus also tells blackbox_exporter. This is Prometheus's default.
+# The time limit of each request, which Prometheus also tells blackbox_exporter. This is
+# Prometheus's default.
 TIMEOUT_SECONDS = 10.0
 NOBODY = "no checks"
 FEW, MANY = 10, 100
@@ -57,7 +60,10 @@ class Program:
             return connection.getresponse().read()
 
     def took(self, page: str) -> float:
-        """Return how long the reply to a request takes, in milliseconds. The client gives up after TIMEOUT_SECONDS."""
+        """Return how long the reply to a request takes, in milliseconds.
+
+        The client gives up after TIMEOUT_SECONDS.
+        """
         began = time.monotonic()
         with contextlib.suppress(OSError, http.client.HTTPException):
             self.get(page)
@@ -102,7 +108,8 @@ class Scene:
         commands = field.of(WATCH, GATE, BLACKBOX)
         self.few = {name: self._watch(name, commands[name], FEW) for name in commands}
         self.many = {name: self._watch(name, commands[name], MANY) for name in commands}
-        # Like pip, compile our package before it runs. Otherwise, this would count as memory of the application.
+        # Like pip, compile our package before it runs. Otherwise, this would count as memory of the
+        # application.
         compile_dir(ROOT / "src", quiet=1)
         packages = field.of(PACKAGE, HEALTH_CHECK)
         self.apps = {GATE: self._application(GATE, ROOT / "src")}
@@ -111,7 +118,10 @@ class Scene:
         self.apps[NOBODY] = self._application(NOBODY)
 
     def targets(self, count: int) -> list[str]:
-        """Return the ports to watch. The last one is at another address, which can become silent."""
+        """Return the ports to watch.
+
+        The last one is at another address, which can become silent.
+        """
         return [*map(self.ports.address, range(count - 1)), self.silent.address(0)]
 
     def _watch(self, name: str, command: Callable[..., list[str]], count: int) -> Program:
@@ -119,7 +129,9 @@ class Scene:
         run = self._launcher.started(self._launcher.start(command(str(port), *targets)))
         if name == GATE:
             return Program(run, port, "/metrics")
-        return Program(run, port, *(f"/probe?module=tcp_connect&target={target}" for target in targets))
+        return Program(
+            run, port, *(f"/probe?module=tcp_connect&target={target}" for target in targets)
+        )
 
     def _application(self, name: str, *packages: object) -> Program:
         """Start the application with four workers."""
@@ -161,7 +173,8 @@ class Scene:
                     time.sleep(0.1)
 
     def logged(self) -> dict[str, tuple[int, int]]:
-        """Return the number of logins and queries that PostgreSQL has logged for each application."""
+        """Return the number of logins and queries that PostgreSQL has logged for each
+        application."""
         log = self.postgres.log
         found = {}
         for name in self.apps:
@@ -252,8 +265,8 @@ def spent(programs: list[Program]) -> dict[Program, list[float]]:
 def notice(scene: Scene) -> dict[str, list[float]]:
     """Close ports at random moments. Return the seconds until each program reports them.
 
-    Our monitor probes on its own. blackbox_exporter probes a port when Prometheus requests the page for it, which
-    happens every 10 s, at a different moment for each port.
+    Our monitor probes on its own. blackbox_exporter probes a port when Prometheus requests the page
+    for it, which happens every 10 s, at a different moment for each port.
     """
     began = time.monotonic()
     names = scene.targets(FEW)[:-1]
@@ -285,7 +298,10 @@ def notice(scene: Scene) -> dict[str, list[float]]:
 
 
 def in_silence(scene: Scene) -> dict[str, list[float]]:
-    """Let one port and PostgreSQL become silent. Return how long each program needs for its pages, in milliseconds."""
+    """Let one port and PostgreSQL become silent.
+
+    Return how long each program needs for its pages, in milliseconds.
+    """
 
     def ask(program: Program) -> list[float]:
         end = time.monotonic() + 15

@@ -193,7 +193,8 @@ def index(docs: Path) -> str:
 
 
 def services(docs: Path) -> str:
-    """Return a table with one row for each service's protocol, which also names the scheme with TLS."""
+    """Return a table with one row for each service's protocol, which also names the scheme with
+    TLS."""
     rows = []
     modules: dict[str, list[str]] = {}
     for name, module in schemes.BUILT_IN.items():

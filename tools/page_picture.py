@@ -1,7 +1,7 @@
 """Create `docs/monitor.svg`, a picture of the monitor's page for people: `make docs`.
 
-It contains the page itself, so it follows the reader's choice of light or dark mode. The outage is invented, because a
-real one with a history would take hours.
+It contains the page itself, so it follows the reader's choice of light or dark mode. The outage is
+invented, because a real one with a history would take hours.
 """
 
 from __future__ import annotations
@@ -31,7 +31,10 @@ OTHERS = ("auth", "prices", "stock", "search", "images", "payments", "ledger", "
 def dependency(
     name: str, target: str, condition: Condition, verdict: Verdict, *changes: tuple[float, Verdict]
 ) -> Dependency:
-    """Return a dependency. Each change is a number of minutes before `NOW`, and what the probe saw."""
+    """Return a dependency.
+
+    Each change is a number of minutes before `NOW`, and what the probe saw.
+    """
     state = State(
         name, target, ready=condition != Condition.DOWN, optional=name == "mail", verdict=verdict
     )
@@ -80,7 +83,8 @@ def draw() -> str:
     page = re.sub(r"<time[^>]*>\S+ (\S+) UTC</time>", r"\1", page)
     return (
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{HEIGHT}">\n'
-        f"<title>The monitor's page during an outage</title>\n<style>{STYLE}body{{height:100%}}</style>\n"
+        "<title>The monitor's page during an outage</title>\n"
+        f"<style>{STYLE}body{{height:100%}}</style>\n"
         '<foreignObject width="100%" height="100%"><body xmlns="http://www.w3.org/1999/xhtml">\n'
         f"{page}\n</body></foreignObject></svg>\n"
     )
