@@ -102,7 +102,8 @@ class Snapshot:
         options = dict(word.partition("=")[::2] for word in words[2:])
         namespace = options.get("--namespace", HOME)
         if words[0] == "logs":
-            key = f"{namespace}/{words[1]}/{options['--container']}{' --previous' * ('--previous' in options)}"
+            key = f"{namespace}/{words[1]}/{options['--container']}"
+            key += " --previous" if "--previous" in options else ""
             if "--since-time" in options and f"{key} --since-time" in self.logs:
                 key += " --since-time"
             return (

@@ -89,8 +89,7 @@ def variables(container: Json, workload: Workload, stack: Stack) -> dict[str, st
 def may_have(
     name: str, container: Json, workload: Workload, stack: Stack, *, as_port: bool = False
 ) -> bool:
-    """Return True if a container may get a variable from its manifest, from Kubernetes or from its
-    runtime.
+    """Return True if its manifest, Kubernetes or the runtime may give a container a variable.
 
     With `as_port`, a service link that contains a URL does not count.
     """
@@ -103,8 +102,7 @@ def may_have(
 
 
 def is_url_link(name: str, workload: Workload, stack: Stack) -> bool:
-    """Return True if Kubernetes sets a variable to `tcp://IP:PORT`, because of a Service in the
-    stack."""
+    """Return True if a Service in the stack sets a variable to `tcp://IP:PORT`."""
     link = _LINK.fullmatch(name)
     return bool(
         link and link["url"] and f"{link['service']}_SERVICE_HOST" in links(workload, stack)
@@ -124,8 +122,7 @@ def _service_of(link: re.Match[str]) -> str:
 
 
 def _may_link(name: str, workload: Workload, stack: Stack) -> bool:
-    """Return True if a workload's pods may get the variables of a Service, which may be outside the
-    stack."""
+    """Return True if a workload may get the variables of a Service, even an unknown one."""
     service = stack.services.get((workload.namespace, name))
     has_no_address = service and (service.is_headless or service.external_name)
     are_on = workload.pod.get("enableServiceLinks") is not False

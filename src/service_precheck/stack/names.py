@@ -29,8 +29,7 @@ class Place:
 
 
 def place_of(host: str, namespace: str, stack: Stack) -> Place | None:
-    """Return what a host name means in a pod of `namespace`, or None for a host outside the
-    cluster."""
+    """Return what a host name means in a namespace, or None if it is outside the cluster."""
     labels = host.lower().removesuffix(".").split(".")
     if is_address(host) or labels == ["localhost"]:
         return None

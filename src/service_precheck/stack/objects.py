@@ -174,8 +174,7 @@ class Workload(Object):
         return next((condition for condition in conditions if text(condition, "type") == name), {})
 
     def labels_for(self, service: Service) -> str:
-        """Return the labels of the pods that a Service's selector is about, or all if it is about
-        none."""
+        """Return the pods' labels that a Service's selector names, or else all of them."""
         shared = {k: v for k, v in self.labels.items() if k in service.selector}
         return as_selector(shared or self.labels) or "no labels"
 
@@ -309,8 +308,7 @@ class Stack:
         )
 
     def named(self, kind: str, namespace: str, name: str) -> Object | None:
-        """Return an object by its name and its kind in lower case, as kubectl writes it, or
-        None."""
+        """Return an object by its name and its kind in lower case, or None."""
         found = (
             resource
             for resource in self.objects

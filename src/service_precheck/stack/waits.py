@@ -118,8 +118,7 @@ def containers(workload: Workload) -> Iterator[tuple[Json, str]]:
 
 
 def late_listener(workload: Workload, waiter: str, port: int | None) -> tuple[str, str] | None:
-    """Return the mistake and its remedy if an init container waits for the port of a later
-    container, or None."""
+    """Return a problem and a remedy if an init container waits for a later container's port."""
     places = {text(container, "name"): where for container, where in containers(workload)}
     owners = (
         text(container, "name")
@@ -272,8 +271,7 @@ def read_arguments(
 
 
 def _about_link(mistake: Mistake, name: str) -> Mistake:
-    """Return the true mistake for a variable that seems unset, but that Kubernetes sets to a
-    URL."""
+    """Return the mistake for a variable that seems unset, but is a URL from Kubernetes."""
     problem = f"Kubernetes sets the variable {name} to tcp://IP:PORT, not to a number"
     remedy = "write the number of the port, or set the variable in the container's env"
     return Mistake(Masked(mistake.given), problem, remedy, mistake.place)
@@ -282,8 +280,7 @@ def _about_link(mistake: Mistake, name: str) -> Mistake:
 def _with_known_hosts(
     target: str, place: str, values: dict[str, str], unknown: tuple[str, ...]
 ) -> tuple[Node, ...]:
-    """Return the target if its unknown variables are only in free text, such as a login or a
-    path."""
+    """Return the target if its unknown variables are only in free text, such as a path."""
     # The parser rejects `$(NAME)` as a host, a port, a number or a flag.
     kept = {name: f"$({name})" for name in unknown}
     try:
@@ -306,8 +303,7 @@ def _unset_variables(texts: list[tuple[str, str]], values: dict[str, str]) -> li
 
 
 def _unknown_options(target: str, place: str) -> list[Mistake]:
-    """Return the mistakes about options that a target's scheme does not have, whatever its
-    variables contain."""
+    """Return the mistakes about unknown options, whatever a target's variables contain."""
 
     def restored(words: str) -> str:
         return re.sub(r"___([\w.-]+?)___", r"$(\1)", words)
@@ -427,8 +423,7 @@ def _strongest(found: list[ContainerWait]) -> Iterator[ContainerWait]:
 
 
 def _is_own(target: Target, stack: Stack, workload: Workload) -> bool:
-    """Return True if the workload's own pods are behind a host, or if a `kube:` target names one of
-    them."""
+    """Return True if a target leads to the workload's own pods."""
     if target.scheme.name == "kube":
         spec = Spec.from_target(target)
         return spec.name in workload.pods and spec.namespace in ("", workload.namespace)

@@ -230,8 +230,7 @@ class Graph:
                     yield pod_stage
 
     def label(self, workload: Workload) -> str:
-        """Return the kind and the name of a workload, after its namespace if the stack has
-        several."""
+        """Return a workload's kind and name, after its namespace if the stack has several."""
         several = any(other.namespace != workload.namespace for other in self.waits)
         return f"{workload.namespace}/{workload}" if several else str(workload)
 
@@ -248,8 +247,7 @@ class Graph:
                 yield where + "?" * (not wait.is_sure), list(behind) or [where]
 
     def cycles(self) -> Iterator[list[tuple[Stage, Need]]]:
-        """Yield each cycle once, as stages with the need that keeps each of them from being
-        reached."""
+        """Yield each cycle once, as stages with their unmet needs."""
         unmet = {
             stage: next(need for need in needs if not need.is_met(self._reached))
             for stage, needs in self._needs.items()
@@ -268,14 +266,12 @@ class Graph:
 
 
 def _is_about_ready(spec: Spec) -> bool:
-    """Return True unless a target is for a field, or for a condition that a waiting pod may
-    have."""
+    """Return True unless a target is for a field, or for a condition of a waiting pod."""
     return not spec.paths and _READY.issuperset(map(str.lower, spec.conditions))
 
 
 def _held_back(wait: ContainerWait, workload: Workload) -> str:
-    """Return the stage that a pod cannot reach during a wait, or "" if the wait holds nothing
-    back."""
+    """Return the stage that a pod cannot reach during a wait, or ""."""
     places = {
         text(container, "name"): (container, where) for container, where in containers(workload)
     }
@@ -293,8 +289,7 @@ def _held_back(wait: ContainerWait, workload: Workload) -> str:
 
 
 def name_of(target: Target, workload: Workload) -> tuple[str, str, str] | None:
-    """Return the kind, the namespace and the name in a `kube:` target, if its object must be more
-    than just there."""
+    """Return the kind, namespace and name of the object that a target needs to be ready."""
     spec = Spec.from_target(target)
     kind = built_in(spec.kind)
     if kind is None or spec.absent or spec.exists or not spec.name:

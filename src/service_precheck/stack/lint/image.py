@@ -20,8 +20,7 @@ _PRESENT = (
 
 
 def lacks(program: str, container: Json, workload: Workload, stack: Stack) -> bool:
-    """Return True if a container has the gate's own image, and neither the image nor a volume can
-    have a program."""
+    """Return True if a container with the gate's own image cannot have a program."""
     if not _OWN_IMAGE.fullmatch(text(container, "image")) or not program or "$(" in program:
         return False
     if "/" not in program and may_set("PATH", container, workload, stack):

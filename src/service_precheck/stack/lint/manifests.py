@@ -35,8 +35,7 @@ _Loader.add_constructor("tag:yaml.org,2002:timestamp", _Loader.construct_text)
 
 
 class Manifests:
-    """The objects in files, and the files that are templates, which nobody can read without
-    Helm."""
+    """The objects in files, and the names of the files that are Helm templates."""
 
     def __init__(self, paths: list[str], namespace: str) -> None:
         """Read files and folders. `-` is standard input. Raises OperatorError."""

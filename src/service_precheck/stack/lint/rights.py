@@ -14,8 +14,7 @@ from service_precheck.targets.target import Target
 
 
 def lacks_token(workload: Workload, container: str) -> bool:
-    """Return True if a pod turns its token off, and a container has no volume that could replace
-    it."""
+    """Return True if a pod turns its token off, and no volume can replace it."""
     containers = (*parts(workload.pod, "initContainers"), *parts(workload.pod, "containers"))
     return workload.pod.get("automountServiceAccountToken") is False and not any(
         text(candidate, "name") == container and parts(candidate, "volumeMounts")
@@ -46,8 +45,7 @@ def missing_right(workload: Workload, target: Target, stack: Stack) -> Rule | No
 
 
 def _roles(workload: Workload, namespace: str, stack: Stack) -> Iterator[list[Json] | None]:
-    """Yield the rules of each role that applies to a workload's pods, or None for an unknown
-    role."""
+    """Yield the rules of each role of a workload's pods, or None for an unknown role."""
     for binding in stack.objects:
         in_namespace = binding.kind == "RoleBinding" and binding.namespace == namespace
         if not in_namespace and binding.kind != "ClusterRoleBinding":

@@ -62,8 +62,7 @@ class Finding:
 
 
 def findings(graph: Graph) -> Iterator[Finding]:
-    """Yield all mistakes in a stack, each once, unless their object has an annotation that ignores
-    them."""
+    """Yield each mistake in a stack once, unless an annotation ignores it."""
     seen = set()
     for finding in _all(graph):
         key = finding.level, finding.rule, finding.subject, finding.cause or finding.problem
@@ -74,8 +73,7 @@ def findings(graph: Graph) -> Iterator[Finding]:
 
 
 def skipped(graph: Graph) -> Iterator[tuple[str, str]]:
-    """Yield each host or object outside the files that a workload waits for, and its namespace or
-    ""."""
+    """Yield each awaited host or object outside the files, and its namespace or ""."""
     for workload, waits in graph.waits.items():
         for target in (leaf for wait in waits if wait.is_sure for leaf in targets_of(wait.node)):
             if target.scheme.name == "kube":
@@ -182,8 +180,7 @@ def _programs(found: Gate, container: Json, workload: Workload, stack: Stack) ->
 def _links(
     names: tuple[str, ...], container: Json, workload: Workload, stack: Stack
 ) -> Iterator[Finding]:
-    """Yield a warning for each Service that the manifests lack, although a gate uses its
-    variables."""
+    """Yield a warning for each missing Service whose variables a gate uses."""
     services = [name for namespace, name in stack.services if namespace == workload.namespace]
     used = {linked_service(name, container, workload, stack): name for name in reversed(names)}
     for service, name in used.items():
@@ -313,8 +310,7 @@ def _most_pods(workloads: list[Workload], stack: Stack) -> int:
 
 
 def _only_looks_up(workload: Workload, target: Target, place: Place, graph: Graph) -> bool:
-    """Return True if a target is a name, and no gate of the workload must connect to the same
-    place."""
+    """Return True if a target is a name to which no gate of the workload must connect."""
     return target.scheme.name == "dns" and not any(
         other.scheme.name != "dns"
         and (OPTIONAL.name, True) not in other.given
@@ -421,8 +417,7 @@ def _off(other: Workload, workload: Workload, text: str) -> Finding:
 
 
 def _target_port(service: Service, target: Target, stack: Stack) -> Finding | None:
-    """Return the finding that a Service forwards a target's port to a name that no container has,
-    or None."""
+    """Return a finding if a Service forwards to a port name that no container has."""
     names = {
         text_of(port, "name")
         for other in stack.behind(service)
@@ -465,8 +460,7 @@ def _selector(service: Service, workload: Workload, text: str, stack: Stack) -> 
 def _object(
     workload: Workload, target: Target, wait: ContainerWait, graph: Graph
 ) -> Iterator[Finding]:
-    """Yield what is wrong with the object of a `kube:` target, and with the permission to read
-    it."""
+    """Yield the findings about a `kube:` target's object and permissions."""
     if wait.is_gate and _includes_own_pod(target, workload):
         problem = f"it waits for {target}, but its own pod is one of these"
         yield Finding(ERROR, "target", workload, problem, "choose the other pods with #selector=")
@@ -507,8 +501,7 @@ def _object(
 
 
 def _includes_own_pod(target: Target, workload: Workload) -> bool:
-    """Return True if a `kube:` target is about all pods in the namespace of the gate, which rejects
-    this."""
+    """Return True if a `kube:` target is about all pods in the gate's own namespace."""
     spec = Spec.from_target(target)
     kind = built_in(spec.kind)
     if spec.name or spec.selector or target.text("kubeconfig") or target.text("context"):
@@ -549,8 +542,7 @@ def _reason(stage: Stage, reason: ContainerWait | str) -> str:
 
 
 def _for_peers(workload: Workload, graph: Graph) -> str:
-    """Return the changes that let the pods of a StatefulSet wait for each other, or "" if they do
-    not try to."""
+    """Return the changes that let the pods of a StatefulSet wait for each other, or ""."""
     name = text_of(workload.manifest, "spec", "serviceName")
     service = graph.stack.services.get((workload.namespace, name))
     if service is None or not service.is_headless or len(workload.pods) < 2:

@@ -12,8 +12,7 @@ _EQUALS = re.compile(r" *([\w./-]+) *==? *([\w.-]*) *")
 
 
 def selected(kind: str, selector: str, workloads: Iterable[Workload]) -> list[Workload]:
-    """Return the workloads that are, or that create, objects of a kind with the labels of a
-    selector.
+    """Return the workloads that are or create objects of a kind with a selector's labels.
 
     The list is empty unless the selector has the form `app=db,tier=main`. Others, such as
     `app!=db`, easily match objects outside the files.
@@ -30,8 +29,7 @@ def selected(kind: str, selector: str, workloads: Iterable[Workload]) -> list[Wo
 
 
 def _labels(kind: str, workload: Workload) -> Json:
-    """Return the labels of a workload's objects of one kind, or no labels if it has no such
-    objects."""
+    """Return the labels of a workload's objects of one kind, if it has any."""
     if kind == "pod":
         # Kubernetes gives the pods of a job these labels.
         added = ("job-name", "batch.kubernetes.io/job-name") if workload.kind == "Job" else ()

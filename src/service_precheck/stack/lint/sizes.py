@@ -19,8 +19,7 @@ MAX_GROWTH, FREE_LENGTH = 20, 1_000_000
 
 @dataclass
 class _Value:
-    """A value of YAML. `size` is about the number of its characters, and `depth` is the number of
-    its levels."""
+    """A value of YAML, with its rough `size` in characters and its `depth` in levels."""
 
     size: int = 1
     depth: int = 0

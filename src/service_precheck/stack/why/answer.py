@@ -61,8 +61,7 @@ KINDS = {
 
 @dataclass(frozen=True)
 class Subject:
-    """Something that is not up: a workload, or one pod of a StatefulSet, even if that pod does not
-    exist yet."""
+    """A workload that is not up, or one pod of a StatefulSet, which need not exist yet."""
 
     workload: Workload
     pod: str = ""
@@ -188,8 +187,7 @@ def named(kind: str, namespace: str, name: str) -> Object:
 
 
 def immutable(resource: object, what: str = "it") -> str:
-    """Return the name of an object in advice about a field that Kubernetes does not let anybody
-    update."""
+    """Return the name of an object in advice about an immutable field."""
     return f"{resource} (create {what} again)"
 
 

@@ -187,8 +187,7 @@ class ClientErrors:
         )
 
     def reported(self, name: str, cause: str, server: Container | None = None) -> Diagnosis:
-        """Return a cause that only repeats the gate's. `server` is the container that reports the
-        problem, if any."""
+        """Return a diagnosis that repeats the gate's cause. `server` is its source, if known."""
         meaning = _MEANINGS.get(cause, "is not ready")
         sentence = f"{name} {meaning}"
         if cause == Cause.MISSING_OBJECT and not name.startswith(("http", "file")):
@@ -225,8 +224,7 @@ class ClientErrors:
         return Diagnosis("port", sentence, (owner,), _logs(cluster, server), advice)
 
     def _missed(self, service: Service, found: Difference, *, is_ready: bool) -> Diagnosis:
-        """Return the cause that the name of a Service does not lead the container to this
-        Service."""
+        """Return a diagnosis if the name of a Service leads the container elsewhere."""
         cluster, waiter = self._cluster, self._waiter
         # The address of the Service matters only in comparison with another one.
         is_compared = found.has_address and not service.is_headless
@@ -283,8 +281,7 @@ class ClientErrors:
         return self._unfinished_rollout(service) or not_listening(cluster, deaf[0], port, service)
 
     def _contradicted(self, target: Target, service: Service) -> Diagnosis:
-        """Return the cause that the container reports a refusal on a port that the kubelet
-        reaches."""
+        """Return a diagnosis if a port refuses the container, but not the kubelet."""
         cluster, waiter = self._cluster, self._waiter
         sentence = (
             f"{target.where()} passes its readiness probe, but {cluster.called(waiter)} has not "
@@ -295,8 +292,7 @@ class ClientErrors:
         return Diagnosis("unknown", sentence, (waiter,), command, advice)
 
     def _few_replicas(self, target: Target, service: Service) -> Diagnosis | None:
-        """Return the cause if a `dns:` target needs more addresses than its workload has
-        replicas."""
+        """Return a diagnosis if a `dns:` target needs more addresses than there are replicas."""
         cluster, waiter, behind = self._cluster, self._waiter, self._cluster.behind(service)
         if target.scheme.name != "dns" or not service.is_headless or len(behind) != 1:
             return None
@@ -312,8 +308,7 @@ class ClientErrors:
         return Diagnosis("missing", sentence, (server,), command, advice)
 
     def _unfinished_rollout(self, service: Service) -> Subject | None:
-        """Return a subject behind a Service whose rollout has not replaced its old pods, or
-        None."""
+        """Return a subject behind a Service whose rollout is incomplete, or None."""
         for backend in self._cluster.behind(service):
             status = part(backend.manifest, "status")
             has_old_pods = number(status, "updatedReplicas") < number(status, "replicas")
@@ -322,8 +317,7 @@ class ClientErrors:
         return None
 
     def _logs_refusal(self, target: Target, service: Service, pods: list[Pod]) -> bool:
-        """Return True if a loop's log shows that a target has refused it although these pods were
-        ready."""
+        """Return True if a loop's log shows a refusal although these pods were ready."""
         cluster, container = self._cluster, self._container
         hosts = {target.host, text(service.manifest, "spec", "clusterIP")}
         hosts |= {text(pod.manifest, "status", "podIP") for pod in pods}
@@ -345,8 +339,7 @@ class ClientErrors:
         return shows_it(log(container)) and shows_it(log(container, since=since))
 
     def _only_local(self, service: Service) -> Subject | Diagnosis | None:
-        """Return what is in the way if a Service leads only to pods on the client's node, and none
-        is ready there."""
+        """Return the blockers of a node-local Service without a ready pod on the client's node."""
         cluster, node = self._cluster, text(self._container.pod.pod, "nodeName")
         if (
             service.is_headless
@@ -446,8 +439,7 @@ class ClientErrors:
         return Diagnosis("outside", "the cluster's DNS server does not work", (), command)
 
     def _policy(self, name: str, server: Pod | None = None) -> Diagnosis | None:
-        """Return the cause that network policies apply to a connection that gets no answer, or
-        None."""
+        """Return a diagnosis if network policies apply to a connection without an answer."""
         cluster = self._cluster
         ends = {"Egress": self._container.pod, "Ingress": server}
         policies = [

@@ -98,8 +98,7 @@ class Cluster:
         return result
 
     def place(self, host: str, namespace: str) -> Place | None:
-        """Return the Service or pod that a host name or an address means in a namespace, or
-        None."""
+        """Return the Service or pod that a host means in a namespace, or None."""
         if is_address(host):
             return self._addresses.get(host)
         if place := place_of(host, namespace, self.stack):
@@ -160,8 +159,7 @@ class Cluster:
         return [workload] if isinstance(workload, Pod) else self._pods.get(workload, [])
 
     def current_pods(self, workload: Workload) -> list[Pod]:
-        """Return the active pods of a workload, without the old ones of a Deployment that has
-        enough ready new ones."""
+        """Return a workload's active pods, without old ones if enough new ones are ready."""
         active = [pod for pod in self.pods_of(workload) if pod.is_active]
         if workload.kind != "Deployment" or not active:
             return active
@@ -197,8 +195,7 @@ class Cluster:
         return [Subject(workload, name) for name in names or [""]]
 
     def is_up(self, workload: Workload, asked: str = "") -> bool:
-        """Return True if a workload is rolled out and does not crash, or if it has ended with
-        success.
+        """Return True if a workload is rolled out and does not crash, or has succeeded.
 
         A DaemonSet that fits no node may be unused. So it is up, unless `asked` is its name.
         """
@@ -222,8 +219,7 @@ class Cluster:
         return sorted(own, key=lambda event: -event.time)
 
     def completed(self, namespace: str, job: str) -> float:
-        """Return the time at which a job with this name last succeeded, or 0. Its events outlive
-        it."""
+        """Return when a job with this name last succeeded, or 0. Its events outlive it."""
         manifests = self.requests.get("events", namespace, "--field-selector=reason=Completed")
         about = ((resource, part(resource, "involvedObject")) for resource in manifests)
         own = (event for event, to in about if (to.get("kind"), to.get("name")) == ("Job", job))

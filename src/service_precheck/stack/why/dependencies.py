@@ -129,8 +129,7 @@ class Dependencies:
         return self._lead(name, self._client_errors.reported(name, line.cause), line)
 
     def suspected(self, target: Target) -> list[Lead]:
-        """Return the likely reason why a program that reports no cause waits for a target without
-        blockers."""
+        """Return the likely reason why a silent program waits for a target without blockers."""
         cluster = self._cluster
         place = cluster.place(target.host, self._waiter.namespace) if target.port else None
         service = cluster.service(place)
@@ -149,8 +148,7 @@ class Dependencies:
         return [Lead(described(target), found)] if found else []
 
     def failed(self, target: Target, cause: str) -> list[Lead]:
-        """Return why an application's connection to a target without blockers has failed, if the
-        cluster shows it."""
+        """Return why a connection to a target without blockers has failed, if that is known."""
         found = self._client_errors.explain(target, cause)
         # The other causes only repeat the log, and would hide that the application fails.
         if found is None or (isinstance(found, Diagnosis) and found.kind not in _DIAGNOSES):

@@ -1,5 +1,4 @@
-"""Read which dependencies block a gate: from its plain lines, its JSON events or its termination
-log.
+"""Read which dependencies block a gate, from its lines, JSON events or termination log.
 
 docs/output.md describes these formats.
 """
@@ -47,8 +46,7 @@ def read(log: str) -> list[Line]:
 
 
 def read_monitor(log: str) -> list[Line]:
-    """Return the latest line about each dependency that is down, from the log of
-    `precheck monitor`."""
+    """Return the latest line about each dependency that is down, from a monitor's log."""
     latest = {}
     for change in filter(None, map(_OF_MONITOR.match, log.splitlines())):
         cause = _CAUSE.search(change[2]) if change[1] == "down" else None
@@ -58,8 +56,7 @@ def read_monitor(log: str) -> list[Line]:
 
 
 def read_termination_log(log: str) -> list[Line]:
-    """Return the lines of a gate's termination log, which have no time and no word before the
-    name."""
+    """Return the lines of a gate's termination log, which start with the name."""
     return [line for row in log.splitlines() for line in _blocking(row.strip())]
 
 

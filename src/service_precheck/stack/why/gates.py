@@ -104,8 +104,7 @@ def nodes_of(cluster: Cluster, container: Container) -> Sequence[Node]:
 
 
 def nodes_for(cluster: Cluster, container: Container, arguments: list[str]) -> Sequence[Node]:
-    """Return the targets and groups whose addresses these arguments and the container's variables
-    show."""
+    """Return the targets and groups in these arguments and the container's variables."""
     return _addressed(read_arguments(arguments, container.spec, container.pod, cluster.stack))
 
 
@@ -139,8 +138,7 @@ def _lacks_data(lead: Lead) -> bool:
 
 
 def _shows_all(container: Container) -> bool:
-    """Return True if the spec of a gate shows all its targets, because none can come from a Secret
-    or a file."""
+    """Return True if none of a gate's targets can come from a Secret or a file."""
     return not re.search(r"--from|envFrom|KeyRef|PRECHECK_FROM|\$\(", json.dumps(container.spec))
 
 

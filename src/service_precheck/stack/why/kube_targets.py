@@ -54,8 +54,7 @@ def blockers(
 
 
 def has_recovered(cluster: Cluster, spec: Spec, waiter: Workload, last_attempt: float) -> bool:
-    """Return True if the objects of a target without blockers show that the gate's line about them
-    is out of date."""
+    """Return True if a target's objects show that the gate's line is out of date."""
     namespace = spec.namespace or waiter.namespace
     if _is_custom(spec):
         return operators.has_enough(spec, operators.target_verdicts(cluster, spec, namespace))
@@ -85,8 +84,7 @@ def _is_custom(spec: Spec) -> bool:
 
 
 def _visible_kind(cluster: Cluster, spec: Spec, namespace: str) -> Kind | None:
-    """Return the kind of a target, or None if the search does not see the objects that the target
-    needs."""
+    """Return the kind of a target, or None if the search cannot see its objects."""
     kind = built_in(spec.kind)
     if kind is None or kind.name not in (*_WORKLOADS, "service", "persistentvolumeclaim"):
         return None

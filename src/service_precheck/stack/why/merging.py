@@ -16,8 +16,7 @@ MAX_NAMES = 4
 
 
 def merged(cluster: Cluster, known: dict[Subject, list[Step]]) -> dict[Subject, list[Step]]:
-    """Return the steps, so that those with the same sentence or the same evidence lead to the same
-    cause."""
+    """Return the steps, with one diagnosis for those that share a sentence or evidence."""
     keys: dict[Diagnosis, object] = {}
     groups: dict[object, dict[Step, Diagnosis]] = {}
     for step in (step for own in known.values() for step in own):

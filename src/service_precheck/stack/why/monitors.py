@@ -83,8 +83,7 @@ def _application(cluster: Cluster, monitor: Container, line: Line, node: Node | 
 
 
 def _target_arguments(arguments: list[str]) -> list[str]:
-    """Return the arguments of a monitor that give it targets: the targets themselves, and
-    `--from`."""
+    """Return the targets and `--from` options among the arguments of a monitor."""
     words, kept = iter(arguments), []
     for word in words:
         if not word.startswith("--") or word.partition("=")[0] == "--from":
@@ -96,8 +95,7 @@ def _target_arguments(arguments: list[str]) -> list[str]:
 
 
 def _source(line: Line, nodes: Sequence[Node]) -> Node | None:
-    """Return the target or group in the spec that a line is about, or None if only the log shows
-    it."""
+    """Return the node in the spec that a line is about, or None if only the log has it."""
     about = [node for node in nodes if line.is_about(node.name)]
     return max(about, key=lambda node: len(node.name), default=None)
 
@@ -109,8 +107,7 @@ def _is_local(line: Line, node: Node | None) -> bool:
 
 
 def _was_ready(container: Container) -> bool:
-    """Return True if the pod, which is not ready now, has been ready since the container
-    started."""
+    """Return True if the unready pod has been ready since the container started."""
     return any(
         text(condition, "type") == "Ready"
         and time_of(condition, "lastTransitionTime") > container.running_since

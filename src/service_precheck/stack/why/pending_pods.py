@@ -1,5 +1,4 @@
-"""Find out why a pod's containers cannot start, from the messages of the API server, the scheduler
-and the kubelet.
+"""Find out why a pod's containers cannot start, from the messages of Kubernetes.
 
 These messages name missing Secrets, storage classes and so on. So nobody needs the permission to
 read such objects.
@@ -118,8 +117,7 @@ def rejected(cluster: Cluster, subject: Subject, message: str, time: float) -> S
 
 
 def _defaulted_limit(workload: Workload, message: str) -> str:
-    """Return the resource whose request exceeds a limit that the workload's template does not set,
-    or ""."""
+    """Return the resource whose request exceeds a default limit, or ""."""
     for field, index, resource in _ABOVE_LIMIT.findall(message):
         for container in parts(workload.pod, field)[int(index) :][:1]:
             if resource not in part(container, "resources", "limits"):
@@ -305,8 +303,7 @@ class PendingPod(Explainer):
         return self._cause("scheduling", sentence, advice, command)
 
     def _old_with_anti_affinity(self) -> list[str]:
-        """Return the names of the workload's pods that require an anti-affinity although its
-        template does not."""
+        """Return the names of pods that have an anti-affinity that their template lacks."""
         rule = "affinity", "podAntiAffinity", "requiredDuringSchedulingIgnoredDuringExecution"
         if parts(self._workload.pod, *rule):
             return []
@@ -384,8 +381,7 @@ class PendingPod(Explainer):
         return [self._step(f"has been {doing} for {age}", cause)]
 
     def _volumes(self) -> list[Step]:
-        """Return a step for each object that a volume lacks, or one for another problem with a
-        volume."""
+        """Return a step for each object that a volume lacks, or for its other problem."""
         events = [
             event for event in self._cluster.events(self._pod) if event.reason in _VOLUME_REASONS
         ]

@@ -186,8 +186,7 @@ class Pod(Workload):
         )
 
     def server(self, port: int | str) -> Container:
-        """Return the container that declares this port, or else the one that kubectl would
-        choose."""
+        """Return the container that declares this port, or else kubectl's default."""
         for container in self.containers:
             ports = parts(container.spec, "ports")
             if any(
@@ -201,8 +200,7 @@ class Pod(Workload):
         return next((container for container in self.main if container.name == name), self.main[0])
 
     def ports(self) -> dict[int, str]:
-        """Return the ports that the containers declare or that their readiness probes use, and
-        their names."""
+        """Return the declared ports and those of readiness probes, with their names."""
         found: dict[int, str] = {}
         for container in self.containers:
             found |= {
@@ -311,8 +309,7 @@ class Container:
         return number(self.status, "restartCount")
 
     def is_crashing(self, now: float) -> bool:
-        """Return True if the container has ended although it should not, and has not recovered
-        since."""
+        """Return True if the container has ended unexpectedly, and has not recovered."""
         if not self.end:
             return False
         may_end = self.must_end or (

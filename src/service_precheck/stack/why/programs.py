@@ -1,5 +1,4 @@
-"""Find out what other programs than the gate wait for: wait loops, probes, and applications that
-fail.
+"""Find out what wait loops, probes and failing applications wait for.
 
 The pod's spec shows the hosts in commands and variables. The log shows the hosts that a program
 complains about.
@@ -102,8 +101,7 @@ def waiting(cluster: Cluster, container: Container) -> list[Step]:
 
 
 def _is_unresolved(cluster: Cluster, container: Container, target: Target) -> bool:
-    """Return True if a loop's last failure is the lookup of a target, although the target's pods
-    were ready."""
+    """Return True if a loop last failed to look up a target whose pods were ready."""
 
     def shows_it(log: str) -> bool:
         last = next((line for line in complaints(log) if failure(line, log)), "")
@@ -117,8 +115,7 @@ def _is_unresolved(cluster: Cluster, container: Container, target: Target) -> bo
 
 
 def in_command(cluster: Cluster, container: Container) -> list[Step]:
-    """Return what is in the way of the hosts and objects that a container's command and variables
-    name."""
+    """Return the blockers of the targets in a container's command and variables."""
     dependencies = Dependencies(cluster, container)
     leads = dependencies.follow_all(_targets(cluster, container))
     waits = (wait for wait in cluster.waits(container) if wait.where not in (PROBE, STARTUP))
@@ -133,8 +130,7 @@ def in_command(cluster: Cluster, container: Container) -> list[Step]:
 
 
 def in_probe(cluster: Cluster, container: Container) -> list[Step]:
-    """Return what is in the way of the hosts that a container's startup probe or readiness probe
-    needs."""
+    """Return the blockers of the hosts that a startup probe or readiness probe needs."""
     probe = PROBE if container.status.get("started") else STARTUP
     dependencies = Dependencies(cluster, container)
     leads = dependencies.follow_all(
@@ -144,8 +140,7 @@ def in_probe(cluster: Cluster, container: Container) -> list[Step]:
 
 
 def in_probe_output(cluster: Cluster, container: Container) -> list[Step]:
-    """Return why a running container's probe reports a failed connection to a ready Service, if the
-    cluster shows it.
+    """Return why a probe cannot connect to a ready Service, if the cluster shows it.
 
     The spec alone proves nothing, because a container may listen on ports that it does not declare.
     """
@@ -199,8 +194,7 @@ def in_log(cluster: Cluster, container: Container, log: str, state: str = "") ->
 
 
 def _is_current(cluster: Cluster, container: Container, target: Target) -> bool:
-    """Return True unless a container has complained about a target only before its pods were
-    ready."""
+    """Return True unless all complaints about a target came before its pods were ready."""
     since = reachable_since(_ready_pods(cluster, container, target))
     has_ended = container.is_crashing(cluster.now)
     if since < (time_of(container.end, "startedAt") if has_ended else container.running_since):
@@ -221,8 +215,7 @@ def _ready_pods(cluster: Cluster, container: Container, target: Target) -> list[
 
 
 def recovered(cluster: Cluster, container: Container, log: str) -> str:
-    """Return a host from the log of a crash that has become ready, or reachable, only since this
-    crash, or ""."""
+    """Return a host from the log of a crash that has recovered since, or ""."""
     for target, line in _complaints(cluster, container, log):
         pods = _ready_pods(cluster, container, target)
         ready = min((pod.ready_since for pod in pods), default=0)
@@ -233,8 +226,7 @@ def recovered(cluster: Cluster, container: Container, log: str) -> str:
 
 
 def just_ready(cluster: Cluster, container: Container, log: str) -> list[Step]:
-    """Return a step if a host from a container's probe or log is so new that the probe may not have
-    passed yet."""
+    """Return a step if a host became ready so recently that the probe may not have passed yet."""
     is_started = container.status.get("started")
     spec = part(container.spec, "readinessProbe" if is_started else "startupProbe")
     period = number(spec, "periodSeconds", default=10) + number(spec, "timeoutSeconds", default=1)
@@ -256,8 +248,7 @@ def just_ready(cluster: Cluster, container: Container, log: str) -> list[Step]:
 
 
 def _targets(cluster: Cluster, container: Container) -> list[Target]:
-    """Return what a command probably waits for, including hosts in other namespaces and outside the
-    cluster."""
+    """Return the likely targets of a command, also outside its namespace and the cluster."""
     waits = (wait for wait in cluster.waits(container) if wait.where not in (PROBE, STARTUP))
     targets = [target for wait in waits for target in leaves(wait.node)]
     if not container.is_looping:
@@ -274,8 +265,7 @@ def _targets(cluster: Cluster, container: Container) -> list[Target]:
 
 
 def _complaints(cluster: Cluster, container: Container, log: str) -> Iterator[tuple[Target, str]]:
-    """Yield each Service of another workload and each awaited peer that a log complains about, with
-    the last line."""
+    """Yield each other Service or peer that a log complains about, with the last line."""
     pod, seen = container.pod, set()
     prints_host = _PRINTS_HOST.search(" ".join(command(container.spec)))
     clear = complaints(log)

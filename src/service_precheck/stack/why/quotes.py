@@ -121,8 +121,7 @@ def setbacks(log: str) -> list[str]:
 
 
 def _still_open(log: str, wanted: re.Pattern[str]) -> list[str]:
-    """Return the `wanted` lines from the end of a log, except those that the program has got
-    past."""
+    """Return the last `wanted` lines of a log, unless the program has got past them."""
     found, has_other_error = [], False
     for line in reversed(_messages(log)):
         start = line[:MAX_LINE_LENGTH]
@@ -140,8 +139,7 @@ def _still_open(log: str, wanted: re.Pattern[str]) -> list[str]:
 
 
 def failure(line: str, log: str) -> str:
-    """Return the gate's cause for a complaint in a log, or "" if it does not show that a connection
-    has failed."""
+    """Return the cause for a complaint in a log, or "" if no connection has failed."""
     # Java and .NET print the reason in the next line.
     reason = re.match(r"\s*(?:--->|Caused by:).*", log.rpartition(line)[2][:MAX_LINE_LENGTH])
     words = f"{line[:MAX_LINE_LENGTH]} {reason[0] if reason else ''}"

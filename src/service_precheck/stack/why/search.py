@@ -32,8 +32,7 @@ _CHECKS = {
 
 
 def why(cluster: Cluster, question: str) -> Answer:
-    """Explain `KIND/NAME`, `NAME`, or the whole namespace if the question is "". Raises
-    OperatorError."""
+    """Explain `KIND/NAME`, `NAME`, or the whole namespace for "". Raises OperatorError."""
     found = asked(cluster, question) if question else active(cluster)
     name = question.rpartition("/")[2]
     known = _search(cluster, found, name) if question else _search_namespace(cluster)
@@ -103,8 +102,7 @@ def _is_unexplained(cause: Diagnosis) -> bool:
 
 
 def _other_causes(cluster: Cluster, findings: list[Finding]) -> list[str]:
-    """Return one sentence about the causes in the namespace that no known wait leads to, if there
-    are any."""
+    """Return a sentence about any causes in the namespace that no known wait leads to."""
     explained = {workload for finding in findings for workload in finding.workloads}
     others = [
         finding.cause
@@ -116,8 +114,7 @@ def _other_causes(cluster: Cluster, findings: list[Finding]) -> list[str]:
 
 
 def _switched_off(cluster: Cluster, findings: list[Finding]) -> list[str]:
-    """Return one sentence about the workloads that are switched off and not in the answer, if there
-    are any."""
+    """Return a sentence about any workloads that are switched off and not in the answer."""
     explained = {workload for finding in findings for workload in finding.workloads}
     off = [
         workload
@@ -156,8 +153,7 @@ def _search_namespace(cluster: Cluster) -> Steps:
 
 
 def _of_clients(cluster: Cluster, found: Topic) -> list[Finding]:
-    """Return what keeps others from using workloads that are up, or a Service that leads to a ready
-    pod."""
+    """Return what keeps others from using workloads or a Service with ready pods."""
     if isinstance(found, Service):
         servers, fronts = cluster.behind(found), [found]
     elif isinstance(found, list):
@@ -281,8 +277,7 @@ def _with_immutables(cause: Diagnosis) -> Diagnosis:
 
 
 def _in_order(known: Steps) -> list[Step]:
-    """Return all steps, so that those of a subject come before those of the subjects that it waits
-    for."""
+    """Return all steps, with those of waiters before those of their dependencies."""
     remaining = dict(known)
     ordered: list[Step] = []
     while remaining:

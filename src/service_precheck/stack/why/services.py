@@ -58,8 +58,7 @@ def blockers(
 
 
 def _is_published(pod: Pod, port: int) -> bool:
-    """Return True if a pod that is not ready is good enough for a Service that publishes such
-    pods."""
+    """Return True if an unready pod is enough for a Service that publishes such pods."""
     if port == NAME:
         return bool(text(pod.manifest, "status", "podIP"))
     return port != ANY_PORT and any(container.running_since for container in pod.main)
@@ -146,8 +145,7 @@ def no_service(cluster: Cluster, place: Place, waiter: Workload) -> Diagnosis:
 
 
 def _source(cluster: Cluster, waiter: Workload, name: str) -> str:
-    """Return where to correct a name, such as "in deployment/shop". It may come from a ConfigMap or
-    a Secret."""
+    """Return where to correct a name: in a workload, a ConfigMap or a Secret."""
     specs = [waiter_spec for waiter_spec, _ in containers(waiter)]
     words = [word for spec in specs for word in command_of(spec)]
     words += [text(variable, "value") for spec in specs for variable in parts(spec, "env")]
@@ -178,8 +176,7 @@ def variable_sources(specs: list[Json], kinds: tuple[str, ...]) -> list[str]:
 
 
 def restart_advice(cluster: Cluster, users: list[Workload]) -> str:
-    """Return the end of advice to change a ConfigMap or a Secret that `users` get variables from,
-    or ""."""
+    """Return the end of advice to change a source of the variables of `users`, or ""."""
     ways = [
         cluster.command(user.namespace, f"rollout restart {user}")
         if user.kind in ("DaemonSet", "Deployment", "StatefulSet")
@@ -278,8 +275,7 @@ def _wrong_pod(cluster: Cluster, service: Service, pod: str, waiter: Workload) -
 
 
 def _old_subdomain(cluster: Cluster, service: Service, name: str) -> Diagnosis | None:
-    """Return the cause if a pod has outlived a StatefulSet with another serviceName, as with
-    `--cascade=orphan`."""
+    """Return a diagnosis if a pod has outlived a StatefulSet with another serviceName."""
     for pod in cluster.selected(service, name):
         if (old := text(pod.pod, "subdomain")) != service.name:
             has = f"the subdomain {old}" if old else "no subdomain"
@@ -292,8 +288,7 @@ def _old_subdomain(cluster: Cluster, service: Service, name: str) -> Diagnosis |
 
 
 def kept_old(cluster: Cluster, pods: list[Pod]) -> Diagnosis | None:
-    """Return the cause if a StatefulSet's update strategy keeps all of these pods on an old
-    template."""
+    """Return a diagnosis if an update strategy keeps all these pods on an old template."""
     owner = cluster.subject(pods[0]).workload
     newest = text(owner.manifest, "status", "updateRevision")
     strategy = part(owner.manifest, "spec", "updateStrategy")

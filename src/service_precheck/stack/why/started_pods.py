@@ -1,5 +1,4 @@
-"""Find out what is wrong with a pod whose containers have started, from its status, its events and
-its logs."""
+"""Find out what is wrong with a started pod, from its status, events and logs."""
 
 from __future__ import annotations
 
@@ -159,8 +158,7 @@ class StartedPod(Explainer):
         ]
 
     def _service_link(self, container: Container, quotes: tuple[str, ...]) -> str:
-        """Return advice if a container's last words contain the value of a Service's variable
-        `NAME_PORT`, or ""."""
+        """Return advice if a log ends with the value of a service link `NAME_PORT`, or ""."""
         found = re.search(r"tcp://([\d.]+):\d", " ".join(quotes))
         place = self._cluster.place(found[1], self._pod.namespace) if found else None
         has_links = self._pod.pod.get("enableServiceLinks") is not False
@@ -209,16 +207,14 @@ class StartedPod(Explainer):
         return self._step(words, self._cause("back-off", sentence, advice, command))
 
     def restarted(self, container: Container, dependency: str) -> Step:
-        """Explain that a container runs again after it has given up on a dependency that is ready
-        now."""
+        """Explain that a container has restarted after its dependency became ready."""
         sentence = f"{self._name} has started again, and {dependency} is ready now"
         cause = self._cause(STARTING, sentence, command=self._logs(container, "--follow"))
         runs = self._cluster.since(container.running_since)
         return self._step(f"has run for {runs}{self._which(container)}", cause)
 
     def _probe_failure(self, container: Container, probe: str) -> str:
-        """Return the last message about a `readiness`, `liveness` or `startup` probe that failed,
-        or ""."""
+        """Return the last failure of a `readiness`, `liveness` or `startup` probe, or ""."""
         message = self._event("Unhealthy", start=f"{probe.title()} probe", container=container.name)
         # The message contains the output of the probe's command, or the reason why the command
         # cannot run.
@@ -226,8 +222,7 @@ class StartedPod(Explainer):
         return " ".join(container.quoted(message.splitlines()[:3])).removesuffix(":")
 
     def wrong_probe(self, container: Container) -> str:
-        """Return the readiness probe's message if it asks for a page or a command that does not
-        exist, or ""."""
+        """Return the readiness probe's message if its page or command does not exist, or ""."""
         message = self._probe_failure(container, "readiness")
         return message if _WRONG_PROBE.search(message) else ""
 
@@ -286,8 +281,7 @@ class StartedPod(Explainer):
         return self._step(words, cause, message, _probe_command(container, probe), *quotes)
 
     def busy(self, container: Container) -> Step:
-        """Explain that an init container or a job is still at work, or that it will probably never
-        end."""
+        """Explain that an init container or a job still works, or will probably never end."""
         quotes = container.quoted(
             last_words(self._cluster.requests.log(container, spare="quotes"))[-1:]
         )
@@ -314,8 +308,7 @@ class StartedPod(Explainer):
         return self._step(words, cause, *quotes, caption="its log ends with")
 
     def _server(self, container: Container, quotes: tuple[str, ...]) -> Diagnosis | None:
-        """Return the cause if an init container has a port of its own, or its last line is that of
-        a server."""
+        """Return a diagnosis if an init container's port or log suggests a server."""
         # A migration may have a copy of the application's ports, but a sidecar cannot share them.
         taken = {
             declared.get("containerPort")
@@ -333,8 +326,7 @@ class StartedPod(Explainer):
         return self._cause("container", sentence, advice, self._logs(container))
 
     def _kept_open(self, last: Container) -> Diagnosis | None:
-        """Return the cause if other containers of a job still run long after `last` has
-        finished."""
+        """Return a diagnosis if a job's other containers run long after `last` has finished."""
         running = [container for container in self._pod.main if container.running_since]
         end = time_of(last.end, "finishedAt")
         if not running or self._cluster.now - end < STUCK:
@@ -374,8 +366,7 @@ class StartedPod(Explainer):
         return self._step(words, cause, *quotes, caption="its log ends with")
 
     def opened(self, container: Container) -> Step:
-        """Explain that a gate has found everything ready, although its container still seems to
-        run."""
+        """Explain that a gate has opened, although its container still seems to run."""
         command = self._cluster.command(self._pod.namespace, "get pods --watch")
         cause = self._cause(STARTING, f"the gate of {self._name} is opening", command=command)
         return self._step(f"has found its dependencies ready{self._which(container)}", cause)
@@ -442,8 +433,7 @@ class StartedPod(Explainer):
 
 
 def _exec_error(log: str) -> str:
-    """Return advice if a log contains only the runtime's message that the command cannot run, or
-    ""."""
+    """Return advice if a log shows only that the command cannot run, or ""."""
     found = re.fullmatch(r"exec \S+: (.+)", log.strip())
     return _EXEC_ERRORS.get(found[1], "") if found else ""
 

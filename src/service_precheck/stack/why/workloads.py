@@ -143,7 +143,10 @@ def _off(cluster: Cluster, subject: Subject, state: str) -> Step:
     workload = subject.workload
     words = {
         "is paused": f"rollout resume {workload}",
-        "is suspended": f"""patch {workload.kind.lower()} {workload.name} -p '{{"spec":{{"suspend":false}}}}'""",
+        "is suspended": (
+            f"patch {workload.kind.lower()} {workload.name} "
+            """-p '{"spec":{"suspend":false}}'"""
+        ),
     }.get(state, f"scale {workload} --replicas=1")
     command = cluster.command(workload.namespace, f"describe {workload}")
     sentence = f"{'the job ' * (workload.kind == 'Job')}{cluster.called(workload)} {state}"
