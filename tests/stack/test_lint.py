@@ -492,7 +492,6 @@ def test_no_secrets_in_the_output(tmp_path: Path, output: str) -> None:
         ("nc", "-z", "b", "80"),
         ("job-wr", "migrate"),
         ("tcp", "b:80"),
-        ("b:80", "--wait", "--", "serve"),
         ("wait-for-it.sh", "b:80", "--", "wait-for-it.sh", "c:80", "--", "serve"),
     ],
 )

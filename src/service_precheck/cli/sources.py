@@ -17,6 +17,7 @@ from service_precheck.targets.command_line import (
     GATE,
     Arguments,
     before_command,
+    starts_with_tool,
     with_advice,
 )
 from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
@@ -26,19 +27,6 @@ from service_precheck.targets.masking import mask
 MAX_FILE_BYTES = 4 * 1024 * 1024
 # If it takes longer than this to read a file, the log mentions it.
 SLOW_READ_SECONDS = 5.0
-# The commands of these tools may consist of valid host names, such as "nslookup db". Other commands
-# contain a mistake anyway. Only these two cases load the parser for shell.
-TOOL_NAMES = frozenset(
-    (
-        *("airflow", "alembic", "aws", "bash", "bundle", "cqlsh", "curl", "dig", "getent", "http"),
-        *("influx", "job", "job-we", "job-wr", "kubectl", "mc", "mysqladmin", "npx", "nslookup"),
-        *("pg_isready", "ping", "pod", "pod-we", "pod-wr", "psql", "python", "python3"),
-        *("rabbitmq-diagnostics", "rabbitmqctl", "redis-cli", "sh", "tcp", "temporal"),
-        *("wait-for", "wait-for-it", "wait-for-it.sh", "wait-on", "wait-port", "wait4x", "wget"),
-        *("django-admin", "n8n", "occ", "service", "service-we", "service-wr", "zkServer.sh"),
-        *("etcdctl", "exec", "flask", "rollout", "tctl", "timeout", "CMD", "CMD-SHELL"),
-    )
-)
 
 
 class Request(NamedTuple):
@@ -72,7 +60,7 @@ def read_request(
         mistakes += error.mistakes
     if not (texts or mistakes or parsed.options.get("allow-empty")):
         mistakes.append(_no_targets(program, parsed, environment))
-    may_be_foreign = mistakes or (parsed.operands and parsed.operands[0][0] in TOOL_NAMES)
+    may_be_foreign = mistakes or starts_with_tool(parsed)
     if may_be_foreign and (suggestion := _suggest(arguments, {} if texts else environment)):
         raise OperatorError((suggestion,))
     if mistakes or root is None:

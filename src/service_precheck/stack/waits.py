@@ -17,7 +17,7 @@ from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import Json, number, part, parts, text
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.targets import schemes
-from service_precheck.targets.command_line import read_gate_arguments, with_advice
+from service_precheck.targets.command_line import read_gate_arguments, starts_with_tool, with_advice
 from service_precheck.targets.grammar import TARGETS_VARIABLE, leaves, lines, parse_all
 from service_precheck.targets.groups import Node
 from service_precheck.targets.target import COMMON, Target
@@ -261,7 +261,7 @@ def read_arguments(
             mistakes = [
                 _about_link(mistake, name) if mistake in own else mistake for mistake in mistakes
             ]
-    if mistakes and (replacement := suggest(words)):
+    if (mistakes or starts_with_tool(parsed)) and (replacement := suggest(words)):
         # The arguments of another tool are not targets, even if they look like hosts.
         return Gate(options, (), (replacement,), unknown, ())
     shown = with_advice(mistakes, arguments)

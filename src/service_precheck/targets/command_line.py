@@ -68,6 +68,14 @@ VERBS = {
     "completion": "print a completion script for bash or zsh",
     "demo": "show a gate that waits for four services to start",
 }
+# The commands of these tools may consist of valid targets, such as "nslookup db". Other commands
+# contain a mistake anyway. Only these two cases load the parser for shell.
+_TOOL_NAMES = (
+    *("bash", "cqlsh", "curl", "dig", "getent", "http", "job", "job-we", "job-wr", "kubectl"),
+    *("mysqladmin", "npx", "nslookup", "pg_isready", "pod", "pod-we", "pod-wr", "psql"),
+    *("redis-cli", "service", "service-we", "service-wr", "sh", "tcp", "timeout", "wait-for"),
+    *("wait-for-it", "wait-for-it.sh", "wait-on", "wait-port", "wait4x", "wget"),
+)
 
 _SHORT_NAMES = {"verbose": "-v", "quiet": "-q", "output": "-o", "namespace": "-n"}
 # What to write instead of the options of similar tools, such as wait-for-it.
@@ -194,6 +202,11 @@ def read_arguments(
         # The command line takes precedence over the variable for the opposite option, too.
         parsed.options["quiet"] = False
     return parsed
+
+
+def starts_with_tool(parsed: Arguments) -> bool:
+    """Return True if the first operand is more likely the name of a tool than that of a host."""
+    return bool(parsed.operands) and parsed.operands[0][0] in _TOOL_NAMES
 
 
 def with_advice(mistakes: Sequence[Mistake], arguments: Sequence[str]) -> list[Mistake]:

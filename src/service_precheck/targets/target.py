@@ -144,8 +144,6 @@ class Scheme(Frozen):
         target accepted a connection, the causes in NOBODY prove nothing.
     query: the parameters of a URL's query that the scheme reads, except the login. Their values are not secrets.
     plain: for a scheme that always uses TLS, the name of the same scheme without TLS.
-    translate: returns the target that a text means which is written for another tool, such as
-        `kube://job/migrate` for `kubectl wait job/migrate`, or "" if it means none. Only messages show it.
     common_name: True if the protocol's usual clients accept a certificate that contains the server's name only
         as its common name (CN). Go's clients and browsers never do.
     databases: True if the path selects one of the server's databases. `quorum` and `atleast` count servers, so
@@ -178,7 +176,6 @@ class Scheme(Frozen):
         "probe",
         "proves",
         "query",
-        "translate",
         "watch",
     )
     name: str
@@ -198,7 +195,6 @@ class Scheme(Frozen):
     attempt_timeout: float
     check: Callable[[Target], tuple[str, ...]] | None
     watch: Callable[[Target, Attempt], Iterator[Verdict]] | None
-    translate: Callable[[str], str] | None
     plain: str
     common_name: bool
     databases: bool
@@ -225,7 +221,6 @@ class Scheme(Frozen):
         attempt_timeout: float = 5.0,
         check: Callable[[Target], tuple[str, ...]] | None = None,
         watch: Callable[[Target, Attempt], Iterator[Verdict]] | None = None,
-        translate: Callable[[str], str] | None = None,
         plain: str = "",
         common_name: bool = False,
         databases: bool = False,
@@ -252,7 +247,6 @@ class Scheme(Frozen):
             attempt_timeout=attempt_timeout,
             check=check,
             watch=watch,
-            translate=translate,
             plain=plain,
             common_name=common_name,
             databases=databases,

@@ -87,6 +87,8 @@ def test_no_secrets(command: str) -> None:
     [
         "",
         "db:x",
+        "service db:80",
+        "http db:80",
         "mysql redis --bad",
         "'any(a, b'",
         "http://api/sh --bad",

@@ -212,12 +212,6 @@ class _Objects:
         return rights.commands(rights.rule(self._query), user)
 
 
-def _translate(text: str) -> str:
-    from .kubectl import translate
-
-    return translate(text)
-
-
 def _node() -> str:
     """Return the name of this pod's node."""
     name = os.environ.get("NODE_NAME", "")
@@ -256,6 +250,5 @@ SCHEMES = (
         floor=1.0,
         check=check,
         watch=watch,
-        translate=_translate,
     ),
 )

@@ -81,13 +81,13 @@ def _command_line(arguments: Sequence[str]) -> list[str]:
     if not words or re.match(r"[\w+.-]+(?:[:#]|\((?!\)))", words[0]):
         # This is a URL, an address or a group.
         return []
-    if WAIT_FOR_KIND.fullmatch(words[0].partition(" ")[0]):
+    if WAIT_FOR_KIND.fullmatch(words[0].partition(" ")[0]) and ":" not in "".join(words):
         return ["k8s-wait-for", *" ".join(words).split()]
     if " " in words[0] or "=" in words[0] or words[0] in ("until", "while"):
         return ["sh", "-c", "\n".join(words) if " " in words[0] else " ".join(words)]
     if words[0] in _ALSO_HOSTS and not any(re.match(r"-\w|--host", word) for word in words):
         return []
-    if words[0] in ("tcp", "http"):
+    if re.match(r"tcp \S+:|http https?:", " ".join(words)):
         return ["wait4x", *words]
     if words[0] in ("-wait", "-timeout"):
         return ["dockerize", *words]
