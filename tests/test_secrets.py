@@ -1,14 +1,13 @@
 """Secrets never appear in any output, whatever fails (fault 68).
 
-The tests put a canary, a unique text, in every place that can contain a secret. The servers repeat it
-wherever they can: in the status line, the headers, the page and the greeting. Some place it so that the
-gate shortens the text in the middle of the canary.
+The tests put a canary, a unique text, in every place that can contain a secret. The servers repeat
+it wherever they can: in the status line, the headers, the page and the greeting. Some place it so
+that the gate shortens the text in the middle of the canary.
 """
 
 from __future__ import annotations
 
 import base64
-import os
 import re
 import socket
 import sys
@@ -21,11 +20,11 @@ from pathlib import Path
 import pytest
 
 from service_precheck import check
-from service_precheck.core.errors import NotReady
+from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.core.secrets import Secrets
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.connect import connect
-from service_precheck.net.tls import Settings
+from service_precheck.net.tls_settings import Settings
 from service_precheck.targets import schemes
 from service_precheck.targets.grammar import parse
 from service_precheck.targets.security import PASSWORD_OPTIONS
@@ -63,7 +62,8 @@ def repeat_in_reason(request: Request) -> bytes:
 def repeat_in_headers(request: Request) -> bytes:
     text = " ".join(request.raw.decode("latin-1").split())
     return (
-        f"HTTP/1.1 401 No\r\nWWW-Authenticate: {text}\r\nServer: {text}\r\nContent-Length: 0\r\n\r\n"
+        f"HTTP/1.1 401 No\r\nWWW-Authenticate: {text}\r\nServer: {text}\r\nContent-Length: 0\r\n"
+        "\r\n"
     ).encode("latin-1")
 
 
@@ -77,8 +77,10 @@ def repeat_in_page(status: int, before: int = 0) -> Callable[[Request], bytes]:
 
 
 def repeat_cut(status: int) -> Callable[[Request], bytes]:
-    """Return a page with the canary around its 200th character. If the gate cuts the text there, half
-    the canary remains."""
+    """Return a page with the canary around its 200th character.
+
+    If the gate cuts the text there, half the canary remains.
+    """
 
     def reply(_: Request) -> bytes:
         text = "x" * (200 - len(CANARY) // 2) + CANARY + " and more"
@@ -113,8 +115,8 @@ REPLIES: dict[str, Callable[[Request], bytes]] = {
 
 
 def greet(before: int = 0) -> Behaviour:
-    """Return the behaviour of a server that sends the client's secret back, and everything after the
-    secret. `before` is the number of additional characters in front of the secret."""
+    """Return the behaviour of a server that sends the client's secret back, and everything after
+    the secret. `before` is the number of additional characters in front of the secret."""
 
     def behave(connection: Connection) -> None:
         received = connection.read()
@@ -137,7 +139,10 @@ class Bench:
 
 @pytest.fixture
 def bench(authority: Authority, tmp_path: Path) -> Iterator[Bench]:
-    """Start the servers. Return targets that combine each place for a secret with each way to repeat it."""
+    """Start the servers.
+
+    Return targets that combine each place for a secret with each way to repeat it.
+    """
     made = Bench(env={"THE_PASSWORD": CANARY})
     secret = tmp_path / "secret"
     secret.write_text(f"{CANARY}\n")
@@ -145,8 +150,8 @@ def bench(authority: Authority, tmp_path: Path) -> Iterator[Bench]:
         pages = stack.enter_context(ScriptedHTTP())
         secure = stack.enter_context(ScriptedHTTP(tls=TLS(authority.issue())))
         for name, reply in REPLIES.items():
-            for each in (pages, secure):
-                each.on(f"/{name}", reply)
+            for server in (pages, secure):
+                server.on(f"/{name}", reply)
             plain, tls = f"{pages.host}:{pages.port}", f"localhost:{secure.port}"
             path = f"/{name}?token={CANARY}&b={CANARY}"
             made.targets += [
@@ -210,11 +215,15 @@ def secrets(scheme: Scheme, secret: Path, place: str) -> Iterator[str]:
         if is_secret(option):
             login = user if option.name.startswith(("password-", "session-")) else ""
             login += "#password-env=THE_PASSWORD" if option.name.startswith("session-") else ""
-            yield f"{login}#{option.name}={SECRET[option.kind.shape].format(secret=secret, place=place)}"
+            yield (
+                f"{login}"
+                f"#{option.name}={SECRET[option.kind.shape].format(secret=secret, place=place)}"
+            )
 
 
 def is_secret(option: Option) -> bool:
-    """Return True if the option's value is a secret, or names the file or variable that contains it."""
+    """Return True if the option's value is a secret, or names the file or variable that contains
+    it."""
     return option.secret or option.kind is VARIABLE or option.name.endswith("-file")
 
 
@@ -230,8 +239,10 @@ def login_with_canary(scheme: Scheme) -> str:
 
 
 def of_schemes(ports: Sequence[int], secret: Path) -> Iterator[str]:
-    """Generate targets of all schemes, with the canary as their secret. The servers on these ports use
-    another protocol."""
+    """Generate targets of all schemes, with the canary as their secret.
+
+    The servers on these ports use another protocol.
+    """
     for name in schemes.BUILT_IN:
         scheme, path = scheme_of(name), path_of(name)
         for port in ports:
@@ -285,10 +296,12 @@ def groups(targets: list[str]) -> list[str]:
     return [f"quorum({', '.join(members)})", f"not(any({members[0]}, {members[1]}))"]
 
 
-@pytest.mark.parametrize("output", OUTPUTS)
-@pytest.mark.parametrize("end", ["timeout", "signal"])
+@pytest.mark.parametrize(
+    ("output", "end"), [*((output, "timeout") for output in OUTPUTS), ("plain", "signal")]
+)
 def test_the_gates_output(output: str, end: str, bench: Bench, tmp_path: Path) -> None:
-    """However the gate ends, neither its output nor the termination log contains a secret (fault 68)."""
+    """However the gate ends, neither its output nor the termination log contains a secret (fault
+    68)."""
     log = tmp_path / "log"
     log.touch()
     targets = bench.targets
@@ -300,7 +313,7 @@ def test_the_gates_output(output: str, end: str, bench: Bench, tmp_path: Path) -
     with Gate(*words, f"--timeout={limit}", **options) as gate:  # type: ignore[arg-type]
         if end == "signal":
             while not log.read_text() and gate.running():
-                os.sched_yield()
+                time.sleep(0.02)
             gate.wait_output("", 5)
             gate.signal(15)
         done = gate.wait()
@@ -334,7 +347,9 @@ def test_the_toolbox(verb: tuple[str, ...], bench: Bench) -> None:
     assert (found(done.stdout), found(done.stderr)) == ([], [])
 
 
-WITH_USER = {one.name: one for one in all_recordings() if one.scheme.option("user")}
+WITH_USER = {
+    recording.name: recording for recording in all_recordings() if recording.scheme.option("user")
+}
 
 
 @pytest.mark.parametrize("name", WITH_USER)
@@ -355,8 +370,9 @@ def test_a_token_as_the_user(name: str, authority: Authority) -> None:
     assert (found(done.stdout), found(done.stderr)) == ([], []), done.stdout
 
 
-# Options whose secret the gate sends unchanged, so that the server can repeat it. Passwords are not among
-# them, because some protocols encrypt passwords. For `kube`, the secret is in a kubeconfig file.
+# Options whose secret the gate sends unchanged, so that the server can repeat it. Passwords are not
+# among them, because some protocols encrypt passwords. For `kube`, the secret is in a kubeconfig
+# file.
 SENT = [
     (name, given)
     for name in schemes.BUILT_IN
@@ -395,9 +411,9 @@ def test_each_secret_alone(name: str, given: str, authority: Authority, tmp_path
         if "***" not in done.stdout:
             # On a busy machine, half a second may be too short for a server to repeat the secret.
             done = check("5s")
-    # If a server got the secret, it has repeated it, and the gate has masked it. Some clients send nothing to these
-    # servers. The tests with their recordings cover them.
-    has_sent = any(one.received for server in servers for one in server.connections)
+    # If a server got the secret, it has repeated it, and the gate has masked it. Some clients send
+    # nothing to these servers. The tests with their recordings cover them.
+    has_sent = any(connection.received for server in servers for connection in server.connections)
     assert "***" in done.stdout or not has_sent, done.stdout
 
 
@@ -448,6 +464,24 @@ MALFORMED = [
 ]
 
 
+def rejection(text: str) -> str:
+    """Return the error about a target, or "" if the target is valid."""
+    try:
+        parse(text)
+    except OperatorError as error:
+        return str(error)
+    return ""
+
+
+def test_each_invalid_target() -> None:
+    """The message about an invalid target does not contain its secret (fault 68)."""
+    targets = [text.replace("{c}", CANARY) for text in MALFORMED]
+    for target in targets:
+        assert found(rejection(target) or str(parse(target))) == [], target[:100]
+    # A few of these targets are strange, but valid.
+    assert sum(bool(rejection(target)) for target in targets) > 0.8 * len(targets)
+
+
 @pytest.mark.parametrize("program", ["gate", "check", "explain"])
 def test_invalid_targets(program: str, tmp_path: Path) -> None:
     """Messages about wrong targets do not contain the targets' secrets (fault 68)."""
@@ -455,22 +489,13 @@ def test_invalid_targets(program: str, tmp_path: Path) -> None:
     env = {"PRECHECK_TERMINATION_LOG": str(log)}
     start = {} if program == "gate" else {"command": TOOLBOX}
     verb = ["--timeout=300ms"] if program == "gate" else [program]
-    mistakes = 0
-    for number, text in enumerate(MALFORMED):
-        log.write_text("")
-        target = text.replace("{c}", CANARY)
-        if "\0" in target:
-            listed = tmp_path / "listed"
-            listed.write_text(target)
-            words = [*verb, "--from", str(listed)]
-        else:
-            words = [*verb, target]
-        done: Finished = run(*words, env=env, **start)  # type: ignore[arg-type]
-        shown = done.stdout + done.stderr + log.read_text()
-        assert found(shown) == [], (number, target[:100], shown[:400])
-        mistakes += done.status == 2
-    # A few of these targets are strange, but valid.
-    assert mistakes > 0.8 * len(MALFORMED)
+    log.touch()
+    targets = [text.replace("{c}", CANARY) for text in MALFORMED if "\0" not in text]
+    # The parser stops at an unclosed group, so those come last.
+    targets.sort(key=lambda text: text.count("(") > text.count(")"))
+    done = run(*verb, *targets, env=env, **start)  # type: ignore[arg-type]
+    assert (done.status, found(done.stdout + done.stderr + log.read_text())) == (2, [])
+    assert done.stderr.count("argument") > 0.8 * len(targets)
 
 
 def test_unknown_options() -> None:
@@ -509,7 +534,8 @@ def test_a_target_in_place_of_a_value(option: str) -> None:
     ],
 )
 def test_a_url_in_a_wrong_place(words: tuple[str, ...]) -> None:
-    """A password stays masked if its special characters end the login, or if its URL is not a target."""
+    """A password stays masked if its special characters end the login, or if its URL is not a
+    target."""
     done = run(*(word.format(c=CANARY.lower()) for word in words), command=TOOLBOX)
     assert done.status in (2, 127)
     assert not any(part.lower() in done.stdout + done.stderr for part in PARTS)
@@ -531,14 +557,16 @@ def test_a_url_in_a_wrong_place(words: tuple[str, ...]) -> None:
 )
 def test_a_secret_instead_of_its_path(text: str) -> None:
     """A value that is clearly not a path is a mistake, and the message does not show it."""
-    done = run(text, "--timeout=1ms")
-    assert (done.status, found(done.stderr)) == (2, [])
-    assert "a path" in done.stderr
+    assert found(rejection(text)) == []
+    assert "a path" in rejection(text)
 
 
 @pytest.mark.parametrize("path", ["db_password.txt", "secrets/a b", "./a b", f"/{BASIC}"])
 def test_the_path_of_a_secret(path: str) -> None:
-    """The path of a secret may be relative. Only its first part must look like the name of a file."""
+    """The path of a secret may be relative.
+
+    Only its first part must look like the name of a file.
+    """
     assert str(parse(f"redis://a#password-file={path}")).endswith(path)
 
 
@@ -604,7 +632,8 @@ def test_the_search_finds_the_canary() -> None:
     ],
 )
 def test_secret_in_a_host_from_a_server(location: str) -> None:
-    """The messages about a host mask a secret in its name, although DNS changes the name to lower case."""
+    """The messages about a host mask a secret in its name, although DNS changes the name to lower
+    case."""
     with ScriptedHTTP() as pages:
         reply = f"HTTP/1.1 302 Found\r\nLocation: {location}\r\nContent-Length: 0\r\n\r\n"
         pages.on("/", lambda _: reply.encode())

@@ -31,7 +31,7 @@ from service_precheck.core import remedies
 from service_precheck.stack.why.answer import KINDS
 from service_precheck.targets import schemes
 from service_precheck.targets.command_line import GATE_OPTIONS, VERBS, spellings, variable
-from service_precheck.targets.grammar import GROUP_OPTIONS
+from service_precheck.targets.groups import GROUP_OPTIONS
 from service_precheck.targets.security import LOGIN_OPTIONS, ON_AUTH_REFUSED, TLS, TLS_OPTIONS
 from service_precheck.targets.target import COMMON
 from service_precheck.targets.values import FLAG, write_duration

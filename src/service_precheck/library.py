@@ -22,7 +22,8 @@ from service_precheck.engine.state import ExitStatus, Outcome, Settings, State
 from service_precheck.engine.workers import Workers
 from service_precheck.report.words import reasons, sentence
 from service_precheck.system import cleanup, threads
-from service_precheck.targets.grammar import Group, parse_all
+from service_precheck.targets.grammar import parse_all
+from service_precheck.targets.groups import Group
 
 __all__ = [
     "DependencyError",

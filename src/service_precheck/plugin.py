@@ -4,14 +4,12 @@ We keep these names stable. All other modules of this package may change in any 
 
 A scheme consists of two things:
 
-- The function `probe(target, attempt)` makes one attempt and ends before `attempt.deadline`. It returns
-  `ready(...)`, or raises `blocked(...)` with one of the causes that `precheck causes` lists.
-- The object `Scheme(...)` contains the scheme's name, its options, its default port, and what "ready"
-  proves. `gone` lists the causes that prove that a target is gone, for `not(...)`. By default, these are a
-  missing name and a refused connection.
-
-Inside a Python application, `probe` may run in a thread that blocks signals. A subprocess inherits this mask. So end it
-with SIGKILL, as `subprocess.run` does, or start it with `os.posix_spawn(..., setsigmask=())`.
+- The function `probe(target, attempt)` makes one attempt and ends before `attempt.deadline`. It
+  returns `ready(...)`, or raises `blocked(...)` with one of the causes that `precheck causes`
+  lists.
+- The object `Scheme(...)` contains the scheme's name, its options, its default port, and what
+  "ready" proves. `gone` lists the causes that prove that a target is gone, for `not(...)`. By
+  default, these are a missing name and a refused connection.
 
 Register the object as an entry point in the group `service_precheck.schemes`.
 """

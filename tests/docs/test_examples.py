@@ -19,7 +19,7 @@ import yaml
 from service_precheck.cli import monitor
 from service_precheck.cli.gate import understand
 from service_precheck.cli.sources import Request
-from service_precheck.targets.grammar import leaves
+from service_precheck.targets.groups import leaves
 from tests.bed.fixtures import Enter
 from tests.bed.names import ScriptedDNS
 from tests.bed.process import PIP, Gate, run

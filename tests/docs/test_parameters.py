@@ -8,7 +8,8 @@ import re
 import pytest
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.targets.grammar import leaves, parse
+from service_precheck.targets.grammar import parse
+from service_precheck.targets.groups import leaves
 from tests.docs.test_tables import DOCS, PACKAGE
 
 # Each URL ends where another parameter can follow. The gate reads some parameters only in some of these forms.

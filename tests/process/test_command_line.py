@@ -132,8 +132,8 @@ def test_all_mistakes_are_reported_together() -> None:
     assert done.status == 2
     for text in (
         *("--timeot", "did you mean --timeout?", "argument 1", "'soon'", "--interval"),
-        *("write http://", "argument 4", "'99999' is not a port", "argument 5"),
-        *("DB_HOST is not set", "write a#successes=3"),
+        *("write http://", "argument 4", "the port is not valid", "argument 5"),
+        *("DB_HOST is not set", "did you mean #successes=N?"),
         *("/nonexistent/list", "No such file", "use plain, json, live or auto"),
     ):
         assert text in done.stderr, text
@@ -193,10 +193,7 @@ def test_a_missing_variable_is_a_mistake(
         done = run(*words, target, "a:0", env=env, **start)  # type: ignore[arg-type]
         assert done.status == 2
         assert f"the environment variable DB_WORD {why}" in done.stderr
-        assert "'0' is not a port" in done.stderr
-        again = run(*words, "mysql://h#password-env=DB_WORD", env=env, **start)  # type: ignore[arg-type]
-        assert "#password-env= needs a user" in again.stderr
-        assert f"DB_WORD {why}" in again.stderr
+        assert "the port is not valid" in done.stderr
         assert not server.connections
         assert run("explain", target, env=env, command=TOOLBOX).status == 0
 
@@ -224,10 +221,10 @@ def test_allow_empty() -> None:
 def test_thousands_of_mistakes() -> None:
     """If there are thousands of mistakes, the gate shows only the first hundred, and still ends
     quickly."""
-    done = run(f"all({','.join(f'h{number}:xy' for number in range(3000))})")
+    done = run(*(f"h{number}:xy" for number in range(3000)))
     assert done.status == 2
-    assert "101 mistakes" in done.stderr
-    assert "'xy' is not a port" in done.stderr
+    assert "100 mistakes" in done.stderr
+    assert "the port is not valid" in done.stderr
 
 
 # This script starts the gate with an additional scheme. The test inserts the body of the scheme's

@@ -57,7 +57,7 @@ def test_a_mistake_while_the_termination_log_hangs() -> None:
     46e)."""
     done = run("db:x", "--termination-log=/mnt/log", inside=[HUNG], timeout=SOON)
     assert done.status == 2
-    assert "'x' is not a port" in done.stderr
+    assert "the port is not valid" in done.stderr
 
 
 def test_other_targets_while_files_hang() -> None:

@@ -9,7 +9,8 @@ import pytest
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.targets import schemes
-from service_precheck.targets.grammar import Group, parse
+from service_precheck.targets.grammar import parse
+from service_precheck.targets.groups import Group
 from tests.bed.asking import probe
 from tests.bed.facts import protocol_of
 from tests.bed.names import ScriptedDNS

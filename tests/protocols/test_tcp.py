@@ -20,6 +20,7 @@ from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.stream import SETTLE_SECONDS
 from service_precheck.system import clock
 from service_precheck.targets import grammar
+from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 from tests.bed.asking import Ask, probe, verdict_on
 from tests.bed.fixtures import Enter
@@ -285,7 +286,7 @@ def test_a_variable_contains_no_escapes(value: str, form: str, ask: Ask) -> None
     with Server(echo) as server:
         for options in (f"#send=$(X)\\n#expect={exact}\\n", f"#send={exact}\\n#expect=$(X)\\n"):
             text = form.format(server.address + options)
-            *_, target = grammar.leaves(grammar.parse_all([(text, "")], {"X": value}))
+            *_, target = leaves(grammar.parse_all([(text, "")], {"X": value}))
             assert ask(target.spelled(), timeout=2).ready
 
 

@@ -501,10 +501,8 @@ def test_the_message_of_the_gate(words: tuple[str, ...]) -> None:
         understand(list(words), {})
     (mistake,) = error.value.mistakes
     (found,) = findings(graph_of(workload("a", *words), workload("b"), B))
-    assert (found.problem, found.remedy) == (
-        f"the gate rejects its input: {mistake.wrong}",
-        mistake.right,
-    )
+    assert found.problem.startswith(f"the gate rejects its input: {mistake.wrong}")
+    assert found.remedy == mistake.right
 
 
 @pytest.mark.parametrize(
@@ -694,10 +692,10 @@ def test_a_huge_statefulset(replicas: int) -> None:
 @pytest.mark.parametrize(
     ("target", "fields", "remedy"),
     [
-        ("$(URL)#stauts=200", {}, "write http://x.example#status=200"),
-        ("$$(URL)#insecure", {}, "write https://x.example#insecure"),
+        ("$(URL)#stauts=200", {}, "did you mean #status=200|2xx|300-399?"),
+        ("$$(URL)#insecure", {}, "use https:// for TLS"),
         ("$(ULR)", {"env": []}, "set it in the container's env"),
-        ("http://$(SECRET)#stauts=200", {}, "write http://$(SECRET)#status=200"),
+        ("http://$(SECRET)#stauts=200", {}, "did you mean #status=200|2xx|300-399?"),
         ("$(WHOLE)", {}, ""),
         ("$(NESTED)", {}, ""),
         ("$(SECRET)#insecure", {}, ""),

@@ -1,5 +1,5 @@
-"""Tests for targets with several hosts: how an attempt divides its time between the hosts, and how their
-verdicts become one."""
+"""Tests for targets with several hosts: how an attempt divides its time between the hosts, and how
+their verdicts become one."""
 
 from __future__ import annotations
 
@@ -15,7 +15,11 @@ from service_precheck.targets.target import Target
 from tests.bed.asking import Ask
 from tests.bed.ports import free_port
 
-SEVERAL = [name for name in schemes.BUILT_IN if schemes.load(name).form == "hosts"]  # type: ignore[union-attr]
+SEVERAL = [
+    scheme.name
+    for scheme in map(schemes.load, schemes.BUILT_IN)
+    if scheme and scheme.form == "hosts"
+]
 
 
 def three() -> tuple[Target, Attempt]:
@@ -26,8 +30,10 @@ def three() -> tuple[Target, Attempt]:
 
 
 def test_each_host_has_a_part_of_the_time() -> None:
-    """The first of three hosts may use a third of the time. The second may use half of the rest, and
-    the last everything that remains."""
+    """The first of three hosts may use a third of the time.
+
+    The second may use half of the rest, and the last everything that remains.
+    """
     leaf, attempt = three()
 
     def probe(host: str, port: int, share: Attempt) -> tuple[str, int, int]:
@@ -41,15 +47,18 @@ def test_each_host_has_a_part_of_the_time() -> None:
 
 
 def first(causes: dict[str, str], final: tuple[str, ...] = ()) -> tuple[Verdict, str]:
-    """Probe the three hosts. Those in `causes` are not ready. Return the verdict, and the names of the
-    hosts that were probed."""
+    """Probe the three hosts.
+
+    Those in `causes` are not ready. Return the verdict, and the names of the hosts that were
+    probed.
+    """
     probed = ""
 
     def probe(host: str, _: int, __: Attempt) -> Verdict:
         nonlocal probed
         probed += host
         if host in causes:
-            raise blocked(causes[host], f"{host} is {causes[host]}")
+            raise blocked(Cause(causes[host]), f"{host} is {causes[host]}")
         return ready(f"{host} serves")
 
     try:
@@ -68,8 +77,10 @@ def test_the_first_ready_host_is_enough() -> None:
 
 
 def test_a_final_cause_ends_the_search() -> None:
-    """Some causes, like a refused login, are the same for every host. So the probe stops at the first
-    host with such a cause, and the verdict names only this host."""
+    """Some causes, like a refused login, are the same for every host.
+
+    So the probe stops at the first host with such a cause, and the verdict names only this host.
+    """
     verdict, probed = first({"a": "refused", "b": "auth-refused"}, ("alarm", "auth-refused"))
     assert probed == "ab"
     assert verdict == Verdict(Cause.AUTH_REFUSED, "b is auth-refused")
@@ -91,18 +102,20 @@ def test_the_most_important_cause(
     causes: tuple[str, ...], telling: tuple[str, ...], cause: str
 ) -> None:
     """If the hosts have different causes, the verdict has the cause that is most important for the
-    protocol. By default, a host that may still be there is more important than one that is gone, and the
-    first host is more important than the others."""
-    obstacles = [Verdict(one, f"{one} it is", hint=f"fix {one}") for one in causes]
+    protocol. By default, a host that may still be there is more important than one that is gone,
+    and the first host is more important than the others."""
+    obstacles = [Verdict(Cause(name), f"{name} it is", hint=f"fix {name}") for name in causes]
     verdict = hosts.combine(obstacles, telling).verdict
     assert (verdict.cause, verdict.hint) == (cause, f"fix {cause}")
-    others = [one for one in causes if one != cause]
-    assert verdict.seen == "; ".join(f"{one} it is" for one in (cause, *others))
+    others = [name for name in causes if name != cause]
+    assert verdict.seen == "; ".join(f"{name} it is" for name in (cause, *others))
 
 
 def test_each_sentence_once() -> None:
-    """If several hosts have the same reason, the verdict contains it once. The verdicts in `beside` add
-    their reasons, but do not change the cause."""
+    """If several hosts have the same reason, the verdict contains it once.
+
+    The verdicts in `beside` add their reasons, but do not change the cause.
+    """
     same = Verdict(Cause.REFUSED, "it is gone")
     beside = [Verdict(Cause.NO_LEADER, "there is no leader"), same]
     verdict = hosts.combine([same, same], ("no-leader",), beside).verdict
@@ -112,9 +125,9 @@ def test_each_sentence_once() -> None:
 @pytest.mark.parametrize("name", SEVERAL)
 def test_verdicts_about_several_hosts(name: str, ask: Ask) -> None:
     """If a target has several hosts, the verdict shows each host's name before its address."""
-    one, other = free_port(), free_port()
-    seen = ask(f"{name}://localhost:{one},127.0.0.1:{other}").seen
-    assert f"localhost (127.0.0.1:{one}) refused the connection" in seen
+    port, other = free_port(), free_port()
+    seen = ask(f"{name}://localhost:{port},127.0.0.1:{other}").seen
+    assert f"localhost (127.0.0.1:{port}) refused the connection" in seen
     assert f"127.0.0.1:{other} refused the connection" in seen.split("; ")
 
 

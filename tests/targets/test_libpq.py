@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.targets.grammar import leaves, parse_all
+from service_precheck.targets.grammar import parse_all
+from service_precheck.targets.groups import leaves
 
 
 @pytest.mark.parametrize(

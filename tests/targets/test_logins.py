@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.targets.grammar import leaves, parse
+from service_precheck.targets.grammar import parse
+from service_precheck.targets.groups import leaves
 
 
 @pytest.mark.parametrize(
@@ -97,7 +98,10 @@ def test_a_login_for_each_host(scheme: str) -> None:
     ],
 )
 def test_a_plus_sign(url: str, has_note: bool) -> None:
-    """The gate keeps a + in a login, as SQLAlchemy, redis-py and Kombu do. PyMongo reads it as a space."""
+    """The gate keeps a + in a login, as SQLAlchemy, redis-py and Kombu do.
+
+    PyMongo reads it as a space.
+    """
     (target,) = leaves(parse(url))
     assert target.password == "a+b"
     assert ["%2B" in note for note in target.notes] == [True] * has_note

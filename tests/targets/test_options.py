@@ -1,5 +1,7 @@
-"""Tests for the values of options. A valid value can be read and written, and a message about a wrong one
-contains a correction."""
+"""Tests for the values of options.
+
+A valid value can be read and written, and a message about a wrong one contains a correction.
+"""
 
 from __future__ import annotations
 
@@ -138,12 +140,14 @@ def test_no_value_crashes(name: str, text: str) -> None:
 
 @pytest.mark.parametrize("name", sorted(schemes.BUILT_IN))
 def test_each_table_of_options_is_complete(name: str) -> None:
-    """In each scheme, every option has a unique name and a description. Its default can be written and
-    read again."""
+    """In each scheme, every option has a unique name and a description.
+
+    Its default can be written and read again.
+    """
     scheme = load(name)
     table = (*scheme.options, *COMMON)
     names = [option.name for option in table]
-    duplicates = sorted({one for one in names if names.count(one) > 1})
+    duplicates = sorted({option for option in names if names.count(option) > 1})
     assert not duplicates, f"{name}:// has duplicate options; remove or rename them: {duplicates}"
     for option in table:
         assert option.name == option.name.lower()
@@ -162,7 +166,10 @@ def test_each_table_of_options_is_complete(name: str) -> None:
 
 
 def test_defaults_for_people() -> None:
-    """The help shows a default as you would write it in a target. It shows nothing if there is none."""
+    """The help shows a default as you would write it in a target.
+
+    It shows nothing if there is none.
+    """
     texts = {option.name: option.default_text() for option in load("dns").options}
     assert texts["min"] == "1"
     assert texts["absolute"] == "false"
@@ -170,8 +177,10 @@ def test_defaults_for_people() -> None:
 
 
 def test_options_of_a_target() -> None:
-    """A value in the target replaces the default. An option that appears several times keeps the order
-    of its values."""
+    """A value in the target replaces the default.
+
+    An option that appears several times keeps the order of its values.
+    """
     target = Target(
         load("dns"), host="db", given=(("expect", "10.0.0.1"), ("min", 2), ("expect", "10.0.0.2"))
     )
@@ -197,11 +206,11 @@ def test_a_quoted_value_can_be_part_of_a_target(text: str) -> None:
 def test_a_target_is_immutable() -> None:
     """A target cannot be changed. Two targets with the same fields are equal, and can be keys of a
     dictionary."""
-    one, other = Target(load("dns"), host="db"), Target(load("dns"), host="db")
-    assert one == other
-    assert len({one, other}) == 1
+    option, other = Target(load("dns"), host="db"), Target(load("dns"), host="db")
+    assert option == other
+    assert len({option, other}) == 1
     with pytest.raises(AttributeError):
-        one.host = "x"
+        option.host = "x"  # type: ignore[misc]
 
 
 @pytest.mark.parametrize(

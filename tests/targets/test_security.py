@@ -46,8 +46,8 @@ def scheme(
 
 @pytest.fixture(autouse=True)
 def _two_schemes(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Add four schemes: `flag://` with the option for TLS, `start://` with the one for STARTTLS, `store://`
-    with another meaning of `key`, and `search://` without users."""
+    """Add four schemes: `flag://` with the option for TLS, `start://` with the one for STARTTLS,
+    `store://` with another meaning of `key`, and `search://` without users."""
     rows = (Option("key", TEXT, "what is stored"), *security.TLS_OPTIONS_BESIDE_KEY)
     known = {
         "flag": scheme("flag", security.TLS),
@@ -85,7 +85,7 @@ def test_a_tls_option_implies_tls(text: str, wants: bool) -> None:
 
 
 @pytest.mark.parametrize(
-    ("text", "wrong"),
+    ("text", "message"),
     [
         ("flag://a#tls=false#ca=/ca.pem", "#tls= turns TLS off, but another TLS option needs it"),
         ("start://a#tls=off#cert=/c.pem", "#tls= turns TLS off, but another TLS option needs it"),
@@ -110,11 +110,11 @@ def test_a_tls_option_implies_tls(text: str, wants: bool) -> None:
         ("flag://u:a%C2%A0b@a", "not printable; pass it with #password-env=NAME"),
     ],
 )
-def test_mistakes(text: str, wrong: str) -> None:
+def test_mistakes(text: str, message: str) -> None:
     """Options that contradict each other are a mistake, and so is a password without a user."""
     with pytest.raises(OperatorError) as caught:
         parse(text)
-    assert reports(caught.value, wrong)
+    assert reports(caught.value, message)
 
 
 @pytest.mark.parametrize("text", ["a", ":p@a", "a#password-file=/p"])
@@ -128,13 +128,16 @@ NEEDS_LOGIN = [(name, asked) for name in schemes.BUILT_IN for asked in facts_of(
 
 @pytest.mark.parametrize(("name", "asked"), NEEDS_LOGIN)
 def test_what_needs_a_login(name: str, asked: str) -> None:
-    """The gate can check some parts of a target, like a queue, only after a login. If the target has such
-    a part but no user, that is a mistake. All schemes have the same message for it."""
+    """The gate can check some parts of a target, like a queue, only after a login.
+
+    If the target has such a part but no user, that is a mistake. All schemes have the same message
+    for it.
+    """
     with pytest.raises(OperatorError) as caught:
         parse(f"{name}://a{asked}")
     what = asked.partition("=")
     said = facts_of(name).path if asked == "/shop" else "".join(what[:2])
-    assert [one.wrong for one in caught.value.mistakes] == [f"{said} needs a user"]
+    assert [mistake.wrong for mistake in caught.value.mistakes] == [f"{said} needs a user"]
     parse(f"{name}://me:pw@a{asked}")
     # Without these parts, the gate can probe the service without a login.
     parse(f"{name}://a")
@@ -146,7 +149,10 @@ URLS = [
 
 
 def accepted(name: str, tail: str) -> list[Target]:
-    """Return the targets that end with `tail` and have no mistake. Try them with and without a login."""
+    """Return the targets that end with `tail` and have no mistake.
+
+    Try them with and without a login.
+    """
     targets = []
     for login in ("", ":pw@", "me:pw@"):
         with contextlib.suppress(OperatorError):
@@ -158,10 +164,14 @@ def accepted(name: str, tail: str) -> list[Target]:
 
 @pytest.mark.parametrize("name", URLS)
 def test_an_unused_path_is_a_mistake(name: str) -> None:
-    """A scheme accepts a path only if its probe uses it. Otherwise, the gate would prove less than it seems."""
+    """A scheme accepts a path only if its probe uses it.
+
+    Otherwise, the gate would prove less than it seems.
+    """
     has_path = any(accepted(name, path) for path in ("/shop", "/1"))
     assert has_path == facts_of(name).uses_path, (
-        "reject the path in the scheme's `check`, or set `uses_path` in facts.py if the probe uses it"
+        "reject the path in the scheme's `check`, or set `uses_path` in facts.py if the probe uses "
+        "it"
     )
 
 
@@ -170,27 +180,34 @@ def test_an_unused_login_is_a_mistake(name: str) -> None:
     """A scheme accepts a password only if it can log in. Otherwise, a wrong password would pass."""
     for target in accepted(name, ""):
         assert target.scheme.option("password-file") or not target.password, (
-            "reject the login in the scheme's `check`, or add the options for a login if the probe uses it"
+            "reject the login in the scheme's `check`, or add the options for a login if the probe "
+            "uses it"
         )
 
 
 @pytest.mark.parametrize("name", [name for name in URLS if name not in ("http", "https")])
 def test_an_unknown_parameter_is_reported(name: str) -> None:
-    """An unknown parameter in the query is a mistake, or the log has a note. Only a web page may have any."""
+    """An unknown parameter in the query is a mistake, or the log has a note.
+
+    Only a web page may have any.
+    """
     for target in accepted(name, "?unknown=1"):
         assert "?unknown=" in "".join(target.notes), "reject the query in the scheme's `check`"
 
 
 def test_a_certificate_is_a_login() -> None:
-    """A client certificate is enough for a login to RabbitMQ, which takes the user's name from it."""
+    """A client certificate is enough for a login to RabbitMQ, which takes the user's name from
+    it."""
     parse("amqps://a/shop#queue=new#mechanism=external#cert=/c.pem")
 
 
 @pytest.mark.parametrize("name", schemes.BUILT_IN)
 @pytest.mark.parametrize("text", ["me@{}", "me:@{}", "{}#user=me"])
 def test_a_user_without_a_password(name: str, text: str) -> None:
-    """If every login of a scheme needs a password, a user without one is a mistake. The message is the
-    same in all schemes."""
+    """If every login of a scheme needs a password, a user without one is a mistake.
+
+    The message is the same in all schemes.
+    """
     scheme = schemes.load(name)
     assert scheme is not None
     if scheme.option("user") is None:
@@ -201,11 +218,11 @@ def test_a_user_without_a_password(name: str, text: str) -> None:
         return
     with pytest.raises(OperatorError) as caught:
         parse(f"{name}://{text}")
-    assert [f"{one.wrong}; {one.right}" for one in caught.value.mistakes] == [
+    assert [f"{mistake.wrong}; {mistake.right}" for mistake in caught.value.mistakes] == [
         security.USER_ALONE
     ], (
-        "the missing password must be the only mistake here; call `check_login` in the scheme's `check`, "
-        "and report other mistakes in a login only if it has a password"
+        "the missing password must be the only mistake here; call `check_login` in the scheme's "
+        "`check`, and report other mistakes in a login only if it has a password"
     )
 
 
@@ -223,8 +240,11 @@ def test_a_login_without_a_password(text: str) -> None:
 
 @pytest.mark.parametrize("name", ["rediss", "etcd"])
 def test_a_file_as_a_key_in_the_data(name: str) -> None:
-    """In some schemes, the option `key` names a key in the stored data. If its value looks like the file
-    with the certificate's key, the message suggests the option `cert-key`."""
+    """In some schemes, the option `key` names a key in the stored data.
+
+    If its value looks like the file with the certificate's key, the message suggests the option
+    `cert-key`.
+    """
     with pytest.raises(OperatorError, match="write #cert-key= instead of #key="):
         parse(f"{name}://a#cert=/tls/tls.crt#key=/tls/tls.key")
     parse(f"{name}://a#cert=/tls/both.pem#key=/config/app")
@@ -232,8 +252,10 @@ def test_a_file_as_a_key_in_the_data(name: str) -> None:
 
 
 def test_the_option_for_the_certificates_key() -> None:
-    """The option for the certificate's key is `key`. In schemes where `key` means something else, the
-    option is `cert-key`."""
+    """The option for the certificate's key is `key`.
+
+    In schemes where `key` means something else, the option is `cert-key`.
+    """
     target = parse("store://a#key=/config/app#cert=/c.pem#cert-key=/k.pem")
     assert isinstance(target, Target)
     assert security.tls_settings(target).key == "/k.pem"
@@ -279,7 +301,7 @@ TLS_MISTAKES = {
 
 
 @pytest.mark.parametrize(
-    ("own", "tail", "wrong"),
+    ("own", "tail", "message"),
     [
         *(
             (forgetful().over_tls("own", "own://a", security.TLS_OPTIONS), *pair)
@@ -296,14 +318,17 @@ TLS_MISTAKES = {
     ],
 )
 def test_shared_options_bring_their_checks(
-    own: Scheme, tail: str, wrong: str, monkeypatch: pytest.MonkeyPatch
+    own: Scheme, tail: str, message: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A scheme cannot forget the checks of the shared options. If it calls them, too, a mistake appears once."""
+    """A scheme cannot forget the checks of the shared options.
+
+    If it calls them, too, a mistake appears once.
+    """
     monkeypatch.setattr(schemes, "load", {"own": own}.get)
     with pytest.raises(OperatorError) as caught:
         parse(f"own://a:1{tail}")
     assert len(caught.value.mistakes) == 1
-    assert reports(caught.value, wrong)
+    assert reports(caught.value, message)
 
 
 def test_a_part_of_a_shared_table(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -314,11 +339,12 @@ def test_a_part_of_a_shared_table(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize(
-    "name", [name for name in schemes.BUILT_IN if (one := schemes.load(name)) and one.option("ca")]
+    "name",
+    [name for name in schemes.BUILT_IN if (mistake := schemes.load(name)) and mistake.option("ca")],
 )
-@pytest.mark.parametrize(("tail", "wrong"), TLS_MISTAKES.items())
-def test_every_scheme_checks_its_tls_options(name: str, tail: str, wrong: str) -> None:
+@pytest.mark.parametrize(("tail", "message"), TLS_MISTAKES.items())
+def test_every_scheme_checks_its_tls_options(name: str, tail: str, message: str) -> None:
     """Every scheme with `#ca` rejects TLS options that cannot work."""
     with pytest.raises(OperatorError) as caught:
         parse(f"{name}://a:1{tail}")
-    assert reports(caught.value, wrong)
+    assert reports(caught.value, message)

@@ -33,7 +33,8 @@ def key_of(name: str) -> str:
 
 @every
 def test_a_file_that_is_missing(name: str, ask: Ask, tmp_path: Path) -> None:
-    """If a file is missing, the verdict names the file, and the gate does not connect to the server."""
+    """If a file is missing, the verdict names the file, and the gate does not connect to the
+    server."""
     with Server(hang) as server:
         for where in (server.address, f"127.0.0.1:1{server.port % 1000}", "no-such-name.invalid:1"):
             for option in ("ca", "cert"):
@@ -58,8 +59,8 @@ def test_a_file_that_is_a_pipe(name: str, ask: Ask, tmp_path: Path, authority: A
 
 @every
 def test_a_file_that_is_broken(name: str, ask: Ask, tmp_path: Path, authority: Authority) -> None:
-    """If a file contains no certificate, or if the key belongs to another certificate, the gate does not
-    connect to the server."""
+    """If a file contains no certificate, or if the key belongs to another certificate, the gate
+    does not connect to the server."""
     (tmp_path / "broken.pem").write_text("no PEM")
     good, other = authority.client("me"), authority.client("you")
     with Server(hang) as server:

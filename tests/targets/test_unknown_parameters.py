@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.targets.grammar import leaves, parse, parse_all
+from service_precheck.targets.grammar import parse, parse_all
+from service_precheck.targets.groups import leaves
 
 NOTE = "the gate does not know ?magic=, and ignores it"
 MECHANISM = (
@@ -33,7 +34,8 @@ MECHANISM = (
     ],
 )
 def test_an_unknown_parameter_gets_a_note(text: str, notes: tuple[str, ...]) -> None:
-    """The note names each parameter that the gate ignores, unless it is harmless or may be part of a password."""
+    """The note names each parameter that the gate ignores, unless it is harmless or may be part of
+    a password."""
     (target,) = leaves(parse_all([(text, "f:1")]))
     assert target.notes == notes
 
@@ -47,7 +49,10 @@ def test_an_unknown_parameter_gets_a_note(text: str, notes: tuple[str, ...]) -> 
     ],
 )
 def test_no_names_after_a_password(query: str, note: str) -> None:
-    """The rest of a password after a bare & looks like a parameter. The note only counts these parameters."""
+    """The rest of a password after a bare & looks like a parameter.
+
+    The note only counts these parameters.
+    """
     (target,) = leaves(parse(f"jdbc:postgresql://db/shop?user=app&{query}"))
     assert target.notes == (f"the gate does not know {note}",)
 
@@ -86,7 +91,10 @@ def test_a_second_question_mark(url: str) -> None:
     ],
 )
 def test_a_question_mark_in_a_value(url: str) -> None:
-    """Passwords and the URLs of pages may contain any text. Other values may contain a ? that starts no parameter."""
+    """Passwords and the URLs of pages may contain any text.
+
+    Other values may contain a ? that starts no parameter.
+    """
     assert len([*leaves(parse(url))]) == 1
 
 

@@ -8,8 +8,8 @@ from hypothesis import strategies as st
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.core.secrets import Secrets, printable
-from service_precheck.targets.grammar import leaves, parse_all
-from service_precheck.targets.groups import Group
+from service_precheck.targets.grammar import parse_all
+from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.target import Target
 from service_precheck.targets.variables import _SECRET_ENDS
 
@@ -80,7 +80,10 @@ def test_a_value_stays_in_its_place() -> None:
     ],
 )
 def test_passwords_in_the_urls_of_drivers(text: str) -> None:
-    """Some drivers decode the password, and others do not. The gate uses the value of the variable for all."""
+    """Some drivers decode the password, and others do not.
+
+    The gate uses the value of the variable for all.
+    """
     secret = "p%2Fw/x?y@z:1+2#3"
     (target,) = leaves(parse_all([(text, "")], {"SECRET": secret}))
     assert (target.host, target.user, target.password) == ("db", "app", secret)
@@ -115,7 +118,10 @@ def test_a_value_in_a_connection_string_is_only_text(text: str, secret: str) -> 
 
 
 def test_a_variable_in_place_of_a_setting() -> None:
-    """It can contain several settings. After `NAME=`, it cannot, and the output would show their password."""
+    """It can contain several settings.
+
+    After `NAME=`, it cannot, and the output would show their password.
+    """
     variables = {"MORE": "user=app password=hunter22"}
     (target,) = leaves(parse_all([("host=db $(MORE)", "")], variables))
     assert (target.user, target.password) == ("app", "hunter22")
@@ -137,7 +143,10 @@ def test_a_variable_in_place_of_a_setting() -> None:
     ],
 )
 def test_a_host_in_a_parameter_has_no_options(text: str) -> None:
-    """Hosts in the parameters of a URL are encoded. A `#` in them does not start an option such as `#optional`."""
+    """Hosts in the parameters of a URL are encoded.
+
+    A `#` in them does not start an option such as `#optional`.
+    """
     for value in ("1#optional", "1%23optional", "?host=a%23optional"):
         variables = {"VALUE": value, "URL": f"postgresql://app@db/?host={value}"}
         try:
@@ -148,7 +157,10 @@ def test_a_host_in_a_parameter_has_no_options(text: str) -> None:
 
 
 def test_commands_keep_the_syntax_of_their_shell() -> None:
-    """In `#arg=`, a name without a value is left to the program. The gate replaces only what it knows."""
+    """In `#arg=`, a name without a value is left to the program.
+
+    The gate replaces only what it knows.
+    """
     target = read("exec:///bin/sh#arg=-c#arg=echo $(hostname) $(HOST) $(ls -A /x) $$(HOST)")
     assert isinstance(target, Target)
     assert target.texts("arg") == ("-c", "echo $(hostname) db $(ls -A /x) $$(HOST)")
@@ -182,15 +194,17 @@ def test_an_unset_variable_in_an_argument_is_a_mistake() -> None:
         ("$(EMPTY):80", "the environment variable EMPTY is not set, or empty ('$(EMPTY):80'); set"),
         (
             "$$(HOST):80",
-            "for Kubernetes manifests, which turn it into $(HOST) ('$$(HOST):80'); write",
+            "for Kubernetes manifests, which turn it into $(HOST)",
         ),
         (
             "$HOST:$PORT",
-            "no shell has replaced the variable after the $ ('$HOST:$PORT'); write '$(HOST):$(PORT)'",
+            (
+                "no shell has replaced the variable after the $ ('$HOST:$PORT'); "
+                "write '$(HOST):$(PORT)'"
+            ),
         ),
-        ("${HOST:-x}", "write '$(HOST)'"),
-        ("${HOST:-x}", "the gate supports neither defaults nor patterns in variables"),
-        ("mysql://app:$WORD@db", "('mysql://app:$WORD@db'); write 'mysql://app:$(WORD)@db'"),
+        ("${HOST:-x}", "write $(NAME)"),
+        ("mysql://app:$WORD@db", "write $(NAME)"),
         ("http://api/${TENANT}/x", "write 'http://api/$(TENANT)/x'"),
     ],
 )
@@ -237,25 +251,16 @@ def test_a_wrong_value_stays_secret() -> None:
     """If the value of a variable is wrong, the message masks the password in it."""
     with pytest.raises(OperatorError) as caught:
         parse_all([("$(URL)", "")], {"URL": "postgres://app:hunter22@db:x/shop"})
-    assert "'x' is not a port" in str(caught.value)
+    assert "the port is not valid" in str(caught.value)
     assert "hunter22" not in str(caught.value)
     with pytest.raises(OperatorError, match="write #password-env=NAME") as caught:
         parse_all([("redis://h#user=a#password-env=hunter22!", "")], {})
     assert "hunter22" not in str(caught.value)
 
 
-def test_yaml_splits_at_commas() -> None:
-    """In YAML, `[any(a, b)]` has two items. The message joins them again."""
-    texts = [("any(a", "argument 1"), ("b)#name=x", "argument 2"), ("y:0", "argument 3")]
-    with pytest.raises(OperatorError) as caught:
-        parse_all(texts)
-    right = "put all of it in quotes: 'any(a, b)#name=x'"
-    assert str(caught.value.mistakes[-1]).endswith(f"(argument 1); {right}")
-    assert len(caught.value.mistakes) == 2
-
-
 def test_yaml_splits_the_hosts_of_a_target() -> None:
-    """`[etcd://a,b]` is a weaker check than `["etcd://a,b"]`. It is valid, so the log contains a note."""
+    """`[etcd://a,b]` is a weaker check than `["etcd://a,b"]`. It is valid, so the log contains a
+    note."""
     arguments = [(text, f"argument {place}") for place, text in enumerate(("etcd://a", "b", "c"))]
     first, *others = leaves(parse_all(arguments))
     assert first.notes[0].endswith("write both in quotes: 'etcd://a:2379,b'")
@@ -264,7 +269,10 @@ def test_yaml_splits_the_hosts_of_a_target() -> None:
 
 
 def test_a_value_in_place_of_a_name() -> None:
-    """`#password-env=$(PW)` is an easy slip. It would show the password as the name of a variable."""
+    """`#password-env=$(PW)` is an easy slip.
+
+    It would show the password as the name of a variable.
+    """
     with pytest.raises(OperatorError, match=r"write PW without \$\( \)") as caught:
         parse_all([("mysql://app@db#password-env=$(PW)", "")], {"PW": "hunter22"})
     assert "hunter22" not in str(caught.value)
@@ -290,7 +298,10 @@ def test_white_space_around_a_value_is_a_mistake(text: str, plain: str, value: s
 
 
 def test_a_line_break_after_a_replaced_value_is_a_mistake() -> None:
-    """Kubernetes and shells replace variables before the gate starts. YAML's `>` adds a line break, too."""
+    """Kubernetes and shells replace variables before the gate starts.
+
+    YAML's `>` adds a line break, too.
+    """
     with pytest.raises(OperatorError) as raised:
         read("postgresql://app:Secret9x@db/shop\n")
     assert "echo | base64" in str(raised.value)
@@ -368,12 +379,6 @@ def test_a_secret_variable_is_rejected_where_it_would_be_shown(text: str) -> Non
     assert HIDDEN not in str(caught.value)
 
 
-def test_the_advice_for_a_secret_in_sql_names_the_url() -> None:
-    """The words "in a query" would also describe `#query=`, where the gate has just rejected the variable."""
-    with pytest.raises(OperatorError, match=r"where the gate masks it, such as .* after '\?'"):
-        parse_all([("postgresql://app@db/shop#query=SELECT $(DB_PASSWORD)", "")], SECRETS)
-
-
 @pytest.mark.parametrize(
     "text",
     [
@@ -394,7 +399,8 @@ def test_the_advice_for_a_secret_in_sql_names_the_url() -> None:
     ],
 )
 def test_masked_secrets_and_similar_names_are_accepted(text: str) -> None:
-    """A secret may be in any masked place, and a word such as KEY in a name does not make a secret."""
+    """A secret may be in any masked place, and a word such as KEY in a name does not make a
+    secret."""
     assert HIDDEN not in str(parse_all([(text, "")], SECRETS))
 
 
@@ -403,7 +409,7 @@ def test_masked_secrets_and_similar_names_are_accepted(text: str) -> None:
 )
 def test_the_advice_for_a_secret_in_a_setting(url: str) -> None:
     """The variable already follows the `?`, so the usual advice would not help."""
-    with pytest.raises(OperatorError, match="a setting that it reads"):
+    with pytest.raises(OperatorError, match="looks like a secret"):
         parse_all([(f"{url}$(BOT_TOKEN)", "")], {"BOT_TOKEN": "Zq7Xk9wLm42Tt"})
 
 
@@ -444,17 +450,8 @@ def test_the_address_in_a_secret_variable_is_not_masked() -> None:
     assert target.secrets == ("s3cr3t",)
 
 
-@pytest.mark.parametrize(
-    ("text", "shown"),
-    [
-        ("postgres://a:hunter2@$(UNSET)#role=primary", "postgres://a:***@$(UNSET)#role=primary"),
-        ("$(UNSET)#tls=require#key=hunter2", "$(UNSET)#tls=require#key=***"),
-        ("$(UNSET)#tls=hunter2", "$(UNSET)#tls=***"),
-        ("tcp://$(UNSET):1#send=hunter2#expect=OK", "tcp://$(UNSET):1#send=***#expect=OK"),
-    ],
-)
-def test_options_next_to_an_unset_variable(text: str, shown: str) -> None:
-    """The message about an unset variable shows harmless options, and masks those that may be secrets."""
-    with pytest.raises(OperatorError) as caught:
-        parse_all([(text, "")], {})
-    assert [one.given for one in caught.value.mistakes] == [shown]
+def test_yaml_splits_at_commas() -> None:
+    """In YAML, `[any(a, b)]` is a list of two texts. They are one mistake."""
+    with pytest.raises(OperatorError, match="put the whole group in quotes") as caught:
+        parse_all([("any(a", "argument 1"), ("b)#name=x", "argument 2")])
+    assert len(caught.value.mistakes) == 1

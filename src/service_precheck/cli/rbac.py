@@ -22,7 +22,7 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.system import clock
 from service_precheck.targets.command_line import FROM
-from service_precheck.targets.grammar import leaves
+from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import Kind, Wrong
 

@@ -16,7 +16,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Kept
 from service_precheck.system import clock
 from service_precheck.system.files import file_version
-from service_precheck.targets.groups import Group
+from service_precheck.targets.groups import Group, GroupKind
 from service_precheck.targets.target import Target
 
 from .state import State, group_verdict
@@ -239,7 +239,7 @@ class Tree:
         )
         # Nothing waits for optional members, so they are not below the root.
         required = tuple(member for member in self.members if not member.optional)
-        self.root = Branch(Group("all", len(required), ()), required, True, False, begun)
+        self.root = Branch(Group(GroupKind.ALL, len(required), ()), required, True, False, begun)
         self.unsettled = self.unchecked = len(self.leaves)
         # The number of nodes that have failed or expired. While it is 0, every node can still
         # become ready.

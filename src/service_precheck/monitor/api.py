@@ -12,8 +12,8 @@ from service_precheck.engine.state import ExitStatus, Outcome, State
 from service_precheck.library import parsed, require_positive, wait_for
 from service_precheck.net.addresses import is_address
 from service_precheck.system import clock
-from service_precheck.targets.grammar import TARGETS_VARIABLE, leaves, lines, parse_all
-from service_precheck.targets.groups import Group
+from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
+from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.masking import mask
 from service_precheck.targets.target import ON_LOST
 from service_precheck.targets.values import PORT, Kind

@@ -22,7 +22,7 @@ from service_precheck.core.text import seconds
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.system import clock, threads
-from service_precheck.targets.groups import Group
+from service_precheck.targets.groups import Group, GroupKind
 from service_precheck.targets.target import Scheme, Target
 
 CHECK_TIMEOUT_SECONDS = 5.0
@@ -62,7 +62,7 @@ class Checks:
 
     def root(self) -> Group:
         """Return a group of all checks."""
-        return Group("all", len(self._targets), tuple(self._targets))
+        return Group(GroupKind.ALL, len(self._targets), tuple(self._targets))
 
     def reset(self) -> None:
         """Forget the event loop and the calls of an earlier start, or of the parent process."""

@@ -6,8 +6,7 @@ import os
 from dataclasses import dataclass
 
 from service_precheck.net.addresses import host_port
-from service_precheck.targets.grammar import leaves
-from service_precheck.targets.groups import Group
+from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.values import VARIABLE
 
 

@@ -180,7 +180,7 @@ def request(
 def check_header(name: str, value: str) -> str:
     """Return what is wrong with a header, without its value, or "" if it can be sent."""
     if not _HEADER_NAME.fullmatch(name):
-        return f"{name!r} is not a valid header name"
+        return "the text before the value is not a valid header name"
     if _CONTROL_CHARACTER.search(value):
         return f"the value of {name} contains a line break or another control character"
     return ""

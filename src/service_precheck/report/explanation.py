@@ -18,7 +18,7 @@ from service_precheck.net.dns.config import DNS_PORT, Config, Files
 from service_precheck.net.dns.plan import Candidate, Frequency, plan
 from service_precheck.net.dns.resolver import SWEEP_INTERVAL_SECONDS
 from service_precheck.protocols.mongodb.seedlist import refuse_ambiguous
-from service_precheck.targets.grammar import GROUP_OPTIONS, Group, Node, leaves
+from service_precheck.targets.groups import GROUP_OPTIONS, Group, Node, leaves
 from service_precheck.targets.target import COMMON, Target, masked_query
 from service_precheck.targets.values import write_duration
 

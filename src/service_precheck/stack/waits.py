@@ -18,8 +18,8 @@ from service_precheck.kubernetes.objects import Json, number, part, parts, text
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.targets import schemes
 from service_precheck.targets.command_line import read_gate_arguments, starts_with_tool, with_advice
-from service_precheck.targets.grammar import TARGETS_VARIABLE, leaves, lines, parse_all
-from service_precheck.targets.groups import Node
+from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
+from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import COMMON, Target
 
 from .containers import (

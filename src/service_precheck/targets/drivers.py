@@ -1,23 +1,27 @@
-"""Read the URLs that applications pass to their drivers, such as `jdbc:postgresql://db/shop?user=app`.
+"""Read the URLs of drivers, such as `jdbc:postgresql://db/shop?user=app`.
 
-The module `urls` of a protocol knows how its drivers read them, and returns an `Address`. This module writes it
-as a target. The gate loads it only for such a URL.
+The module `urls` of a protocol knows how its drivers read them, and returns an `Address`. This
+module writes it as a target.
 """
 
 from __future__ import annotations
 
-import sys
+from dataclasses import dataclass, field
+from importlib import import_module
 
 from service_precheck.core.errors import split_advice
 from service_precheck.core.text import percent_decoded
 
 from . import schemes
-from .groups import GROUP_OPTIONS, Findings, as_member
+from .groups import GROUP_OPTIONS, as_member
+from .logins import precedes_url
+from .problems import Problem, Rejected, rejected
 from .security import CUT_LOGIN, TLS_OPTIONS, check_unknown_tls
-from .target import cut_password, quoted, second_query, unknown_note
+from .target import cut_password, quoted, second_query, unknown_notes
 from .values import Wrong
 
 
+@dataclass(repr=False)
 class Address:
     """What a driver connects to, and what it requires.
 
@@ -25,52 +29,35 @@ class Address:
     path: a database or a virtual host, decoded and without the slash before it.
     options: options of the gate, as `NAME=VALUE`, that require the same as the URL.
     for_queries: options that replace those in `options` if the target has `#table=` or `#query=`.
-    group: how many of several hosts the driver needs: "any", "all", or "first" for the first one and any of the
-        others. It is "" if a target can contain them all.
+    group: how many of several hosts the driver needs: "any", "all", or "first" for the first one
+        and any of the others. It is "" if a target can contain them all.
     query: parameters that the scheme reads itself, as in the URL.
     default_login: the user and the password that the driver takes if the URL lacks them.
     path_needs_user: True if the gate cannot check the path without a login.
-    needs: options that the target needs if the URL is not enough, each with the mistake if it is missing.
-    unknown: the parameters that may change what the driver requires, but that the gate does not know.
+    needs: options that the target needs if the URL is not enough, each with the mistake if it is
+        missing.
+    unknown: the parameters that may change what the driver requires, but that the gate does not
+        know.
     notes: sentences for the start of the log.
     """
 
-    __slots__ = (
-        "default_login",
-        "for_queries",
-        "group",
-        "hosts",
-        "needs",
-        "notes",
-        "options",
-        "password",
-        "path",
-        "path_needs_user",
-        "query",
-        "unknown",
-        "user",
-    )
-
-    def __init__(
-        self, hosts: list[str], user: str = "", password: str = "", path: str = ""
-    ) -> None:
-        self.hosts = hosts
-        self.user = user
-        self.password = password
-        self.path = path
-        self.options: list[str] = []
-        self.for_queries: list[str] = []
-        self.group = "any"
-        self.default_login = ("", "")
-        self.path_needs_user = False
-        self.query = ""
-        self.needs: dict[str, str] = {}
-        self.unknown: list[str] = []
-        self.notes: list[str] = []
+    hosts: list[str]
+    user: str = ""
+    password: str = ""
+    path: str = ""
+    options: list[str] = field(default_factory=list)
+    for_queries: list[str] = field(default_factory=list)
+    group: str = "any"
+    query: str = ""
+    default_login: tuple[str, str] = ("", "")
+    path_needs_user: bool = False
+    needs: dict[str, str] = field(default_factory=dict)
+    unknown: list[str] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
 
 
 def split(url: str) -> Address:
-    """Split `//USER:PASSWORD@HOST:PORT,HOST/PATH`, without interpreting any part of it. The query is left out.
+    """Split `//USER:PASSWORD@HOST:PORT,HOST/PATH`, and leave out the query.
 
     Raises Wrong if the password contains a slash or a question mark.
     """
@@ -80,8 +67,8 @@ def split(url: str) -> Address:
     user, _, password = login.partition(":")
     if password and "@" in path:
         raise Wrong(CUT_LOGIN)
-    if wrong := cut_password(authority, url.partition("?")[2]):
-        raise Wrong(wrong)
+    if message := cut_password(authority, url.partition("?")[2]):
+        raise Wrong(message)
     return Address(
         [host for host in hosts.split(",") if host],
         percent_decoded(user),
@@ -93,17 +80,17 @@ def split(url: str) -> Address:
 def pairs(url: str) -> list[tuple[str, str]]:
     """Return the names and decoded values of all parameters in the query of a URL. Raises Wrong."""
     query = url.partition("?")[2]
-    if wrong := second_query(query):
-        raise Wrong(wrong)
+    if message := second_query(query):
+        raise Wrong(message)
     given = (pair.partition("=") for pair in query.split("&") if pair)
     return [(percent_decoded(name), percent_decoded(value)) for name, _, value in given]
 
 
 def literal(text: str) -> str:
-    """Encode a connection string that its driver does not decode, so that decoding it returns the same text.
+    """Encode a connection string that its driver does not decode, so that decoding restores it.
 
-    Only `%23` and `%24` stand for `#` and `$`, because these two have a meaning in targets. The escapes from
-    `as_value` become ordinary ones, so split the result before you decode it.
+    Only `%23` and `%24` stand for `#` and `$`, because these two have a meaning in targets. The
+    escapes from `as_value` become ordinary ones, so split the result before you decode it.
     """
     return "%".join(
         part.replace("%", "%25").replace("%2523", "%23").replace("%2524", "%24")
@@ -111,7 +98,8 @@ def literal(text: str) -> str:
     )
 
 
-# Starts an escape in a connection string, where a % alone is ordinary text. Users write `%24` for a `$` there.
+# Starts an escape in a connection string, where a % alone is ordinary text. Users write `%24` for a
+# `$` there.
 _ESCAPE = "%$%"
 
 
@@ -121,7 +109,7 @@ def as_value(text: str) -> str:
 
 
 def ends_in_value(text: str) -> bool:
-    """Return True if a text is the start of a connection string of libpq or PHP, and ends inside a value."""
+    """Return True if a text ends inside a value in a connection string of libpq or PHP."""
     in_quotes = text.replace("\\'", "").count("'") % 2 == 1
     is_between = text.endswith((" ", ";")) and not text.rstrip().endswith(("=", "\\"))
     return _driver(text)[0] in ("libpq", "pdo") and (in_quotes or not is_between)
@@ -134,28 +122,38 @@ def with_port(host: str, port: str) -> str:
     return f"{host}:{port}" if port and ":" not in host.rpartition("]")[2] else host
 
 
-def translated(text: str, findings: Findings) -> str:
-    """Return the target or group that requires the same as a driver's URL.
+def _is_for_driver(url: str) -> bool:
+    """Return True if a driver may read a text in its own way."""
+    name, separator, rest = url.partition("://")
+    if not separator:
+        # Examples: `jdbc:postgresql:shop`, `app@tcp(db:3306)/shop`, `host=db`, `mysql:host=db`.
+        first, equals, _ = name.partition("=")
+        if equals and first.replace(":", "").replace(" ", "").isidentifier():
+            return True
+        return name.startswith("jdbc:") or ("(" in name and " " not in name.partition("(")[0])
+    if ":" in name or "+" in name:
+        return True
+    if name.lower() in schemes.OF_KOMBU:
+        return "://" not in rest
+    return any(mark in rest for mark in "?,(") and not precedes_url(rest)
 
-    Return "" if no protocol knows the driver, or after adding a mistake to `findings`.
+
+def translate(text: str) -> tuple[str, list[str]]:
+    """Return the target or group that requires the same as a driver's URL, and notes for the log.
+
+    The target is "" if the text is not for a known driver. Raises Rejected.
     """
     url, *given = text.split("#")
     driver, name, rest = _driver(url)
-    module = schemes.DRIVERS.get(name)
-    if module is None:
-        return ""
-    full = f"service_precheck.protocols.{module}"
-    __import__(full)
+    if name not in schemes.DRIVERS or not _is_for_driver(url):
+        return "", []
+    module = import_module(f"service_precheck.protocols.{schemes.DRIVERS[name]}")
     scheme = schemes.load(name.partition("+")[0])
     assert scheme is not None
-    findings.schemes[scheme.name] = scheme
-    # A host is not a secret, so a correction may repeat it.
-    findings.harmless.add("?host")
     try:
-        address: Address = sys.modules[full].read(name, driver, rest)
+        address: Address = module.read(name, driver, rest)
     except Wrong as error:
-        findings.add(text, *split_advice(str(error)))
-        return ""
+        raise rejected(*split_advice(str(error))) from None
     names = {option.partition("=")[0] for option in given}
     if "user" not in names:
         address.user = address.user or address.default_login[0]
@@ -168,50 +166,31 @@ def translated(text: str, findings: Findings) -> str:
     if not scheme.plain and chosen.isdisjoint((*_ABOUT_TLS, "unix-socket")):
         # A connection string may have no query to take the values from.
         values = dict(pair.partition("=")[::2] for pair in url.partition("?")[2].split("&"))
-        unknown = [(one, values.get(one, "true")) for one in address.unknown]
+        unknown = [(key, values.get(key, "true")) for key in address.unknown]
         missing += check_unknown_tls(scheme, unknown)
-    for problem in missing:
-        findings.add(text, *split_advice(problem))
     if missing:
-        return ""
+        raise Rejected(*(Problem(*split_advice(sentence)) for sentence in missing))
     if driver and address.path and address.path_needs_user and names.isdisjoint(("user", "table")):
-        # Many applications pass the login separately, so their URLs do not contain it. A table needs the database.
-        findings.notes.append(
+        # Many applications pass the login separately, so their URLs do not contain it. A table
+        # needs the database.
+        address.notes.insert(
+            0,
             "the URL contains no login, so the gate checks neither the login nor the database; "
-            "to check both, add #user=NAME#password-env=VARIABLE"
+            "to check both, add #user=NAME#password-env=VARIABLE",
         )
         address.path = ""
     if not names.isdisjoint(("table", "query")):
         address.options = (
             _without_conflicts(address.options, address.for_queries) + address.for_queries
         )
-    findings.notes.extend(address.notes)
-    if address.unknown:
-        findings.notes.append(unknown_note(address.unknown, url))
-    return _written(name, address, given)
-
-
-def refer_to(text: str, findings: Findings, start: int) -> None:
-    """Make the mistakes from number `start` on refer to a driver's URL, instead of its translation.
-
-    Each member of a translated group has the same mistakes, so this keeps only one of them.
-    """
-    found = {(one.wrong, one.right): one for one in reversed(findings.found[start:])}
-    # The correction of one member would leave out the other hosts.
-    several = len(findings.found) - start > len(found)
-    # If the URL names a driver, its translation may lack the database.
-    driver, _, _ = _driver(text.partition("#")[0])
-    del findings.found[start:]
-    for one in reversed(found.values()):
-        given = one.given if one.given[:1] == "#" and one.given in text else text
-        whole = "" if several or driver else one.whole
-        findings.add(given, one.wrong, one.right, whole, one.target, is_unset=one.is_unset)
+    return _written(name, address, given), [*address.notes, *unknown_notes(address.unknown, url)]
 
 
 def _driver(url: str) -> tuple[str, str, str]:
     """Return the driver that a URL is for, the name of our scheme, and the rest of the URL.
 
-    The driver is "" if the URL does not name one. All three are "" for a text that is not a driver's URL.
+    The driver is "" if the URL does not name one. All three are "" for a text that is not a
+    driver's URL.
     """
     start, separator, rest = url.partition("://")
     if start.startswith(("jdbc:", "r2dbc:", "r2dbcs:")) and url.count(":") > 1:
@@ -242,7 +221,8 @@ def _driver(url: str) -> tuple[str, str, str]:
 
 # PHP's names for its drivers.
 _PDO = {"mysql": "mysql", "pgsql": "postgresql"}
-# Go's driver for MySQL has the network before the address: `app@tcp(db:3306)/shop`. golang-migrate adds `mysql://`.
+# Go's driver for MySQL has the network before the address: `app@tcp(db:3306)/shop`. golang-migrate
+# adds `mysql://`.
 _GO = ("tcp(", "unix(")
 # libpq's connection strings start with one of these: `host=db dbname=shop`.
 _LIBPQ = ("host", "hostaddr", "port", "dbname", "user", "password", "sslmode", "application_name")

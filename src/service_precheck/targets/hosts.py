@@ -1,4 +1,6 @@
-"""Probe a target that has several hosts. Each gets a part of the time, and the target gets one verdict.
+"""Probe a target that has several hosts.
+
+Each gets a part of the time, and the target gets one verdict.
 
 Use `first` if one host is enough, and `every` if all of them must be ready.
 """
@@ -34,8 +36,8 @@ def first(
 ) -> T:
     """Return the result of `probe` for the first host that is ready.
 
-    If no host is ready, raise NotReady with a verdict that combines those of all hosts. A cause in `final`
-    ends the search, because every other host would report the same cause.
+    If no host is ready, raise NotReady with a verdict that combines those of all hosts. A cause in
+    `final` ends the search, because every other host would report the same cause.
     """
     obstacles = []
     for host, port, share in _each_host(target, attempt):
@@ -58,7 +60,8 @@ def every(
 ) -> list[T]:
     """Return the results of `probe` for all hosts.
 
-    If some hosts are not ready, raise NotReady with a verdict that combines theirs. `final` is as in `first`.
+    If some hosts are not ready, raise NotReady with a verdict that combines theirs. `final` is as
+    in `first`.
     """
     results, obstacles = [], []
     for host, port, share in _each_host(target, attempt):
@@ -78,17 +81,17 @@ def combine(
 ) -> NotReady:
     """Return one exception for the verdicts of several hosts.
 
-    The cause and the hint are those of the most important verdict, which is the one whose cause comes first
-    in `priority`. Refused connections and missing names come last, because the target is gone only if all of
-    its hosts are. The sentence repeats all verdicts, the most important first, because long sentences are cut.
-    The verdicts in `beside` are only added to the sentence.
+    The cause and the hint are those of the most important verdict, which is the one whose cause
+    comes first in `priority`. Refused connections and missing names come last, because the target
+    is gone only if all of its hosts are. The sentence repeats all verdicts, the most important
+    first, because long sentences are cut. The verdicts in `beside` are only added to the sentence.
     """
 
-    def rank(one: Verdict) -> tuple[int, bool]:
-        known = one.cause in priority
-        is_gone = one.cause in NOBODY and not one.inconclusive
-        return priority.index(str(one.cause)) if known else len(priority), is_gone
+    def rank(verdict: Verdict) -> tuple[int, bool]:
+        known = verdict.cause in priority
+        is_gone = verdict.cause in NOBODY and not verdict.inconclusive
+        return priority.index(str(verdict.cause)) if known else len(priority), is_gone
 
-    most = min(obstacles, key=rank)
-    seen = "; ".join(dict.fromkeys(one.seen for one in (most, *obstacles, *beside)))
-    return NotReady(most.replace(seen=seen))
+    decisive = min(obstacles, key=rank)
+    seen = "; ".join(dict.fromkeys(verdict.seen for verdict in (decisive, *obstacles, *beside)))
+    return NotReady(decisive.replace(seen=seen))

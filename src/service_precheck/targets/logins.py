@@ -1,14 +1,13 @@
 """Decide whether the login in a driver's URL has only one reading.
 
-For the gate, the login ends at the last `@` before the first `/`, `?` or `#`. Some drivers end it elsewhere, and so
-may the author of a password that is not encoded. The gate loads this module only for a URL with a further `@`,
-or with a `+` in its login.
+For the gate, the login ends at the last `@` before the first `/`, `?` or `#`. Some drivers end it
+elsewhere, and so may the author of a password that is not encoded.
 """
 
 from __future__ import annotations
 
 from . import schemes
-from .groups import Findings
+from .problems import rejected
 from .security import ENCODE_LOGIN, UNENCODED_LOGIN
 
 _SQL = ("postgresql", "mysql")
@@ -17,51 +16,64 @@ _S3 = ("s3", "s3s")
 _WITH_DRIVERS = (*_SQL, *_AMQP, *_S3, "mongodb", "redis", "rediss")
 
 
-def reject_ambiguous(text: str, authority: str, findings: Findings) -> bool:
-    """Add a mistake and return True if a URL's login may end elsewhere than in its `authority`."""
-    start, _, rest = text.partition("://")
+def precedes_url(text: str, marks: str = ",;| ") -> bool:
+    """Return True if a URL follows one of the `marks`, as in `/health,http://b/health`."""
+    before, separator, _ = text.partition("://")
+    start = max(map(before.rfind, marks))
+    return bool(separator) and start >= 0 and before[start + 1 :].isalnum()
+
+
+def check_unambiguous(text: str) -> tuple[str, ...]:
+    """Raise Rejected if a URL's login may end elsewhere.
+
+    Return notes if only some drivers differ.
+    """
+    start, separator, rest = text.partition("://")
+    url = rest.partition("#")[0]
+    authority = url.partition("/")[0].partition("?")[0]
+    login = authority.rpartition("@")[0]
+    is_plain = text.count("@") <= ("@" in authority) and "+" not in login
+    if is_plain or not separator or "#" in start or precedes_url(url):
+        return ()
     prefix, _, start = start.lower().rpartition(":")
     name, _, driver = start.removeprefix("db+").partition("+")
     name = schemes.ALIASES.get(name, name)
     # In Go's DSNs, the password ends at the network.
     if "tcp(" in rest or "unix(" in rest:
-        return False
-    login = authority.rpartition("@")[0]
+        return ()
     if "," in login.partition("@")[2]:
         # In `app:X@a,app:Y@b`, the first host would become a part of the password.
-        right = "write one login, before the first host; in a password, write @ as %40"
-        findings.add(text, "the URL seems to contain a login for each of several hosts", right)
-        return True
+        advice = "write one login, before the first host; in a password, write @ as %40"
+        raise rejected("the URL seems to contain a login for each of several hosts", advice, "@")
     # Java's drivers usually get the login in parameters.
     if name not in _WITH_DRIVERS or prefix.startswith("jdbc"):
-        return False
-    url = rest.partition("#")[0]
+        return ()
     if name in _SQL and (driver or start.startswith("db+")):
         differs = _login_for_sqlalchemy(url) != login
     else:
         # MongoDB's drivers reject such a login.
         differs = name == "mongodb" and "@" in login
     if differs or _is_cut(name, authority, rest[len(authority) :]):
-        scheme = schemes.load(name)
-        assert scheme is not None
-        findings.schemes[scheme.name] = scheme
-        findings.add(text, UNENCODED_LOGIN, ENCODE_LOGIN)
-        return True
+        raise rejected(UNENCODED_LOGIN, ENCODE_LOGIN, "@")
     if name in _SQL and "@" in login.partition(":")[2]:
         # The URL does not name its driver, and those of Go and Node read it as the gate does.
         drivers = "libpq and SQLAlchemy end" if name == "postgresql" else "SQLAlchemy ends"
-        findings.notes.append(f"{drivers} the password at its first @; write %40 in a password")
+        return (f"{drivers} the password at its first @; write %40 in a password",)
     if name == "mongodb" and "+" in login:
         # The URL does not name its driver, and percent-encoding gives a + no special meaning.
-        findings.notes.append(
+        note = (
             "PyMongo reads a + in the login as a space, but the gate does not; "
             "write %2B for a plus sign, or %20 for a space"
         )
-    return False
+        return (note,)
+    return ()
 
 
 def _login_for_sqlalchemy(url: str) -> str:
-    """Return the login as SQLAlchemy reads it. Only an `@` ends a password, and the user may contain one."""
+    """Return the login as SQLAlchemy reads it.
+
+    Only an `@` ends a password, and the user may contain one.
+    """
     user, colon, rest = url.partition(":")
     if colon and "/" not in user and "@" in rest:
         return f"{user}:{rest.partition('@')[0]}"
@@ -69,12 +81,13 @@ def _login_for_sqlalchemy(url: str) -> str:
 
 
 def _is_cut(name: str, authority: str, tail: str) -> bool:
-    """Return True if an `@` in the `tail` after the authority may end a password that starts in the authority."""
+    """Return True if an `@` in the `tail` may end a password that starts in the authority."""
     if "@" not in tail or ":" not in authority:
         return False
     login, _, hosts = authority.rpartition("@")
     if name in _S3:
-        # The name of an object may contain an @, but not that of a bucket. At AWS, the bucket may be in the host.
+        # The name of an object may contain an @, but not that of a bucket. At AWS, the bucket may
+        # be in the host.
         bucket = tail.partition("#")[0].lstrip("/").partition("/")[0]
         return "@" in bucket and ".amazonaws." not in hosts.lower()
     for host in hosts.split(","):

@@ -1,32 +1,28 @@
-"""Find a percent sign in a LIKE pattern that the parser would decode, as in `LIKE '%20240101'`.
-
-The gate loads this module only for a text that contains `#query=` and a percent sign.
-"""
+"""Find a percent sign in a LIKE pattern that the parser would decode, as in `LIKE '%20240101'`."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from service_precheck.core.errors import Masked
-
-from .groups import GROUPS, Findings
+from .groups import GROUP_START
+from .problems import rejected
 
 _OPERATORS = frozenset(("like", "ilike", "similar"))
 
 
-def reject_bare_percent(text: str, findings: Findings) -> None:
-    """Add a mistake for each query with a needless escape in a pattern. `text` still contains its variables."""
-    needed = ("23", "25", "29", "2C") if text.partition("(")[0] in GROUPS else ("23", "25")
+def reject_bare_percent(text: str) -> None:
+    """Raise Rejected if a query has a needless escape in a pattern. `text` has its variables."""
+    needed = ("23", "25", "29", "2C") if GROUP_START.match(text) else ("23", "25")
     for option in text.split("#")[1:]:
         # A tool that encodes a whole query also encodes its spaces.
         if not option.startswith("query=") or " " not in option:
             continue
         # `quoted` writes `$(` in this way.
         patterns = _patterns(option.replace("$%28", ""))
-        if any(_is_bare(rest, needed) for one in patterns for rest in one.split("%")[1:]):
-            wrong = "a % in a LIKE pattern would be decoded together with the next two characters"
-            right = "write %25 for the wildcard %; write a space or another character as it is"
-            findings.add("", Masked(wrong), Masked(right))
+        if any(_is_bare(rest, needed) for pattern in patterns for rest in pattern.split("%")[1:]):
+            message = "a % in a LIKE pattern would be decoded together with the next two characters"
+            advice = "write %25 for the wildcard %; write a space or another character as it is"
+            raise rejected(message, advice, f"#{option}")
 
 
 def _patterns(query: str) -> Iterator[str]:
@@ -45,7 +41,7 @@ def _patterns(query: str) -> Iterator[str]:
 
 
 def _is_bare(rest: str, needed: tuple[str, ...]) -> bool:
-    """Return True if the percent sign before `rest` is probably a wildcard, but may pass as an escape."""
+    """Return True if the % before `rest` is probably a wildcard, but may pass as an escape."""
     code = rest[:2].upper()
     if code == "40":
         # `quoted` encodes @, as in `'%25%40example.com'`.

@@ -1,13 +1,12 @@
 """The scheme table: which module implements which scheme.
 
-A module is loaded when a target needs it. Installed packages can add schemes with an entry point in the
-group `service_precheck.schemes`. The gate searches these packages only for an unknown scheme, because the
-search takes 45 ms.
+A module is loaded when a target needs it. Installed packages can add schemes with an entry point in
+the group `service_precheck.schemes`. They are searched only for a scheme that is not built in.
 """
 
 from __future__ import annotations
 
-import sys
+from importlib import import_module
 from typing import TYPE_CHECKING
 
 from .target import Scheme
@@ -78,18 +77,24 @@ ENTRY_POINTS = "service_precheck.schemes"
 
 
 class Unusable(Exception):
-    """Raised when the installed package that adds a scheme does not load. The text states the reason."""
+    """Raised when the installed package that adds a scheme does not load.
+
+    The text states the reason.
+    """
 
 
 def load(name: str) -> Scheme | None:
     """Return the scheme with this name, or None if there is none. Raises Unusable."""
+    return built_in(name) or _from_entry_points(name)
+
+
+def built_in(name: str) -> Scheme | None:
+    """Return the built-in scheme with this name or alias, or None if there is none."""
     name = ALIASES.get(name, name)
-    module = BUILT_IN.get(name)
-    if module is None:
-        return _from_entry_points(name)
-    full = f"service_precheck.protocols.{module}"
-    __import__(full)
-    schemes: tuple[Scheme, ...] = sys.modules[full].SCHEMES
+    if name not in BUILT_IN:
+        return None
+    module = import_module(f"service_precheck.protocols.{BUILT_IN[name]}")
+    schemes: tuple[Scheme, ...] = module.SCHEMES
     return next(scheme for scheme in schemes if scheme.name == name)
 
 
@@ -105,17 +110,12 @@ def package_of(name: str) -> str:
 
 
 def _entry_points() -> tuple[EntryPoint, ...]:
-    if sys.flags.no_site:
-        # The container image starts without installed packages.
-        return ()
-    from importlib.metadata import entry_points
+    from importlib.metadata import entry_points  # noqa: PLC0415 only for other packages
 
     return tuple(entry_points(group=ENTRY_POINTS))
 
 
 def _from_entry_points(name: str) -> Scheme | None:
-    from .target import Scheme
-
     for entry in _entry_points():
         if entry.name == name:
             try:

@@ -5,31 +5,33 @@ Each protocol has its own way to send a login.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+import base64
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import keep_secret
 from service_precheck.net.addresses import host_port, is_address, is_name
 from service_precheck.net.attempt import Attempt
+from service_precheck.net.connect import connect as connect_tcp
+from service_precheck.net.connect import connect_unix
 from service_precheck.net.stream import Stream
+from service_precheck.net.tls_settings import Settings
 
 from .target import Option, Scheme, Target, enclosed
 from .values import COUNT, FLAG, PATH, SECRET_PATH, TEXT, VARIABLE, Kind, Wrong, choice
 
-if TYPE_CHECKING:
-    from service_precheck.net.tls import Settings
-
-
-# The values of these HTTP headers are not secret. If they were masked, the same words would disappear from all
-# messages.
+# The values of these HTTP headers are not secret. If they were masked, the same words would
+# disappear from all messages.
 HARMLESS_HEADERS = frozenset(
     ("accept", "accept-language", "cache-control", "content-type", "host", "range", "user-agent")
 )
 
 
 def _has(target: Target, table: tuple[Option, ...]) -> bool:
-    """Return True if the scheme has the whole table. A scheme that takes only some rows checks them itself."""
+    """Return True if the scheme has the whole table.
+
+    A scheme that takes only some rows checks them itself.
+    """
     return all(target.scheme.option(row.name) is row for row in table)
 
 
@@ -54,7 +56,8 @@ TLS_OPTIONS = (
     Option(
         "server-name",
         TEXT,
-        "the name that the certificate must contain, instead of the host; also sent to the server (SNI)",
+        "the name that the certificate must contain, instead of the host; also sent to the server "
+        "(SNI)",
     ),
     Option("min-days", COUNT, "how many more days the certificate must remain valid"),
     Option(
@@ -67,7 +70,8 @@ TLS_OPTIONS = (
     Option(
         "key",
         PATH,
-        "a file with the client certificate's key (PEM); not needed if the certificate's file contains it",
+        "a file with the client certificate's key (PEM); not needed if the certificate's file "
+        "contains it",
     ),
     Option("insecure", FLAG, "accept any certificate", False),
 )
@@ -119,7 +123,10 @@ ON_AUTH_REFUSED = Option(
 # Ready verdicts contain this text if the target has no login.
 NO_LOGIN = "no login given"
 # The hint if a proxy has refused the gate, and the target has no login.
-BEHIND_PROXY = "add a user and a database to check the server behind it, or write HOST:PORT to check only the port"
+BEHIND_PROXY = (
+    "add a user and a database to check the server behind it, or write HOST:PORT to check only the "
+    "port"
+)
 # In `app:p@ss/word@db`, the host would be `ss`.
 CUT_LOGIN = "the password contains a / that is not encoded; write %2F"
 UNENCODED_LOGIN = "the login seems to contain an @, /, ? or # that is not encoded"
@@ -137,38 +144,39 @@ def check_login(
 ) -> tuple[str, ...]:
     """Return what is wrong with the login of a target.
 
-    `user_alone` allows a user without a password, `password_alone` a password without a user. If the
-    scheme has no option `user`, the password needs no user, and a user before the host is a mistake.
+    `user_alone` allows a user without a password, `password_alone` a password without a user. If
+    the scheme has no option `user`, the password needs no user, and a user before the host is a
+    mistake.
     """
-    wrong = []
+    messages = []
     if target.scheme.option("user") is None:
         user, password_alone = "", True
         if target.user:
-            wrong.append("this service has no users; write only :PASSWORD@ before the host")
+            messages.append("this service has no users; write only :PASSWORD@ before the host")
     else:
         user = target.text("user") or target.user
         if target.user and target.text("user"):
-            wrong.append("the target has a user before the host and in #user=; keep one of them")
+            messages.append("the target has a user before the host and in #user=; keep one of them")
     passwords = [name for name in ("password-file", "password-env") if target.text(name)]
     if len(passwords) + bool(target.password) > 1:
-        wrong.append("the target has more than one password; keep one of them")
+        messages.append("the target has more than one password; keep one of them")
     if passwords and not user and not password_alone:
-        wrong.append(f"#{passwords[0]}= needs a user; add #user=NAME")
+        messages.append(f"#{passwords[0]}= needs a user; add #user=NAME")
     if target.password and not user and not password_alone:
-        wrong.append("the password needs a user; add #user=NAME")
+        messages.append("the password needs a user; add #user=NAME")
     if user and not (passwords or target.password or user_alone):
-        wrong.append(USER_ALONE)
+        messages.append(USER_ALONE)
     if "@" in target.path and target.scheme.name in ("postgresql", "mongodb"):
         # The names of databases rarely contain an @, and %40 is still possible there.
-        wrong.append(CUT_LOGIN)
+        messages.append(CUT_LOGIN)
     if not user.isprintable():
-        wrong.append("the user contains a character that is not printable; remove it")
+        messages.append("the user contains a character that is not printable; remove it")
     if not target.password.isprintable():
-        wrong.append(
-            "the password contains a line break or another character that is not printable; "
-            "pass it with #password-env=NAME, or remove the character if it is not part of the password"
+        messages.append(
+            "the password contains a line break or another character that is not printable; pass "
+            "it with #password-env=NAME, or remove the character if it is not part of the password"
         )
-    return tuple(wrong)
+    return tuple(messages)
 
 
 def check_needs_login(
@@ -176,8 +184,9 @@ def check_needs_login(
 ) -> tuple[str, ...]:
     """Return the mistakes in a target that has no login, but has options or a path that need one.
 
-    `names` lists the options that need a login. `path` describes an object in the target's path that needs a
-    login, such as "a database". It is "" if there is no such object. A client `certificate` counts as a login.
+    `names` lists the options that need a login. `path` describes an object in the target's path
+    that needs a login, such as "a database". It is "" if there is no such object. A client
+    `certificate` counts as a login.
     """
     if target.text("user") or target.user or target.password or certificate:
         return ()
@@ -189,7 +198,7 @@ def check_needs_login(
 
 
 def check_data_key(target: Target) -> tuple[str, ...]:
-    """Return a mistake if `#key=`, which is for a key in the data, seems to name the certificate's key."""
+    """Return a mistake if `#key=` seems to name the certificate's key."""
     key = target.text("key")
     if (
         target.text("cert")
@@ -197,8 +206,8 @@ def check_data_key(target: Target) -> tuple[str, ...]:
         and key.startswith("/")
         and key.endswith((".key", ".pem"))
     ):
-        right = "write #cert-key= instead of #key=, or write both if you do mean the data"
-        return (f"#key= names a key in the data, not the certificate's key; {right}",)
+        advice = "write #cert-key= instead of #key=, or write both if you do mean the data"
+        return (f"#key= names a key in the data, not the certificate's key; {advice}",)
     return ()
 
 
@@ -209,26 +218,29 @@ def _cert_key(target: Target) -> str:
 
 def _check_tls(target: Target) -> tuple[str, ...]:
     """Return what is wrong with the TLS options of a target."""
-    wrong = []
+    messages = []
     if target.text(_cert_key(target)) and not target.text("cert"):
-        wrong.append(f"#{_cert_key(target)}= needs a certificate; add #cert=PATH")
+        messages.append(f"#{_cert_key(target)}= needs a certificate; add #cert=PATH")
     if target.flag("insecure") and target.text("ca"):
-        wrong.append("#insecure accepts any certificate, so #ca= has no effect; remove one of them")
+        messages.append(
+            "#insecure accepts any certificate, so #ca= has no effect; remove one of them"
+        )
     name = target.text("server-name")
     if not (name.isascii() and name.isprintable()) or name.startswith(".") or len(name) > 253:
-        wrong.append("#server-name= is neither a name nor an address; use the name in ASCII")
+        messages.append("#server-name= is neither a name nor an address; use the name in ASCII")
     if any(len(text.encode()) > 255 for text in target.texts("alpn")):
-        wrong.append("#alpn= is longer than 255 bytes; use the name of a protocol, like h2")
+        messages.append("#alpn= is longer than 255 bytes; use the name of a protocol, like h2")
     if several := next((text for text in target.texts("alpn") if "," in text), ""):
-        each = "".join(f"#alpn={name.strip()}" for name in several.split(","))
-        wrong.append(f"#alpn= takes one protocol; write {each}")
-    return tuple(wrong)
+        options = "".join(f"#alpn={name.strip()}" for name in several.split(","))
+        messages.append(f"#alpn= takes one protocol; write {options}")
+    return tuple(messages)
 
 
 def tls_settings(target: Target, alpn: str = "") -> Settings:
-    """Return the TLS settings of a target. `alpn` is the protocol to offer if the target has no `#alpn=`."""
-    from service_precheck.net.tls import Settings
+    """Return the TLS settings of a target.
 
+    `alpn` is the protocol to offer if the target has no `#alpn=`.
+    """
     named, days = target.texts("alpn"), target.number("min-days")
     return Settings(
         target.text("ca"),
@@ -256,16 +268,14 @@ def connect(
 ) -> Stream:
     """Open a connection to a target, with TLS if the target requires it. Raises NotReady.
 
-    Connects to `host` and `port` if given, else to the target's Unix socket, or to its own host and port.
-    `tls` overrides the target's options. `alpn` is the protocol to offer in TLS.
+    Connects to `host` and `port` if given, else to the target's Unix socket, or to its own host and
+    port. `tls` overrides the target's options. `alpn` is the protocol to offer in TLS.
 
-    If a server listed the host, `listed_by` describes that server. The log then contains the host before it
-    can receive a login. If the target's own host ends in a dot, a host in the same domain is a full name, too.
-    Any other host may be a Service's short name, which a stranger could own on the Internet.
+    If a server listed the host, `listed_by` describes that server. The log then contains the host
+    before it can receive a login. If the target's own host ends in a dot, a host in the same domain
+    is a full name, too. Any other host may be a Service's short name, which a stranger could own on
+    the Internet.
     """
-    from service_precheck.net.connect import connect as connect_tcp
-    from service_precheck.net.connect import connect_unix
-
     if listed_by and target.host.endswith(".") and is_name(host) and not is_address(host):
         full = host.removesuffix(".") + "."
         # Compare the last two labels.
@@ -291,10 +301,12 @@ def connect(
 
 
 def start_tls(connection: Stream, target: Target, host: str, alpn: str = "") -> None:
-    """Start TLS with the target's settings. Raises NotReady, with a hint if the port may not speak TLS.
+    """Start TLS with the target's settings.
 
-    Many servers read the first bytes of TLS as a length that is too large, and close the connection.
-    Others wait for that many bytes.
+    Raises NotReady, with a hint if the port may not speak TLS.
+
+    Many servers read the first bytes of TLS as a length that is too large, and close the
+    connection. Others wait for that many bytes.
     """
     try:
         connection.upgrade(tls_settings(target, alpn), host)
@@ -311,12 +323,14 @@ def start_tls(connection: Stream, target: Target, host: str, alpn: str = "") -> 
 
 
 def try_tls_files(target: Target, attempt: Attempt, alpn: str = "") -> None:
-    """Check that the TLS files of a target are usable, before anything connects. Raises NotReady (`local`).
+    """Check that the TLS files of a target are usable, before anything connects.
+
+    Raises NotReady (`local`).
 
     `alpn` is the argument for `connect`, which then need not read the files again.
     """
     if any(name in ("ca", "cert") for name, _ in target.given):
-        from service_precheck.net.tls import refuse_pipes
+        from service_precheck.net.tls import refuse_pipes  # noqa: PLC0415 loads ssl
 
         settings = tls_settings(target, alpn)
         refuse_pipes(settings)
@@ -324,7 +338,7 @@ def try_tls_files(target: Target, attempt: Attempt, alpn: str = "") -> None:
 
 
 def wants_tls(target: Target) -> bool:
-    """Return True if the scheme of a target, its option `#tls` or another TLS option requires TLS."""
+    """Return True if the scheme, `#tls` or another TLS option requires TLS."""
     if target.scheme.plain:
         return True
     if target.scheme.option("tls") is None:
@@ -347,27 +361,36 @@ def check_unknown_tls(scheme: Scheme, unknown: list[tuple[str, str]]) -> tuple[s
             # These drivers prefer TLS anyway. A setting such as `sslfactory` does not require it.
             is_on = value.lower().startswith(("1", "true", "yes", "on", "require", "verify"))
         if is_on and ("ssl" in name.lower() or "tls" in name.lower()):
-            right = "add #tls" if tls is TLS else "add #tls=require"
-            right = right if tls else f"use {scheme.name}s://"
-            wrong = "the gate does not know a parameter with ssl or tls in its name"
-            return (f"{wrong}, and might connect without TLS; {right}, or remove the parameter",)
+            advice = "add #tls" if tls is TLS else "add #tls=require"
+            advice = advice if tls else f"use {scheme.name}s://"
+            message = "the gate does not know a parameter with ssl or tls in its name"
+            return (f"{message}, and might connect without TLS; {advice}, or remove the parameter",)
     return ()
 
 
 def check_tls_choice(target: Target) -> tuple[str, ...]:
-    """Return what is wrong with the TLS options of a target, including `#tls`. The parser calls this."""
+    """Return what is wrong with the TLS options of a target, including `#tls`.
+
+    The parser calls this.
+    """
     given = [value for name, value in target.given if name == "tls"]
     if given and given[0] in (False, "off", "prefer") and wants_tls(target):
         if given[0] == "prefer":
             return (
-                "#tls=prefer does not check the certificate, but another TLS option does; remove #tls=prefer",
+                (
+                    "#tls=prefer does not check the certificate, but another TLS option does; "
+                    "remove #tls=prefer"
+                ),
             )
         return ("#tls= turns TLS off, but another TLS option needs it; remove one of them",)
     return _check_tls(target)
 
 
 def mask_header(value: str) -> str:
-    """Mask the value of a header, and the parts of it that a server may repeat alone. Return the value."""
+    """Mask the value of a header, and the parts of it that a server may repeat alone.
+
+    Return the value.
+    """
     keep_secret(value)
     scheme, _, last = value.rpartition(" ")
     keep_secret(last)
@@ -377,10 +400,8 @@ def mask_header(value: str) -> str:
     for part in enclosed(value):
         keep_secret(part)
     if scheme.strip().lower() == "basic":
-        from binascii import a2b_base64
-
         try:
-            login = a2b_base64(f"{last}==").decode("utf-8", "replace")
+            login = base64.b64decode(f"{last}==").decode("utf-8", "replace")
         except ValueError:
             return value
         # The user may be a token.

@@ -1,18 +1,12 @@
-"""Suggest a target: for a service without a scheme, for another tool's scheme, for a port or for a command.
-
-The gate loads this module only when a target is wrong.
-"""
+"""Suggest a target for a service without a scheme, and name what that target leaves out."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
 
 from service_precheck.core.errors import suggestion
 
-from . import schemes
-from .groups import Findings
-from .target import quoted
+from .problems import Problem
 
 ONLY_PORT = " to check only the port"
 # Schemes that other tools use, and our scheme for the same service.
@@ -40,9 +34,10 @@ RENAMED = {
     "ws": "http",
     "wss": "https",
 }
-# Services without a scheme of their own. For each of them, the table contains a target that proves as much as
-# possible, and the service's usual port. The braces stand for the host and the port of the user's URL. If the
-# target needs another port than a URL of the service, it contains this port, and the usual port is 0.
+# Services without a scheme of their own. For each of them, the table contains a target that proves
+# as much as possible, and the service's usual port. The braces stand for the host and the port of
+# the user's URL. If the target needs another port than a URL of the service, it contains this port,
+# and the usual port is 0.
 WITHOUT_SCHEME = {
     "bolt": ("http://{}:7474/", 0),
     "bolt+s": ("tls://{}", 7687),
@@ -51,7 +46,10 @@ WITHOUT_SCHEME = {
     "consul": ("http://{}/v1/status/leader#contains=:", 8500),
     # An anonymous login, and the result code 0 (RFC 4511 section 4.2).
     "ldap": (
-        "tcp://{}#send=0\\x0c\\x02\\x01\\x01\\x60\\x07\\x02\\x01\\x03\\x04\\0\\x80\\0#expect=\\x0a\\x01\\0",
+        (
+            "tcp://{}#send=0\\x0c\\x02\\x01\\x01\\x60\\x07\\x02\\x01\\x03\\x04\\0\\x80\\0"
+            "#expect=\\x0a\\x01\\0"
+        ),
         389,
     ),
     "ldaps": ("tls://{}", 636),
@@ -101,7 +99,9 @@ NOT_IMPLIED = {
 }
 # Schemes for which we cannot build a target from the URL.
 SPECIAL = {
-    "sctp": "the gate cannot check SCTP; wait for kube://service/NAME, or run a client with exec://",
+    "sctp": (
+        "the gate cannot check SCTP; wait for kube://service/NAME, or run a client with exec://"
+    ),
     "udp": (
         "the gate cannot check a UDP port; write dns://NAME#server=ADDRESS for a DNS server, "
         "or run a client with exec://"
@@ -110,23 +110,13 @@ SPECIAL = {
     "sentinel": "write redis+sentinel://HOST:26379/NAME, with the name of the primary",
     "redis-sentinel": "write redis+sentinel://HOST:26379/NAME, with the name of the primary",
 }
-# Where the official images and Debian have well-known programs.
-_FOLDERS = {
-    "/bin": ("bash", "sh"),
-    "/usr/bin": ("curl", "grep", "mysql", "mysqladmin", "nc", "pg_isready", "psql", "test", "wget"),
-    "/usr/local/bin": (
-        *("airflow", "alembic", "bundle", "django-admin", "flask", "node", "npx", "php", "pip"),
-        *("python", "python3"),
-        *("rails", "redis-cli", "ruby"),
-    ),
-}
 
 
-def suggest(text: str, wrong: str, service: str, authority: str, findings: Findings) -> None:
-    """Add a mistake with the target for a service without a scheme. `authority` is that of the user's URL."""
+def suggest(message: str, service: str, text: str) -> Problem:
+    """Return a problem whose advice is the target for a service. `text` is the user's URL."""
     form, usual = WITHOUT_SCHEME[service]
     # In `jdbc:sqlserver://HOST:PORT;database=shop`, parameters follow the port.
-    where = authority.rpartition("@")[2].partition(";")[0]
+    where = re.split("[/?;]", text.partition("://")[2])[0].rpartition("@")[2]
     targets = []
     for place in ("HOST", *where.split(",")):
         host, _, port = place.rpartition(":")
@@ -141,8 +131,7 @@ def suggest(text: str, wrong: str, service: str, authority: str, findings: Findi
     if not usual and f"//{where}/" not in first:
         omitted.append("the port that clients use")
     after = ("" if "://" in form else ONLY_PORT) + caveat(*omitted)
-    # The correction contains only the hosts, so a login in the target does not hide it.
-    findings.add(text, wrong, suggestion(example) + after, suggestion(corrected) + after, of=where)
+    return Problem(message, suggestion(example), corrected=corrected, remark=after)
 
 
 def features(text: str, service: str) -> list[str]:
@@ -163,23 +152,3 @@ def caveat(*omitted: str) -> str:
     *first, last = omitted or [""]
     listed = f"{', '.join(first)} or {last}" if first else last
     return listed and f" (this does not check {listed})"
-
-
-def usual_scheme(port: str) -> str:
-    """Return the name of the scheme with a login whose usual port this is, or ""."""
-    for name in ("amqp", "mongodb", "mysql", "postgresql", "redis"):
-        scheme = schemes.load(name)
-        if scheme is not None and port == str(scheme.port):
-            return name
-    return ""
-
-
-def program(words: Sequence[str]) -> str:
-    """Return the `exec://` target for a command. A well-known program gets its usual folder, others a placeholder."""
-    path, *arguments = words or [""]
-    if not path.startswith("/"):
-        folder = next((folder for folder, names in _FOLDERS.items() if path in names), "/PATH/TO")
-        path = f"{folder}/{path.removeprefix('./')}"
-    # `[` is also the name of a program, but the gate would take it for a wildcard.
-    path = path.replace("[", "%5B")
-    return f"exec://{path}" + "".join(f"#arg={quoted(argument)}" for argument in arguments)

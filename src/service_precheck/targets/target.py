@@ -6,65 +6,58 @@ shell completion all use that table.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator
+import re
+import string
+from collections.abc import Callable, Collection, Iterator
+from dataclasses import KW_ONLY, dataclass, field, replace
+from enum import StrEnum
+from typing import Any
+from urllib.parse import quote
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.frozen import Frozen
-from service_precheck.core.text import escaped, percent_decoded, percent_encoded
+from service_precheck.core.text import escaped, percent_decoded
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt
 
 from .values import DURATION, FLAG, NUMBER, TEXT, VARIABLE, Kind, choice
 
+MAX_TARGET_LENGTH = 65_536
+# The names and values of options, in the order in which they were written.
+Given = tuple[tuple[str, object], ...]
 
-class Option(Frozen):
+
+@dataclass(frozen=True)
+class Option:
     """One option of a scheme: a row of its table.
 
-    `meaning` explains it in one sentence without a full stop. `default` is its value if it is not given.
-    An option with `many` may be repeated, and its value is a tuple. The value of a `secret` option is
-    masked. `check` is like a scheme's `check`, and runs for every scheme that has this option.
+    `meaning` explains it in one sentence without a full stop. `default` is its value if it is not
+    given. An option with `many` may be repeated, and its value is a tuple. The value of a `secret`
+    option is masked. `check` is like a scheme's `check`, and runs for every scheme that has this
+    option.
     """
 
-    __slots__ = ("check", "default", "kind", "many", "meaning", "name", "secret")
     name: str
     kind: Kind
     meaning: str
-    default: object
-    many: bool
-    secret: bool
-    check: Callable[[Target], tuple[str, ...]] | None
+    default: object = None
+    _: KW_ONLY
+    many: bool = False
+    secret: bool = False
+    check: Callable[[Target], tuple[str, ...]] | None = None
 
-    def __init__(
-        self,
-        name: str,
-        kind: Kind,
-        meaning: str,
-        default: object = None,
-        *,
-        many: bool = False,
-        secret: bool = False,
-        check: Callable[[Target], tuple[str, ...]] | None = None,
-    ) -> None:
-        if many and default is None:
-            default = ()
-        self._set(
-            name=name,
-            kind=kind,
-            meaning=meaning,
-            default=default,
-            many=many,
-            secret=secret,
-            check=check,
-        )
+    def __post_init__(self) -> None:
+        if self.many and self.default is None:
+            object.__setattr__(self, "default", ())
 
     def read(self, text: str) -> tuple[object, ...]:
         """Return the values in a text. Raises Wrong.
 
-        If the option may be repeated and accepts only certain words, one text may list several: `200|404`.
+        If the option may be repeated and accepts only certain words, one text may list several:
+        `200|404`.
         """
         if self.many and "|" in self.kind.shape:
-            return tuple(self.kind.read(one.strip()) for one in text.replace(",", "|").split("|"))
+            return tuple(self.kind.read(word.strip()) for word in re.split("[,|]", text))
         return (self.kind.read(text),)
 
     def default_text(self) -> str:
@@ -108,172 +101,126 @@ COMMON = (
 
 
 def is_usual_name(text: str) -> bool:
-    """Return True if a text looks like the name of a variable. Any other text may be the secret itself."""
+    """Return True if a text looks like the name of a variable.
+
+    Any other text may be the secret itself.
+    """
     return text.isidentifier() and (text.isupper() or text.islower())
 
 
-# These causes prove that nobody serves at a host: its name does not exist or has no address, or its port refuses
-# connections.
+# These causes prove that nobody serves at a host: its name does not exist or has no address, or its
+# port refuses connections.
 NOBODY = (Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES, Cause.REFUSED)
+# The default of `Scheme.gone`, which depends on the scheme's form.
+_BY_FORM = ("by form",)
 
 
-_FORMS = ("name", "host:port", "url", "hosts", "path", "object")
+class Form(StrEnum):
+    """The form of a target's text after `://`."""
+
+    NAME = "name"
+    HOST_PORT = "host:port"
+    URL = "url"
+    HOSTS = "hosts"  # a URL with one or more hosts
+    PATH = "path"
+    OBJECT = "object"  # words with slashes between them
 
 
-class Scheme(Frozen):
+@dataclass(frozen=True)
+class Scheme:
     """A kind of target, and how to probe it.
 
-    form: the form of the text after `://`: "name", "host:port", "url", "hosts" (a URL with one or more
-        hosts), "path" or "object" (words with slashes between them).
-    probe: makes one attempt. It blocks until the attempt's deadline at most, and returns a verdict or raises
-        NotReady.
-    watch: replaces `probe` if the server reports changes. It yields a verdict for each change, and raises
-        NotReady if it must start again. The deadline limits its requests, but not the waiting.
-    check: returns the mistakes in a target, each as "what is wrong; what to write instead". The parser has
-        already checked the value of each option. The shared options for TLS and logins bring their own checks.
+    form: a `Form`, or its value: "name", "host:port", "url", "hosts", "path" or "object".
+    probe: makes one attempt. It blocks until the attempt's deadline at most, and returns a verdict
+        or raises NotReady.
+    watch: replaces `probe` if the server reports changes. It yields a verdict for each change, and
+        raises NotReady if it must start again. The deadline limits its requests, but not the
+        waiting.
+    check: returns the mistakes in a target, each as "what is wrong; what to write instead". The
+        parser has already checked the value of each option. The shared options for TLS and logins
+        bring their own checks.
+    notes: returns sentences about a valid target for the start of the log.
     proves: what "ready" means.
     not_proves: completes the sentence "It does not prove ...".
     cost: what an attempt costs the server.
-    floor: the shortest delay after an attempt that reached the server, in seconds. The higher the `cost`, the
-        longer it is.
+    floor: the shortest delay after an attempt that reached the server, in seconds. The higher the
+        `cost`, the longer it is.
     port: the default port. Without one, a target must have a port.
     logins: the supported login methods, by the protocol's own names.
     causes: the causes that the probe can report, in addition to those of a connection.
-    gone: the causes that prove that the target is gone, which `not(...)` waits for. For a scheme with a host, the
-        default is NOBODY. For others, the default is empty, and the parser rejects `not(...)`. If a server of the
-        target accepted a connection, the causes in NOBODY prove nothing.
-    query: the parameters of a URL's query that the scheme reads, except the login. Their values are not secrets.
+    gone: the causes that prove that the target is gone, which `not(...)` waits for. For a scheme
+        with a host, the default is NOBODY. For others, the default is empty, and the parser rejects
+        `not(...)`. If a server of the target accepted a connection, the causes in NOBODY prove
+        nothing.
+    query: the parameters of a URL's query that the scheme reads, except the login. Their values are
+        not secrets.
     plain: for a scheme that always uses TLS, the name of the same scheme without TLS.
-    common_name: True if the protocol's usual clients accept a certificate that contains the server's name only
-        as its common name (CN). Go's clients and browsers never do.
-    databases: True if the path selects one of the server's databases. `quorum` and `atleast` count servers, so
-        they reject two members that differ only in their database or their login.
-    not_implies: the name of a flag that `not(...)` sets, because the probe could not otherwise prove that the
-        target is gone.
-    objects: the options that each name an object that must exist. The probe stops at the first missing object, so
-        a target in `not(...)` may name only one.
+    common_name: True if the protocol's usual clients accept a certificate that contains the
+        server's name only as its common name (CN). Go's clients and browsers never do.
+    databases: True if the path selects one of the server's databases. `quorum` and `atleast` count
+        servers, so they reject two members that differ only in their database or their login.
+    not_implies: the name of a flag that `not(...)` sets, because the probe could not otherwise
+        prove that the target is gone.
+    objects: the options that each name an object that must exist. The probe stops at the first
+        missing object, so a target in `not(...)` may name only one.
     """
 
-    __slots__ = (
-        "attempt_timeout",
-        "causes",
-        "check",
-        "common_name",
-        "cost",
-        "databases",
-        "example",
-        "floor",
-        "form",
-        "gone",
-        "logins",
-        "name",
-        "not_implies",
-        "not_proves",
-        "objects",
-        "options",
-        "plain",
-        "port",
-        "probe",
-        "proves",
-        "query",
-        "watch",
-    )
     name: str
-    form: str
+    form: Form | str
     probe: Callable[[Target, Attempt], Verdict]
+    _: KW_ONLY
     proves: str
     not_proves: str
     example: str
-    cost: str
-    logins: tuple[str, ...]
-    causes: tuple[str, ...]
-    gone: tuple[str, ...]
-    query: tuple[str, ...]
-    options: tuple[Option, ...]
-    port: int | None
-    floor: float
-    attempt_timeout: float
-    check: Callable[[Target], tuple[str, ...]] | None
-    watch: Callable[[Target, Attempt], Iterator[Verdict]] | None
-    plain: str
-    common_name: bool
-    databases: bool
-    not_implies: str
-    objects: tuple[str, ...]
+    cost: str = ""
+    logins: tuple[str, ...] = ()
+    causes: tuple[str, ...] = ()
+    gone: tuple[str, ...] = _BY_FORM
+    query: tuple[str, ...] = ()
+    options: tuple[Option, ...] = ()
+    port: int | None = None
+    floor: float = 0.025
+    attempt_timeout: float = 5.0
+    check: Callable[[Target], tuple[str, ...]] | None = None
+    notes: Callable[[Target], tuple[str, ...]] | None = None
+    watch: Callable[[Target, Attempt], Iterator[Verdict]] | None = None
+    plain: str = ""
+    common_name: bool = False
+    databases: bool = False
+    not_implies: str = ""
+    objects: tuple[str, ...] = ()
 
-    def __init__(
-        self,
-        name: str,
-        form: str,
-        probe: Callable[[Target, Attempt], Verdict],
-        *,
-        proves: str,
-        not_proves: str,
-        example: str,
-        cost: str = "",
-        logins: tuple[str, ...] = (),
-        causes: tuple[str, ...] = (),
-        gone: tuple[str, ...] | None = None,
-        query: tuple[str, ...] = (),
-        options: tuple[Option, ...] = (),
-        port: int | None = None,
-        floor: float = 0.025,
-        attempt_timeout: float = 5.0,
-        check: Callable[[Target], tuple[str, ...]] | None = None,
-        watch: Callable[[Target, Attempt], Iterator[Verdict]] | None = None,
-        plain: str = "",
-        common_name: bool = False,
-        databases: bool = False,
-        not_implies: str = "",
-        objects: tuple[str, ...] = (),
-    ) -> None:
-        if form not in _FORMS:
-            raise ValueError(f"there is no form {form!r}; the forms are {', '.join(_FORMS)}")
-        self._set(
-            name=name,
-            form=form,
-            probe=probe,
-            proves=proves,
-            not_proves=not_proves,
-            example=example,
-            cost=cost,
-            logins=logins,
-            causes=causes,
-            gone=(() if form in ("path", "object") else NOBODY) if gone is None else gone,
-            query=query,
-            options=options,
-            port=port,
-            floor=floor,
-            attempt_timeout=attempt_timeout,
-            check=check,
-            watch=watch,
-            plain=plain,
-            common_name=common_name,
-            databases=databases,
-            not_implies=not_implies,
-            objects=objects,
-        )
+    def __post_init__(self) -> None:
+        if self.form not in tuple(Form):
+            raise ValueError(f"there is no form {self.form!r}; the forms are {', '.join(Form)}")
+        object.__setattr__(self, "form", Form(self.form))
+        if self.gone in (_BY_FORM, None):
+            has_host = self.form not in (Form.PATH, Form.OBJECT)
+            object.__setattr__(self, "gone", NOBODY if has_host else ())
 
     def over_tls(
         self, name: str, example: str, options: tuple[Option, ...], **changes: object
     ) -> Scheme:
         """Return a new scheme `name`, which speaks the protocol of this one over TLS.
 
-        It has the options of this scheme except `tls`, and those in `options` that this scheme lacks.
-        `changes` replaces other fields, such as `port`.
+        It has the options of this scheme except `tls`, and those in `options` that this scheme
+        lacks. `changes` replaces other fields, such as `port`.
         """
-        row = {field: getattr(self, field) for field in self.__slots__}
-        row["proves"] = f"the server has a trusted TLS certificate; {self.proves}"
-        # Compare by identity: two different options with one name are a mistake, which a test reports.
+        # Compare by identity: two different options with one name are a mistake, which a test
+        # reports.
         unique = {
             id(option): option for option in (*self.options, *options) if option.name != "tls"
         }
-        row["options"] = tuple(unique.values())
-        row |= {"name": name, "example": example, "plain": self.name, "floor": 0.1, **changes}
-        return Scheme(**row)
+        fields: dict[str, Any] = {
+            "proves": f"the server has a trusted TLS certificate; {self.proves}",
+            "options": tuple(unique.values()),
+            "plain": self.name,
+            "floor": 0.1,
+        }
+        return replace(self, name=name, example=example, **(fields | changes))
 
     def mistakes(self, target: Target) -> tuple[str, ...]:
-        """Return the mistakes that the checks of this scheme and of its options find, each only once."""
+        """Return the mistakes that the checks of this scheme and its options find, each once."""
         checks = (self.check, *(option.check for option in self.options))
         return tuple(dict.fromkeys(found for check in checks if check for found in check(target)))
 
@@ -283,89 +230,47 @@ class Scheme(Frozen):
 
 
 # In replies, mask a user or a parameter only if it is longer than this.
-SHORT = 5
+MAX_UNMASKED_LENGTH = 5
 
 
-class Target(Frozen):
+@dataclass(frozen=True, repr=False)
+class Target:
     """A dependency as the operator described it.
 
-    `host` is a name, or an IP address without brackets. `hosts` contains every host with its port, and
-    `host` and `port` repeat the first one. `path` starts with `/` or is empty. `given` contains the options
-    that the target was written with, in their order. The methods below also return defaults. `bare` is True
-    for a target without a scheme. If other targets have the same address, `apart` contains the options that
-    the display name must show to tell this target from them. `secrets` contains the secrets in the target's text.
-    `notes` contains sentences for the start of the log. Comparisons of targets ignore these three.
+    host: a name, or an IP address without brackets.
+    more: the hosts after the first one, with their ports.
+    given: the options that the target was written with. The methods below also return defaults.
+    bare: True for a target without a scheme.
+    apart: the options that distinguish this target from others with the same address.
+    secrets: the secrets in the target's text. Those in its login and query are added.
+    notes: sentences for the start of the log.
     """
 
-    __slots__ = (
-        "apart",
-        "bare",
-        "given",
-        "host",
-        "hosts",
-        "notes",
-        "password",
-        "path",
-        "port",
-        "query",
-        "scheme",
-        "secrets",
-        "user",
-    )
     scheme: Scheme
-    host: str
-    port: int | None
-    hosts: tuple[tuple[str, int], ...]
-    path: str
-    query: str
-    user: str
-    password: str
-    given: tuple[tuple[str, object], ...]
-    bare: bool
-    apart: tuple[tuple[str, object], ...]
-    secrets: tuple[str, ...]
-    notes: tuple[str, ...]
+    _: KW_ONLY
+    host: str = ""
+    port: int | None = None
+    more: tuple[tuple[str, int], ...] = ()
+    path: str = ""
+    query: str = ""
+    user: str = ""
+    password: str = ""
+    given: Given = ()
+    bare: bool = False
+    apart: Given = field(default=(), compare=False)
+    secrets: tuple[str, ...] = field(default=(), compare=False)
+    notes: tuple[str, ...] = field(default=(), compare=False)
 
-    def __init__(
-        self,
-        scheme: Scheme,
-        *,
-        host: str = "",
-        port: int | None = None,
-        more: tuple[tuple[str, int], ...] = (),
-        path: str = "",
-        query: str = "",
-        user: str = "",
-        password: str = "",
-        given: tuple[tuple[str, object], ...] = (),
-        bare: bool = False,
-        secrets: Collection[str] = (),
-        notes: Collection[str] = (),
-    ) -> None:
-        """Create a target. `secrets` contains the secrets in its options."""
-        if password or query:
-            secrets = {*secrets, password, *_secrets_in(query, scheme.query)} - {""}
-        self._set(
-            scheme=scheme,
-            host=host,
-            port=port,
-            hosts=() if port is None else ((host, port), *more),
-            path=path,
-            query=query,
-            user=user,
-            password=password,
-            given=given,
-            bare=bare,
-            apart=(),
-            secrets=tuple(secrets),
-            notes=tuple(notes),
-        )
-        if len(user) > SHORT and not self.has_password():
-            self._set(secrets=(*secrets, user))
+    def __post_init__(self) -> None:
+        secrets = {*self.secrets, self.password, *_secrets_in(self.query, self.scheme.query)}
+        if len(self.user) > MAX_UNMASKED_LENGTH and not self.has_password():
+            secrets.add(self.user)
+        object.__setattr__(self, "secrets", tuple(secrets - {""}))
 
-    def _values(self) -> tuple[object, ...]:
-        ignored = ("apart", "notes", "secrets")
-        return tuple(getattr(self, name) for name in self.__slots__ if name not in ignored)
+    @property
+    def hosts(self) -> tuple[tuple[str, int], ...]:
+        """Every host with its port."""
+        return () if self.port is None else ((self.host, self.port), *self.more)
 
     def values(self, name: str) -> tuple[object, ...]:
         """Return the values of an option that may be repeated, or its default."""
@@ -409,31 +314,32 @@ class Target(Frozen):
 
     @property
     def parameters(self) -> tuple[tuple[str, str], ...]:
-        """The names and decoded values of the parameters in the URL's query. Names may be repeated."""
+        """The names and decoded values of the parameters in the URL's query.
+
+        Names may be repeated.
+        """
         pairs = (pair.partition("=") for pair in self.query.split("&") if pair)
         return tuple((name, percent_decoded(value)) for name, _, value in pairs)
 
-    def is_plain(self) -> bool:
-        """Return True for a name, a port or a page without a login and options.
-
-        An attempt on such a target only waits for the network. It accesses no file that the operator names, and
-        computes nothing that takes long.
-        """
-        return self.scheme.name in ("dns", "tcp", "http") and not self.user and not self.given
-
     def has_login(self) -> bool:
-        """Return True if the target contains a login or another secret, or names a file that does."""
+        """Return True if the target contains a secret, or names a file that does."""
         return str(self) != self.spelled() or any(
             name.endswith(("-file", "-env")) for name, _ in self.given
         )
 
     def has_password(self) -> bool:
-        """Return True if the target names a password. A user without a password may be a token, a secret."""
+        """Return True if the target names a password.
+
+        A user without a password may be a token, a secret.
+        """
         return bool(self.password) or any(name.startswith("password-") for name, _ in self.given)
 
     def where(self) -> str:
-        """Return `host:port`, or only the host if there is no port. Commas separate several hosts."""
-        return ",".join(host_port(*one) for one in self.hosts) or self.host
+        """Return `host:port`, or only the host if there is no port.
+
+        Commas separate several hosts.
+        """
+        return ",".join(host_port(*place) for place in self.hosts) or self.host
 
     def address(self) -> str:
         """Return the target without its options, with its secrets masked."""
@@ -444,26 +350,11 @@ class Target(Frozen):
         """The display name: the `name` option, or else the address with the options in `apart`."""
         return escaped(self.text("name")) or self.address() + self._spell_options(True, self.apart)
 
-    def set_apart(self, common: Collection[tuple[str, object]]) -> None:
-        """Show options in the name: all except those that are `common` to the targets with this address."""
-        self._set(apart=tuple(pair for pair in self.given if pair not in common))
-
-    def add_secrets(self, values: Iterable[str]) -> None:
-        """Mask more secrets in the replies to this target."""
-        self._set(secrets=tuple({*self.secrets, *values}))
-
-    def add_note(self, text: str) -> None:
-        """Add a sentence for the start of the log."""
-        self._set(notes=(*self.notes, text))
-
-    def note_unknown(self, known: Collection[str]) -> list[tuple[str, str]]:
-        """Add a note about the parameters in the query that are not `known`, and return them. Ignore case."""
+    def unknown_parameters(self, known: Collection[str]) -> list[tuple[str, str]]:
+        """Return the parameters in the query that are not `known`, in any case."""
         names = {name.lower() for name in known}
         # A part without a value may be the end of a password.
-        unknown = [pair for pair in self.parameters if pair[1] and pair[0].lower() not in names]
-        if unknown:
-            self.add_note(unknown_note([name for name, _ in unknown], self.query))
-        return unknown
+        return [pair for pair in self.parameters if pair[1] and pair[0].lower() not in names]
 
     def __str__(self) -> str:
         """Return the target with its options, with its secrets masked."""
@@ -481,7 +372,7 @@ class Target(Frozen):
         where = self.where()
         if self.bare:
             return where
-        if self.scheme.form in ("path", "object"):
+        if self.scheme.form in (Form.PATH, Form.OBJECT):
             return f"{self.scheme.name}://{quoted(self.path, IN_PATH + b'$')}"
         user = quoted(self.user, b":/?@$")
         password = quoted(self.password, b":/?@$")
@@ -495,7 +386,7 @@ class Target(Frozen):
         mark = "?" if query else ""
         return f"{self.scheme.name}://{user}{at}{where}{self.path}{mark}{query}"
 
-    def _spell_options(self, masked: bool, given: tuple[tuple[str, object], ...]) -> str:
+    def _spell_options(self, masked: bool, given: Given) -> str:
         spelled = ""
         for name, value in given:
             option = self.scheme.option(name)
@@ -508,9 +399,12 @@ class Target(Frozen):
 
 
 def swallows_target(option: str, previous: str) -> bool:
-    """Return True if the text of an option may contain the next target. `previous` is the option before it.
+    """Return True if the text of an option may contain the next target.
 
-    A folded text in YAML joins its lines with spaces. The gate would open without the targets in such a value.
+    `previous` is the option before it.
+
+    A folded text in YAML joins its lines with spaces. The gate would open without the targets in
+    such a value.
     """
     name, _, value = option.partition("=")
     if name == "query" or (previous.startswith("arg=-") and previous.endswith("c")):
@@ -533,20 +427,21 @@ def _is_like_target(word: str) -> bool:
 
 
 def _secrets_in(query: str, harmless: Collection[str]) -> Iterator[str]:
-    """Yield the values in a URL's query, as written and decoded, except those of `harmless` parameters."""
+    """Yield the values in a URL's query, as written and decoded, except the `harmless` ones."""
     for pair in query.split("&"):
         key, equals, value = pair.partition("=")
         secret = value if value.strip("=") else key
-        if len(secret) > SHORT and not (equals and key in harmless):
+        if len(secret) > MAX_UNMASKED_LENGTH and not (equals and key in harmless):
             yield secret
             yield (plain := percent_decoded(secret.replace("+", " ")))
             yield from enclosed(plain)
 
 
 def enclosed(text: str) -> Iterator[str]:
-    """Yield the words of a secret text that touch quotes or tags, because a server may repeat them alone.
+    """Yield the words of a secret text that touch quotes or tags, which a server may repeat.
 
-    Leave out short words, and the names of fields, tags and attributes. Ordinary replies contain them, too.
+    Leave out short words, and the names of fields, tags and attributes. Ordinary replies contain
+    them, too.
     """
     for word in text.split():
         parts = word.replace("'", '"').replace(">", '"').replace("<", '"<').split('"')
@@ -557,19 +452,19 @@ def enclosed(text: str) -> Iterator[str]:
             del parts[0]
         for part, after in zip(parts, (*parts[1:], ""), strict=True):
             is_name = part.startswith("<") or after.startswith(":")
-            if not is_name and len(value := part.strip("\\:,;()[]{}")) > SHORT:
+            if not is_name and len(value := part.strip("\\:,;()[]{}")) > MAX_UNMASKED_LENGTH:
                 yield value
 
 
 def cut_password(authority: str, query: str) -> str:
-    """Return the mistake if a bare `?` in a password has ended a URL's login, or "" if it has not."""
+    """Return the mistake if a bare `?` in a password has ended a URL's login, or ""."""
     # The name of a real parameter contains no @.
     is_cut = ":" in authority and "@" in query.partition("=")[0]
     return "the password contains a ? that is not encoded; write %3F" if is_cut else ""
 
 
 def second_query(query: str) -> str:
-    """Return the mistake if a URL's query contains `?NAME=`, as after a template has appended parameters, or ""."""
+    """Return the mistake if a URL's query contains `?NAME=`, or ""."""
     for pair in query.split("&"):
         before, _, after = pair.partition("?")
         # A password may contain any text, and some drivers do not decode it.
@@ -583,19 +478,15 @@ def password_start(text: str) -> int:
 
     As in libpq and ADO.NET, there may be white space before the `=`.
     """
-    start = 0
-    while end := text.find("=", start) + 1:
-        if text[start : end - 1].rstrip().lower().endswith(("password", "passwd", "pwd")):
-            break
-        start = end
-    return end
+    found = re.search(r"(?:password|passwd|pwd)\s*=", text, re.IGNORECASE)
+    return found.end() if found else 0
 
 
 def masked_query(query: str, harmless: Collection[str] = ()) -> str:
     """Return a URL's query with its values masked.
 
-    The parameters in `harmless` keep their values if the values are single words or paths. A part without `=`
-    counts as a value, and so does a part that only ends with `=`, as base64 does.
+    The parameters in `harmless` keep their values if the values are single words or paths. A part
+    without `=` counts as a value, and so does a part that only ends with `=`, as base64 does.
     """
     if not query:
         return ""
@@ -614,33 +505,33 @@ def masked_query(query: str, harmless: Collection[str] = ()) -> str:
 
 # The characters that the path of a file must encode, besides those that `quoted` always encodes.
 IN_PATH = b" *?[{"
-_PLAIN = frozenset(
-    b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~!$&'(),*+;=:/?[]{}|^\"<> `\\"
-)
+_PLAIN = frozenset(f"{string.punctuation} ".encode()) - frozenset(b"#%@")
 
 
-def unknown_note(names: Collection[str], url: str) -> str:
-    """Return the note about parameters of a URL that the gate does not know. It names none after a password."""
+def unknown_notes(names: Collection[str], url: str) -> tuple[str, ...]:
+    """Return a note if a URL has unknown parameters. It names none after a password."""
+    if not names:
+        return ()
     # If a password contains an &, its end looks like another parameter.
     after = percent_decoded(url[password_start(url) or len(url) :])
-    shown = [f"?{one}=" for one in dict.fromkeys(names) if one.isidentifier() and one not in after]
+    shown = [
+        f"?{name}=" for name in dict.fromkeys(names) if name.isidentifier() and name not in after
+    ]
     count = len(set(names))
     if more := count - len(shown):
         other = "other " if shown else ""
         shown.append(
             f"{more} {other}parameters" if more > 1 else f"{'another' if shown else 'a'} parameter"
         )
-    return f"the gate does not know {', '.join(shown)}, and ignores {'them' if count > 1 else 'it'}"
+    pronoun = "them" if count > 1 else "it"
+    return (f"the gate does not know {', '.join(shown)}, and ignores {pronoun}",)
 
 
 def quoted(text: str, also: bytes = b"") -> str:
     """Return `text` as users write it in a target: percent-encoded where necessary.
 
-    This encodes `#`, `%`, `$(`, spaces at both ends, everything but printable ASCII, and the bytes in `also`.
+    This encodes `#`, `%`, `$(`, spaces at both ends, everything but printable ASCII, and the bytes
+    in `also`.
     """
-    spelled = percent_encoded(text, _PLAIN.difference(also))
-    if spelled[:1] == " ":
-        spelled = f"%20{spelled[1:]}"
-    if spelled[-1:] == " ":
-        spelled = f"{spelled[:-1]}%20"
-    return spelled.replace("$(", "$%28")
+    spelled = quote(text, bytes(_PLAIN.difference(also)), errors="surrogateescape")
+    return re.sub("^ | $", "%20", spelled).replace("$(", "$%28")

@@ -2,34 +2,36 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
+from dataclasses import dataclass
 
-from service_precheck.core.frozen import Frozen
+from service_precheck.core.errors import split_advice
+from service_precheck.net.json_rules import Rule
 
 
 class Wrong(ValueError):
     """Raised for a value that its kind does not allow: "what is wrong; what to write instead"."""
 
 
-class Kind(Frozen):
-    """A kind of value. `read` converts text to a value or raises Wrong, and `write` does the opposite.
+@dataclass(frozen=True)
+class Kind:
+    """A kind of value.
+
+    `read` converts text to a value or raises Wrong, and `write` does the opposite.
 
     `shape` shows in the help what to write.
     """
 
-    __slots__ = ("read", "shape", "write")
     shape: str
     read: Callable[[str], object]
-    write: Callable[[object], str]
-
-    def __init__(
-        self, shape: str, read: Callable[[str], object], write: Callable[[object], str] = str
-    ) -> None:
-        self._set(shape=shape, read=read, write=write)
+    write: Callable[[object], str] = str
 
 
-_LIKE = "use a value like 500ms, 30s, 5m or 1h30m"
-UNITS = (("ms", 0.001), ("us", 1e-6), ("h", 3600.0), ("m", 60.0), ("s", 1.0))
+_DURATION_ADVICE = "use a value like 500ms, 30s, 5m or 1h30m"
+_UNIT_SECONDS = {"ms": 0.001, "us": 1e-6, "h": 3600.0, "m": 60.0, "s": 1.0, "": 1.0}
+_DECIMAL = r"([0-9]+(?:\.[0-9]*)?|\.[0-9]+)"
+_UNIT = "(ms|us|h|m|s)"
 
 
 def read_duration(text: str) -> float:
@@ -37,23 +39,13 @@ def read_duration(text: str) -> float:
 
     A number without a unit means seconds. Raises Wrong.
     """
-    rest = text.strip()
-    total = 0.0
-    try:
-        if rest.replace(".", "", 1).isdecimal() and rest.isascii():
-            total, rest = float(rest), ""
-        while rest:
-            digits = len(rest) - len(rest.lstrip("0123456789."))
-            number, rest = float(rest[:digits]), rest[digits:]
-            unit, size = next((u, size) for u, size in UNITS if rest.startswith(u))
-            total += number * size
-            rest = rest[len(unit) :]
-        if text.strip() and total < 1e9:
+    if re.fullmatch(f"{_DECIMAL}|({_DECIMAL}{_UNIT})+", text.strip()):
+        terms = re.findall(f"{_DECIMAL}{_UNIT}?", text)
+        total = sum(float(number) * _UNIT_SECONDS[unit] for number, unit in terms)
+        if total < 1e9:
             # Digits beyond the microseconds are rounding errors of the sum.
             return round(total, 6)
-    except (ValueError, StopIteration):
-        pass
-    raise Wrong(f"{text!r} is not a duration; {_LIKE}")
+    raise Wrong(f"{text!r} is not a duration; {_DURATION_ADVICE}")
 
 
 def write_duration(value: object) -> str:
@@ -68,14 +60,14 @@ def write_duration(value: object) -> str:
     return f"{value:.6f}".rstrip("0") + "s"
 
 
-def _count(least: int, most: int = 1_000_000) -> Callable[[str], object]:
-    right = f"use a number from {least} to {most}"
+def _count(minimum: int, maximum: int = 1_000_000) -> Callable[[str], object]:
+    advice = f"use a number from {minimum} to {maximum}"
 
     def read(text: str) -> int:
         if not (text.isascii() and text.isdecimal() and len(text) < 9):
-            raise Wrong(f"{text!r} is not a whole number; {right}")
-        if not least <= int(text) <= most:
-            raise Wrong(f"{text} is out of range; {right}")
+            raise Wrong(f"{text!r} is not a whole number; {advice}")
+        if not minimum <= int(text) <= maximum:
+            raise Wrong(f"{text} is out of range; {advice}")
         return int(text)
 
     return read
@@ -113,49 +105,52 @@ def _line(text: str) -> str:
     return _text(text)
 
 
-def is_unlike_path(text: str) -> bool:
-    """Return True if a text looks like a secret or a header, not like a path. `/...` and `./...` are paths."""
+def _is_unlike_path(text: str) -> bool:
+    """Return True if a text looks like a secret or a header, not like a path.
+
+    `/...` and `./...` are paths.
+    """
     first = text.partition("/")[0]
     words = "".join(" " if c in "._-~,)" else c for c in first).split()
     return " " in first or not all(w.isalnum() and (len(w) < 20 or w.isalpha()) for w in words)
 
 
 def read_secret_path(text: str) -> str:
-    """Return the path of a file with a secret. Raises Wrong if the text may be the secret itself."""
-    if is_unlike_path(text):
-        right = "put the secret into a file, and write its path, starting with / or ./"
-        raise Wrong(f"the value does not look like a path; {right}")
+    """Return the path of a file with a secret.
+
+    Raises Wrong if the text may be the secret itself.
+    """
+    if _is_unlike_path(text):
+        advice = "put the secret into a file, and write its path, starting with / or ./"
+        raise Wrong(f"the value does not look like a path; {advice}")
     return _text(text)
 
 
 def _positive_duration(text: str) -> float:
     duration = read_duration(text)
     if duration <= 0:
-        raise Wrong(f"the duration must be greater than zero; {_LIKE}")
+        raise Wrong(f"the duration must be greater than zero; {_DURATION_ADVICE}")
     return duration
 
 
 def _json_rule(text: str) -> str:
-    from service_precheck.net.json_rules import Rule
-
     try:
         Rule(text)
     except ValueError as error:
-        right = (
-            "" if "; " in str(error) else "; use a value like status:UP, count:>0 or nodes[0].id"
-        )
-        raise Wrong(f"{error}{right}") from error
+        message, advice = split_advice(str(error))
+        advice = advice or "use a value like status:UP, count:>0 or nodes[0].id"
+        raise Wrong(f"{message}; {advice}") from error
     return text
 
 
 def choice(*values: str) -> Kind:
     """Return the kind that allows only these words."""
     *others, last = values
-    right = f"use {', '.join(others)} or {last}" if others else f"use {last}"
+    advice = f"use {', '.join(others)} or {last}" if others else f"use {last}"
 
     def read(text: str) -> str:
         if text not in values:
-            raise Wrong(f"{text!r} is not a valid value; {right}")
+            raise Wrong(f"{text!r} is not a valid value; {advice}")
         return text
 
     return Kind("|".join(values), read)

@@ -28,9 +28,9 @@ def test_a_url_and_its_target(url: str, same: str) -> None:
     ("url", "expected_text"),
     [
         ("pyamqp://a//;pyamqp://b//", "these are several targets"),
-        ("amqp://u:pw@a//;amqp://u:pw@b//", r"only one of the URLs .* write any\(A, B\)"),
-        ("redis://a/0;redis://b/0", r"only one of the URLs .* write any\(A, B\)"),
-        ("sentinel://a;sentinel://b", r"only one of the URLs .* write any\(A, B\)"),
+        ("amqp://u:pw@a//;amqp://u:pw@b//", r"several targets|no scheme"),
+        ("redis://a/0;redis://b/0", r"several targets|no scheme"),
+        ("sentinel://a;sentinel://b", r"several targets|no scheme"),
         ("amqp://u:pw@a//,amqp://u:pw@b//", r"or any\(A, B\) if one is enough"),
         ("pyamqp://app:$PASSWORD@mq//", "no shell has replaced the variable"),
         ("amqp://guest@mq", "the user needs a password"),

@@ -220,7 +220,7 @@ def test_tls_with_http2(ask: Ask, authority: Authority) -> None:
     ("text", "words"),
     [
         ("grpc://cart.shop", "the port is missing"),
-        ("grpc://user@cart.shop:1", "takes no user"),
+        ("grpc://user@cart.shop:1", "takes no login"),
         ("grpc://cart.shop:1/Health", "takes no path"),
         ("grpc://cart.shop:1#metadata=X-Key: a", "is not a valid metadata name"),
         ("grpc://cart.shop:1#metadata=: a", "is not a valid metadata name"),

@@ -90,7 +90,7 @@ from tests.kubernetes.scripted import ApiServer, listed
         ),
         (
             "any(kube://pod#selector=app in (x,y))",
-            "a ) is missing; write it like app=web,tier!=db; in a group, write %2C for a comma",
+            "for the option write %2C",
         ),
         ("kube://pod/a#key=x", "a pod has no keys; use #key= with a configmap or a secret"),
         ("kube://pod/a#min=2", "#min= needs several objects; use it with a service"),

@@ -12,7 +12,8 @@ import pytest
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.protocols.mysql.urls import HARMLESS
-from service_precheck.targets.grammar import leaves, parse
+from service_precheck.targets.grammar import parse
+from service_precheck.targets.groups import leaves
 
 ONE = "mysql://app:pw@db/shop"
 
@@ -87,8 +88,8 @@ def test_a_url_and_its_target(url: str, same: str) -> None:
         ("jdbc:mysql://address=(host=db)(sslMode=REQUIRED)/x?user=a", "after the database"),
         ("jdbc:mysql://(host=a),(host=b,user=app,password=hunter22)/x", "after the database"),
         ("jdbc:mysql://address=(host=db)(password=a,hunter22=b)/x", "after the database"),
-        ("mysql://app:hunter22@a:x,b:x/shop", "'x' is not a port"),
-        ("app:hunter22@tcp(db:x)/shop", "'x' is not a port ('app:***@tcp(db:x)/shop')"),
+        ("mysql://app:hunter22@a:x,b:x/shop", "the port is not valid"),
+        ("app:hunter22@tcp(db:x)/shop", "the port is not valid"),
         ("mysql://app:hunter22@db/x?ssl-mode=REQUIERD", "the TLS mode is unknown"),
     ],
 )

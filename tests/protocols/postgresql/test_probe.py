@@ -353,7 +353,7 @@ MISTAKES = {
     "postgresql://me@db?sslmode=yes": "verify-full",
     "postgresql://me@db/a%00b": "contains a control character",
     "postgresql://me@db#table=a%0Ab": "contains a control character",
-    "postgresql://me@db#role=leader": "write #role=primary",
+    "postgresql://me@db#role=leader": "use primary or replica",
 }
 
 

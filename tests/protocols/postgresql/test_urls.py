@@ -17,7 +17,8 @@ from psycopg.conninfo import conninfo_to_dict
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.protocols.postgresql.urls import HARMLESS
-from service_precheck.targets.grammar import leaves, parse, parse_all
+from service_precheck.targets.grammar import parse, parse_all
+from service_precheck.targets.groups import leaves
 
 ONE = "postgresql://app@db/shop"
 
@@ -110,45 +111,45 @@ def test_a_connection_string_in_a_variable() -> None:
         ),
         (
             "any(b, jdbc:postgresql://db:x/shop)",
-            "'x' is not a port ('jdbc:postgresql://db:x/shop')",
+            "the port is not valid",
         ),
         ("jdbc:postgresql://app:hunter22@db/shop", "write ?user=NAME&password=..."),
         ("jdbc:postgresql://db/x?user=a&ssl=true&sslkey=/k.pk8", "add #cert=PATH#key=PATH"),
         ("postgresql://app@db/shop?sslmode=yes", "the TLS mode is unknown"),
         ("postgresql://app@db/shop?target_session_attrs=rw", "use one of any, read-write"),
-        ("postgresql://app@db/?host=a%23optional", "a host name cannot contain"),
+        ("postgresql://app@db/?host=a%23optional", "the host name is not valid"),
         ("postgresql://app:a@b/hunter22@db/x", "an @, /, ? or # that is not encoded"),
         ("postgresql+asyncpg://app:a@b/hunter22@db", "an @, /, ? or # that is not encoded"),
         ("postgresql://app@a,b,c/shop?port=1,2", "write one port, or one for each host"),
         ("postgresql://app@/shop?host=/a,/b", "write any(...) with a target for each"),
         (
             "host=db:x user=app password=hunter22",
-            "'x' is not a port ('host=db:x user=app password=***')",
+            "the port is not valid",
         ),
         ("host=db user=app sslmode=requier password=hunter22", "the TLS mode is unknown"),
         ("host=db user=app sslrootcert= password=hunter22", "a setting has no value"),
         ("host=db user= password = hunter22", "a setting has no value"),
         ("pgsql:host=db;user=app;options=;password=hunter22", "a setting has no value"),
-        ("host=db user=app password hunter22", "is not a setting ('host=db user=app ***')"),
+        ("host=db user=app password hunter22", "is not a setting"),
         ("pgsql:host=db;password hunter22;user=app", "is not a setting"),
         ("host=db user=app password=my hunter22 dbname=shop", "is not a setting"),
         ("host=db user=app dbname:shop", "is not a setting"),
         ("host=db user=app password='hunter22", "is not closed"),
         ("host=db user=app dbname='a password = hunter22 port=1'", "inside the value of another"),
         ("host=db user=app;password=hunter22", "inside the value of another"),
-        ("a=b", "a host name cannot contain '='"),
-        ("jdbc:oracle:thin:@//db:1521/x", "write db:1521 to check only the port"),
-        ("jdbc:h2:mem:x", "nothing has to wait for it"),
+        ("a=b", "the host name is not valid"),
+        ("jdbc:oracle:thin:@//db:1521/x", "write HOST:1521 to check only the port"),
+        ("jdbc:h2:mem:x", "a part of the application"),
         (
             "Host=db;Port=5432;Database=x;Username=app;Password=hunter22",
-            "write postgresql://app@db:5432/x#password-env=VARIABLE",
+            "does not name its protocol",
         ),
         (
             "Server=db;Port=3306;Database=x;Uid=app;Pwd=hunter22",
-            "write mysql://app@db:3306/x#password-env=VARIABLE",
+            "does not name its protocol",
         ),
-        ("Server=tcp:db,1433;Initial Catalog=x;Password=hunter22", "write db:1433 to check only"),
-        ("cockroachdb://root@db:26257/x", "write 'http://db:8080/health?ready=1'"),
+        ("Server=tcp:db,1433;Initial Catalog=x;Password=hunter22", "does not name its protocol"),
+        ("cockroachdb://root@db:26257/x", "write 'http://HOST:8080/health?ready=1'"),
     ],
 )
 def test_mistakes(url: str, message: str) -> None:

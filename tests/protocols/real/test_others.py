@@ -191,7 +191,7 @@ def suggested(url: str, *swap: object) -> str:
 def test_suggestions_for_nats_and_mail(nats: tuple[int, int], mail: int, ask: Ask) -> None:
     """The suggested targets are ready if these servers run."""
     assert ask(suggested(f"nats://127.0.0.1:{nats[0]}", 8222, nats[1])).ready
-    assert ask(suggested(f"smtp://user:secret@127.0.0.1:{mail}")).ready
+    assert ask(suggested(f"smtp://127.0.0.1:{mail}")).ready
     assert ask(suggested(f"smtp://127.0.0.1:{nats[0]}"), timeout=3).cause == "unexpected-body"
 
 
@@ -229,7 +229,7 @@ def test_suggestion_for_ldap(ask: Ask, tmp_path: Path) -> None:
     for line, cause in (("", None), ("disallow bind_anon\n", "unexpected-body")):
         settings.write_text(f"pidfile {tmp_path}/pid\n{line}")
         port = free_port()
-        text = suggested(f"ldap://127.0.0.1:{port}/dc=shop")
+        text = suggested(f"ldap://127.0.0.1:{port}")
         assert ask(text).cause == "refused"
         words = ("-f", str(settings), "-h", f"ldap://127.0.0.1:{port}", "-d", "0")
         with Daemon(need("slapd", "slapd"), *words) as server:

@@ -9,7 +9,8 @@ import pytest
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.protocols.redis.urls import HARMLESS
-from service_precheck.targets.grammar import leaves, parse
+from service_precheck.targets.grammar import parse
+from service_precheck.targets.groups import leaves
 
 
 @pytest.mark.parametrize(
@@ -56,7 +57,7 @@ def test_unknown_parameters_are_in_the_log() -> None:
         ("rediss://a?ssl_check_hostname=false", "#server-name="),
         ("redis://a?ssl_cert_reqs=none", "?ssl_cert_reqs= needs TLS"),
         ("redis://a?ssl_ca_certs=/ca", "start the URL with rediss, or remove the parameter"),
-        ("redis://a,b", "write 'any(redis://a, redis://b)'"),
+        ("redis://a,b", "write any(A, B)"),
         ("sentinel://a:26379", "write redis+sentinel://HOST:26379/NAME"),
     ],
 )

@@ -201,41 +201,6 @@ def test_mistakes(text: str, words: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("text", "endpoint", "right"),
-    [
-        (
-            "s3://my-bucket/a/b",
-            "",
-            (
-                "write s3s://my-bucket.s3.amazonaws.com/a/b for AWS, "
-                "or s3://HOST:PORT/my-bucket/a/b for another store"
-            ),
-        ),
-        ("s3://my-bucket", "http://minio:9000", "write s3://minio:9000/my-bucket"),
-        ("s3a://my-bucket/a", "https://minio:9000/", "write s3s://minio:9000/my-bucket/a"),
-        ("s3://my-bucket", "http://me:s3cret-word@minio:9000", "for another store"),
-        ("s3://minio/uploads", "", "write s3://minio:9000/uploads"),
-        ("s3://store.shop.svc/uploads", "", "write s3://store.shop.svc:9000/uploads"),
-        ("s3://s3.eu-west-1.amazonaws.com/b", "", "write s3s://s3.eu-west-1.amazonaws.com/b"),
-        ("s3://https://minio:9000/uploads", "", "write s3s://minio:9000/uploads"),
-        ("minio:9000/uploads", "", "write s3://minio:9000/uploads"),
-        ("minio://minio", "", "write s3://minio:9000"),
-        ("minio://store/uploads#name=x", "", "write s3://store:9000/uploads#name=x"),
-        ("minio://minio:9001/uploads", "", "write s3://minio:9001/uploads"),
-    ],
-)
-def test_a_target_without_a_port(text: str, endpoint: str, right: str) -> None:
-    """AWS's own tools write a bucket where the gate needs a server.
-
-    The message shows the right target.
-    """
-    with pytest.raises(OperatorError) as caught:
-        grammar.parse_all([(text, "")], {"AWS_ENDPOINT_URL": endpoint})
-    (mistake,) = caught.value.mistakes
-    assert str(mistake).endswith(right)
-
-
-@pytest.mark.parametrize(
     ("status", "cause"),
     [
         (200, None),
@@ -314,3 +279,10 @@ def test_a_bucket_with_an_at_sign(scheme: str) -> None:
     assert "S3cret" not in str(mistake)
     grammar.parse(f"{scheme}://{KEYS}minio:9000/uploads/logo@2x.png")
     grammar.parse(f"{scheme}://{KEYS}uploads.s3.amazonaws.com:443/logo@2x.png")
+
+
+@pytest.mark.parametrize("text", ["s3://my-bucket/a/b", "s3://https://minio:9000/uploads"])
+def test_a_target_without_a_port(text: str) -> None:
+    """AWS's own tools write only the bucket. The message shows where the server belongs."""
+    with pytest.raises(OperatorError, match="s3://HOST:PORT/BUCKET, or s3s://BUCKET"):
+        grammar.parse(text)

@@ -10,6 +10,7 @@ import pytest
 from service_precheck.core.errors import OperatorError
 from service_precheck.net import protobuf
 from service_precheck.targets import grammar
+from service_precheck.targets.groups import leaves
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
 from tests.bed.sockets import Server
@@ -118,5 +119,5 @@ def test_proof_that_a_namespace_is_gone(
     with Server(Scripted(*replies)) as server:
         text = f"temporal://{server.address}/shop"
         verdict = ask(text)
-    (target,) = grammar.leaves(grammar.parse(text))
+    (target,) = leaves(grammar.parse(text))
     assert (verdict.cause in target.scheme.gone and not verdict.inconclusive) == is_gone

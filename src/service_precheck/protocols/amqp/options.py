@@ -14,7 +14,7 @@ from service_precheck.targets.security import (
     check_needs_login,
     check_unknown_tls,
 )
-from service_precheck.targets.target import Option, Target, second_query
+from service_precheck.targets.target import Option, Target, second_query, unknown_notes
 from service_precheck.targets.values import FLAG, TEXT, choice
 
 OPTIONS = (
@@ -75,17 +75,22 @@ class Spec:
         )
 
 
+def notes(target: Target) -> tuple[str, ...]:
+    """Return notes about the parameters that the gate ignores."""
+    found = unknown_notes(dict(target.unknown_parameters((*QUERY, *_HARMLESS))), target.query)
+    mechanisms = {value.lower() for name, value in target.parameters if name.lower() in QUERY}
+    if any(mechanisms) and "plain" not in mechanisms and not Spec.from_target(target).external:
+        reason = "it supports only plain, and external with amqps://"
+        return (*found, f"the gate ignores ?auth_mechanism=, because {reason}")
+    return found
+
+
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     if mistake := second_query(target.query):
         return (mistake,)
-    unknown = target.note_unknown((*QUERY, *_HARMLESS))
+    unknown = target.unknown_parameters((*QUERY, *_HARMLESS))
     spec = Spec.from_target(target)
-    mechanisms = {value.lower() for name, value in target.parameters if name.lower() in QUERY}
-    if any(mechanisms) and "plain" not in mechanisms and not spec.external:
-        target.add_note(
-            "the gate ignores ?auth_mechanism=, because it supports only plain, and external with amqps://"
-        )
     path = "a vhost" if spec.vhost != "/" else ""
     errors = [
         *check_login(target, user_alone=spec.external),

@@ -36,7 +36,7 @@ from .client import CHANNEL, Client, ServerError
 from .errors import explain, explain_channel
 from .login import Login, log_in, read_login
 from .messages import Broker
-from .options import OPTIONS, QUERY, TLS_ONLY, Spec, check
+from .options import OPTIONS, QUERY, TLS_ONLY, Spec, check, notes
 
 CONNECTION_CLOSE = messages.method(
     0, messages.CLOSE, messages.number(200, 2), messages.short("done"), bytes(4)
@@ -219,6 +219,7 @@ _AMQP = Scheme(
     port=5672,
     floor=0.1,
     check=check,
+    notes=notes,
     common_name=True,
     databases=True,
 )

@@ -130,7 +130,7 @@ def _mistake(name: str, value: str) -> str:
     The text never shows the value.
     """
     if not _METADATA_NAME.fullmatch(name):
-        return f"{name!r} is not a valid metadata name; use only a-z, 0-9, _, - and ."
+        return "the key is not a valid metadata name; use only a-z, 0-9, _, - and ."
     if name in _RESERVED or name.startswith("grpc-"):
         return f"{name} is reserved for the gRPC protocol"
     if not (value.isascii() and value.isprintable()):

@@ -23,7 +23,7 @@ from service_precheck.targets.security import (
     check_login,
     mask_header,
 )
-from service_precheck.targets.target import SHORT, Option, Target
+from service_precheck.targets.target import MAX_UNMASKED_LENGTH, Option, Target
 from service_precheck.targets.values import (
     JSON,
     PATH,
@@ -109,7 +109,7 @@ def _read_header_file(text: str) -> str:
 def _read_proxy(text: str) -> str:
     user, _, password = text.rpartition("@")[0].split("//", 1)[-1].partition(":")
     # A user without a password may be a token. A short one would mask ordinary words.
-    keep_secret(password or (user if len(user) > SHORT else ""))
+    keep_secret(password or (user if len(user) > MAX_UNMASKED_LENGTH else ""))
     if _proxy_location(text) is None:
         raise Wrong("it is not the URL of an HTTP proxy; use http://HOST:PORT")
     return text

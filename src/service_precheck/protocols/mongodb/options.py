@@ -12,7 +12,7 @@ from typing import Self
 
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets import security
-from service_precheck.targets.target import Option, Target, second_query
+from service_precheck.targets.target import Option, Target, second_query, unknown_notes
 from service_precheck.targets.values import FLAG, NUMBER, PATH, TEXT, choice
 
 from .member import MAX_MEMBERS, HostPort, Role, comparable
@@ -139,11 +139,17 @@ def _parameters(target: Target) -> dict[str, str]:
     return {name.lower(): value for name, value in target.parameters}
 
 
+def notes(target: Target) -> tuple[str, ...]:
+    """Return a note about the parameters that the gate ignores."""
+    unknown = target.unknown_parameters((*QUERY, *_HARMLESS, *_REPLACED))
+    return unknown_notes(dict(unknown), target.query)
+
+
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     if mistake := second_query(target.query):
         return (mistake,)
-    unknown = target.note_unknown((*QUERY, *_HARMLESS, *_REPLACED))
+    unknown = target.unknown_parameters((*QUERY, *_HARMLESS, *_REPLACED))
     spec, query = Spec.from_target(target), _parameters(target)
     # If the gate does not support the login mechanism, the user may not need a password.
     supported = spec.mechanism in ("", *MECHANISMS)

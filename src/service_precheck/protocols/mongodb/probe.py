@@ -31,7 +31,7 @@ from .member import (
     Role,
     serving,
 )
-from .options import OPTIONS, QUERY, Spec, check
+from .options import OPTIONS, QUERY, Spec, check, notes
 from .seedlist import resolved
 
 # If the target already seems ready, wait at most this many seconds for each remaining host. Such a host
@@ -211,6 +211,7 @@ SCHEMES = (
         databases=True,
         floor=0.1,
         check=check,
+        notes=notes,
         common_name=True,
     ),
 )

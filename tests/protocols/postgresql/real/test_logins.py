@@ -12,7 +12,7 @@ import psycopg
 import pytest
 
 from service_precheck.targets.security import USER_ALONE
-from service_precheck.targets.target import SHORT
+from service_precheck.targets.target import MAX_UNMASKED_LENGTH
 from tests.bed.asking import Ask
 from tests.bed.process import Gate
 from tests.bed.sockets import Server, hang, say
@@ -144,7 +144,10 @@ def test_password_is_missing(
     target = f"postgresql://{name}@{server.address}/postgres"
     verdict = ask(target)
     assert verdict.cause == "auth-refused"
-    assert f"requires a password for {'***' if len(name) > SHORT else name} (" in verdict.seen
+    assert (
+        f"requires a password for {'***' if len(name) > MAX_UNMASKED_LENGTH else name} ("
+        in verdict.seen
+    )
     assert verdict.hint.startswith(f"{USER_ALONE}. To check only the server, remove the user")
     assert gate(f"{target}#on-auth-refused=fail").wait().status == 1
     assert server.logged(since) == ""

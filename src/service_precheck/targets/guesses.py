@@ -1,0 +1,214 @@
+"""Guess what somebody meant by a text that the parser has rejected.
+
+Nothing here decides whether a text is valid. Messages repeat only words that resemble our own.
+"""
+
+import re
+from collections.abc import Mapping
+
+from service_precheck.core.errors import MistakeKind, closest
+
+from . import schemes, services
+from .groups import GroupKind
+from .masking import mask
+from .problems import Problem
+from .target import COMMON, Form, Option, Scheme
+from .values import FLAG
+
+_FORMS = {
+    Form.NAME: "NAME",
+    Form.HOST_PORT: "HOST:PORT",
+    Form.URL: "HOST:PORT/PATH",
+    Form.HOSTS: "HOST:PORT,HOST:PORT",
+    Form.PATH: "/PATH",
+    Form.OBJECT: "KIND/NAME",
+}
+_ONE_TARGET_EACH = "write one target per argument or line, or any(A, B) if one is enough"
+_KINDS = "deploy|deployment|job|pod|svc|service|sts|statefulset|ds|daemonset|secret|configmap"
+# Texts that do not start like a target: a pattern for the start, the message and the advice.
+_HABITS = (
+    ("$", "the target before the # is missing", "write one, or remove the options"),
+    ("['\"]", "the target is in quotes", "remove them"),
+    ("!|not ", "a negation needs parentheses", "write not(TARGET)"),
+    (r"[A-Z_\d]+=", "the name of a variable is before the target", "remove the name and the ="),
+    (r".*\{\{", "Helm has not replaced the text in {{ }}", "use tpl for text in values.yaml"),
+    (r"[a-zA-Z]+ ?\(", "there is no such group", f"use one of {', '.join(GroupKind)}"),
+    ("jdbc:(h2|sqlite|hsqldb|derby):", "this database is a part of the application", "remove it"),
+    (
+        r"[\w ]+=[^;]*;|[\w.:,-]+, ?\w+=",
+        "a connection string of .NET does not name its protocol",
+        "write a URL like SCHEME://USER@HOST:PORT/DATABASE#password-env=VARIABLE",
+    ),
+    (r"[\w.-]+:? \d+$", "there is a space before the port", "write HOST:PORT"),
+    (r"[^/]*:\d+/udp$", "this port is for UDP", services.SPECIAL["udp"]),
+    (r"[^/]*:\d+/sctp$", "this port is for SCTP", services.SPECIAL["sctp"]),
+    (r"(?!exec:).* |[^/]*[,;|](?!.*:2181/)", "this is not a single target", _ONE_TARGET_EACH),
+)
+# The scheme for a text with a path or a login. The first pattern that matches its start applies.
+_LIKELY_SCHEMES = {
+    r"/.*\.sock$": "unix",
+    r"/(?!/)|\.\.?/|~/": "file",
+    f"({_KINDS})s?/": "kube",
+    ".*:2181/": "zookeeper",
+    ".*:3306/": "mysql",
+    ".*:5432/": "postgresql",
+    ".*:5672/": "amqp",
+    ".*:6379/": "redis",
+    "minio:9000/(?!minio/)": "s3",
+    ".*:27017/": "mongodb",
+    ".*[/?].": "http",
+}
+# Our options, and their names in other tools, without hyphens.
+_SYNONYMS = {
+    "absent": "missing",
+    "attempt-timeout": "connecttimeout maxtime",
+    "ca": "cacert cafile sslrootcert",
+    "cert": "certfile clientcert sslcert tlscert",
+    "cert-key": "keyfile sslkey tlskey",
+    "contains": "body bodyregex match regex text",
+    "expect": "body contains match text",
+    "insecure": "allowinsecure insecureskiptlsverify insecureskipverify k noverify skipverify",
+    "interval": "delay period",
+    "json": "bodyjson jq jsonpath",
+    "key": "certkey keyfile sslkey tlskey",
+    "method": "get head post",
+    "password-file": "password secret",
+    "redirects": "follow followredirects location nofollow noredirect",
+    "server-name": "sni",
+    "status": "code expect health httpcode statuscode",
+    "timeout": "retries wait",
+    "tls": "ssl sslmode",
+    "token-file": "bearer token",
+    "unix-socket": "socket",
+    "user": "username",
+    "voters": "quorum",
+}
+_IN_PATH = ("database", "db", "dbname", "keyspace", "namespace", "vhost")
+
+
+def expected_form(scheme: Scheme) -> str:
+    """Return the advice to write a target in the form of its scheme."""
+    if scheme.name == "s3":
+        # AWS's own tools write the bucket in place of the server.
+        return "write s3://HOST:PORT/BUCKET, or s3s://BUCKET.s3.amazonaws.com for AWS"
+    service = "#service=NAME" if scheme.option("service") else ""
+    return f"write {scheme.name}://{_FORMS[Form(scheme.form)]}{service}"
+
+
+def several_urls(scheme: Scheme) -> Problem:
+    """Return the problem of a text with several URLs, of which the first has this scheme."""
+    if scheme.form == Form.HOSTS:
+        return Problem("the scheme is repeated", expected_form(scheme), "://")
+    return Problem("these are several targets", _ONE_TARGET_EACH, "://")
+
+
+def _habit(text: str) -> Problem | None:
+    for pattern, message, advice in _HABITS:
+        if re.match(pattern, text):
+            return Problem(message, advice)
+    return None
+
+
+def without_scheme(address: str) -> Problem | None:
+    """Return the problem of an invalid address without `://`, if it is a common first guess."""
+    if problem := _habit(address):
+        return problem
+    if address.startswith("jdbc:oracle:"):
+        return services.suggest("there is no scheme for Oracle", "oracle", address)
+    if found := re.fullmatch(r"(?:/dev/tcp/)?(\w[\w.-]*+)(?=.*/)[:/](\d+)(?:/tcp)?", address):
+        corrected = f"{found[1]}:{found[2]}"
+        return Problem("a port takes no slash", "write HOST:PORT", corrected=corrected)
+    # In `kafka:9092/x`, kafka is a host.
+    found = re.fullmatch(r"(\w+)(?::/?|//)(\D.*)", address)
+    if found and (scheme := schemes.built_in(found[1].lower())):
+        corrected = f"{scheme.name}://{'/' if scheme.form == Form.PATH else ''}{found[2]}"
+        message = f":// is missing after {scheme.name}"
+        return Problem(message, expected_form(scheme), corrected=corrected)
+    for pattern, name in _LIKELY_SCHEMES.items():
+        if re.match(pattern, address):
+            is_file = name == "file"
+            return Problem(
+                "a path needs a scheme",
+                "write file:///ABSOLUTE/PATH" if is_file else f"start it with {name}://",
+                corrected="" if address[0] in ".~" else f"{name}://{address.removeprefix('//')}",
+                kind=MistakeKind.PATH_WITHOUT_SCHEME if is_file else MistakeKind.OTHER,
+            )
+    if "@" in address:
+        return Problem("a login needs a scheme", "write SCHEME://USER:PASSWORD@HOST:PORT")
+    return None
+
+
+def unknown_scheme(address: str) -> Problem:
+    """Return the problem of an address in which the text before `://` is not a scheme."""
+    start, _, rest = address.partition("://")
+    if start and (problem := _habit(start)):
+        return problem
+    name = start.lower().removeprefix("jdbc:")
+    message = (
+        f"there is no scheme {start!r}" if start in mask(address) else "there is no such scheme"
+    )
+    if name in services.SPECIAL:
+        return Problem(message, services.SPECIAL[name])
+    # In `mssql+pyodbc://`, the second word names a driver.
+    service = name if name in services.WITHOUT_SCHEME else name.partition("+")[0]
+    if service in services.WITHOUT_SCHEME:
+        return services.suggest(message, service, address)
+    if re.fullmatch(_KINDS, name):
+        return Problem(message, f"write kube://{name}/NAME", corrected=f"kube://{name}/{rest}")
+    names = schemes.names()
+    swapped = next((known for known in names if sorted(known) == sorted(name)), "")
+    meant = services.RENAMED.get(name) or swapped or closest(name, (*names, *schemes.ALIASES), 0.78)
+    if meant := schemes.ALIASES.get(meant, meant):
+        remark = services.caveat(services.NOT_IMPLIED.get(name, ""))
+        advice = f"did you mean {meant}://?"
+        return Problem(message, advice, corrected=f"{meant}://{rest}", remark=remark)
+    only_port = services.ONLY_PORT + services.caveat(*services.features(address, service))
+    return Problem(message, f"write HOST:PORT{only_port}, or use one of {', '.join(names)}")
+
+
+def unknown_option(text: str, table: Mapping[str, Option], scheme: Scheme | None) -> Problem:
+    """Return the problem of an option that is not in the table. A group has no `scheme`."""
+    name = re.split("[=:]", text, maxsplit=1)[0]
+    owner = f"{scheme.name}://" if scheme else "a group"
+    advice = _option_advice(name, table, scheme) if re.fullmatch("[A-Za-z_-]+", name) else ""
+    if name in table:
+        message = f"#{name} needs a = before its value"
+    elif advice:
+        message = f"{owner} has no option #{name}"
+    else:
+        # The name may be the rest of a secret that contains a #.
+        message = f"{owner} has no such option"
+        advice = f"write %23 for a # in a value, or use one of {', '.join(table)}"
+    return Problem(message, advice, f"#{text}", kind=MistakeKind.UNKNOWN_OPTION)
+
+
+def _option_advice(name: str, table: Mapping[str, Option], scheme: Scheme | None) -> str:
+    """Return what to write instead of an unknown option, or "" if it resembles nothing."""
+    name = re.sub("^(expect|expected|request)-", "", name.lower().replace("_", "-"))
+    names = [name]
+    names += (ours for ours, words in _SYNONYMS.items() if name.replace("-", "") in words.split())
+    meant = next((known for known in names if known in table), "")
+    if not meant and (advice := _belongs_elsewhere(names, scheme)):
+        return advice
+    # A slight likeness is often chance, as between `cluster` and `user`.
+    same_start = [known for known in table if known[0] == name[:1]]
+    meant = meant or closest(name, table, 0.75) or closest(name, same_start, 0.65)
+    if not meant:
+        return ""
+    kind = table[meant].kind
+    return f"did you mean #{meant}{'' if kind is FLAG else f'={kind.shape}'}?"
+
+
+def _belongs_elsewhere(names: list[str], scheme: Scheme | None) -> str:
+    """Return advice if an option with one of these names belongs to a member, the path or TLS."""
+    if scheme is None:
+        common = next((option.name for option in COMMON if option.name in names), "")
+        return common and f"write #{common} after each target in the group"
+    if names[0] in _IN_PATH and (scheme.databases or scheme.name in ("influxdb", "temporal")):
+        return f"write it after the host, as in {scheme.name}://HOST/{names[0].upper()}"
+    if "tls" in names and scheme.plain:
+        return f"remove it, because {scheme.name}:// always uses TLS"
+    secure = schemes.built_in("tls" if scheme.name in ("dns", "tcp") else f"{scheme.name}s")
+    if secure and ("tls" in names or any(map(secure.option, names))):
+        return f"use {secure.name}:// for TLS, or remove the option"
+    return ""

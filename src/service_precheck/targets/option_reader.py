@@ -1,0 +1,88 @@
+"""Read the options of a target or a group: `#name=value`."""
+
+import re
+from itertools import pairwise
+from urllib.parse import unquote
+
+from .groups import GROUP_OPTIONS
+from .guesses import unknown_option
+from .problems import Problem, Rejected, rejected
+from .target import (
+    COMMON,
+    ON_LOST,
+    OPTIONAL,
+    Given,
+    Option,
+    Scheme,
+    password_start,
+    swallows_target,
+)
+from .values import FLAG, Wrong
+
+
+def read_options(texts: list[str], scheme: Scheme | None) -> Given:
+    """Return the options with their values. A group has no `scheme`. Raises Rejected."""
+    table = {row.name: row for row in ((*scheme.options, *COMMON) if scheme else GROUP_OPTIONS)}
+    given: list[tuple[str, object]] = []
+    problems: list[Problem] = []
+    for previous, text in pairwise(["", *texts]):
+        name = text.partition("=")[0]
+        if name not in table:
+            problems.append(unknown_option(text, table, scheme))
+        elif swallows_target(text, previous):
+            raise rejected(
+                f"the value of #{name} contains a space, and perhaps another target after it",
+                "write one target per line (in YAML, use | instead of >) or per argument. "
+                "If the space belongs to the value, write it as %20",
+                f"#{text}",
+            )
+        elif not table[name].many and name in dict(given):
+            both = "" if table[name] in COMMON else ", or write two targets to check both"
+            problems.append(
+                Problem(f"#{name} appears twice", f"keep one of them{both}", f"#{text}")
+            )
+        else:
+            try:
+                given += ((name, value) for value in _read_values(table[name], text))
+            except Rejected as error:
+                problems += error.problems
+    if problems:
+        raise Rejected(*problems)
+    if (OPTIONAL.name, True) in given and (ON_LOST.name, "leave") in given:
+        raise rejected(
+            "#optional and #on-lost=leave contradict each other",
+            "remove #on-lost=leave if the application works without this target, or else #optional",
+            "#on-lost",
+        )
+    return tuple(given)
+
+
+def _read_values(option: Option, text: str) -> tuple[object, ...]:
+    name, equals, encoded = text.partition("=")
+    expected = f"write #{name}={option.kind.shape}"
+    if not equals and option.kind.shape != FLAG.shape:
+        raise rejected("the value is missing", expected, f"#{text}")
+    value = decode(encoded)
+    try:
+        return option.read(value)
+    except Wrong as error:
+        # The error may quote the value, as the output of a valid target would. It must not do so
+        # if the value may be the rest of a login or a query. `@.` belongs to JSONPath.
+        if option.secret or password_start(value) or re.search(r"&|@(?!\.)|[?;]\w+=", value):
+            raise rejected(f"the value of #{name} is not valid", expected, f"#{text}") from None
+        raise Rejected(Problem.from_sentence(str(error), expected, f"#{text}")) from None
+
+
+def decode(text: str) -> str:
+    """Return a text without its percent-encoding. Raises Rejected if that is not valid."""
+    if re.search("%(?![0-9A-Fa-f]{2})", text):
+        message = "a % is not followed by two hexadecimal digits"
+        raise rejected(message, "encode a percent sign as %25", text)
+    if "%00" in text:
+        raise rejected("the text contains a NUL character", "remove %00", text)
+    try:
+        return unquote(text, errors="strict")
+    except UnicodeDecodeError:
+        raise rejected(
+            "the percent-encoded text is not UTF-8", "encode it as UTF-8", text
+        ) from None

@@ -1,0 +1,255 @@
+"""Read one target in the gate's own syntax.
+
+Only a word before `://` is a scheme. Each `#` starts an option, because no protocol sends that part
+of a URL. The functions in this module raise Rejected.
+"""
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+
+from service_precheck.core.errors import origin
+from service_precheck.core.secrets import Secrets
+from service_precheck.net.addresses import is_address, is_name, one_spelling, read_port
+from service_precheck.system.environment import secret_problem
+
+from . import guesses, schemes
+from .logins import precedes_url
+from .option_reader import decode, read_options
+from .problems import Problem, Rejected, rejected
+from .security import ENCODE_LOGIN, UNENCODED_LOGIN, wants_tls
+from .target import IN_PATH, Form, Scheme, Target, cut_password, is_usual_name, password_start
+from .values import VARIABLE
+
+
+def read_target(text: str, environment: Mapping[str, str] | None) -> Target:
+    """Return the target that a text describes.
+
+    `environment` contains the variables with passwords, or is None if nothing will be probed.
+    """
+    address, *options = text.split("#")
+    name, separator, rest = address.partition("://")
+    if not separator:
+        # Check a connection if there is a port, else look up the name.
+        name, rest = "tcp" if ":" in address.rpartition("]")[2] else "dns", address
+    if " #" in text:
+        raise rejected("there is a space before a #", "remove it", " #")
+    scheme = _load_scheme(name, address)
+    if text.count("://") > 1 and (
+        precedes_url(rest) or any(precedes_url(option, ",") for option in options)
+    ):
+        raise Rejected(guesses.several_urls(scheme))
+    try:
+        target = _read_parts(Target(scheme, bare=not separator), rest, options)
+    except Exception as error:
+        if isinstance(error, Rejected) or scheme.name in schemes.BUILT_IN:
+            raise
+        package = schemes.package_of(name.lower())
+        message = f"the package {package}, which adds {name}://, has a defect: {origin(error)}"
+        raise rejected(message, "report it to the authors of the package") from None
+    if environment is None:
+        return target
+    if problems := tuple(_missing_secrets(target, environment)):
+        raise Rejected(*problems)
+    return _note_libpq(target, rest, environment) if scheme.name == "postgresql" else target
+
+
+def _load_scheme(name: str, address: str) -> Scheme:
+    try:
+        scheme = schemes.load(name.lower()) if name.isascii() and name else None
+    except schemes.Unusable as error:
+        is_missing = isinstance(error.__cause__, ImportError)
+        advice = "install it with its dependencies" if is_missing else "report this to its authors"
+        raise rejected(f"the package that adds {name}:// does not load: {error}", advice) from None
+    if scheme is None:
+        raise Rejected(guesses.unknown_scheme(address))
+    return scheme
+
+
+def _read_parts(target: Target, rest: str, options: list[str]) -> Target:
+    """Fill an empty target with its address and options. Code of other packages runs here."""
+    scheme = target.scheme
+    # If an @ follows the host, other messages might repeat a part of a password as a path.
+    cut_login = Problem(UNENCODED_LOGIN, ENCODE_LOGIN, "@")
+    may_be_cut = scheme.form != Form.PATH and "@" in _split_authority(rest)[1]
+    if any("@" in option.partition("=")[0] for option in options):
+        raise Rejected(cut_login)
+    problems: tuple[Problem, ...] = ()
+    try:
+        target = _with_address(target, rest)
+    except Rejected as error:
+        if target.bare and (guess := guesses.without_scheme(rest)):
+            raise Rejected(guess) from None
+        problems = (cut_login,) if may_be_cut else error.problems
+    try:
+        with Secrets() as secrets:
+            given = read_options(options, scheme)
+    except Rejected as error:
+        raise Rejected(*problems, *error.problems) from None
+    if problems:
+        raise Rejected(*problems)
+    target = replace(target, given=given, secrets=tuple(secrets.values))
+    if problems := _check(target):
+        raise Rejected(cut_login) if may_be_cut else Rejected(*problems)
+    return replace(target, notes=scheme.notes(target)) if scheme.notes else target
+
+
+def _check(target: Target) -> tuple[Problem, ...]:
+    """Return the problems that the scheme finds. They may quote what a valid target would show."""
+    advice = f"see the options of {target.scheme.name}://"
+    return tuple(
+        Problem.from_sentence(sentence, advice).without(target.secrets)
+        for sentence in target.scheme.mistakes(target)
+    )
+
+
+def _split_authority(rest: str) -> tuple[str, str]:
+    """Split the text after `://` before its path or query."""
+    authority = re.split("[/?]", rest, maxsplit=1)[0]
+    return authority, rest.removeprefix(authority)
+
+
+def _with_address(target: Target, rest: str) -> Target:
+    """Return the target with the fields in `rest`, the text between its scheme and its options."""
+    scheme = target.scheme
+    if scheme.form == Form.PATH:
+        _check_file_path(scheme, rest)
+    if scheme.form in (Form.PATH, Form.OBJECT):
+        target = replace(target, path=decode(rest))
+    else:
+        target = _with_url(target, *_split_authority(rest))
+    if password_start(target.path):
+        advice = "use #password-file=PATH" if scheme.option("password-file") else "remove it"
+        message = "the path contains a password, which the output would show"
+        raise rejected(message, f"{advice}; only a ? starts the parameters of a URL", target.path)
+    return target
+
+
+def _check_file_path(scheme: Scheme, path: str) -> None:
+    if not path.startswith("/"):
+        raise rejected("the path is not absolute", guesses.expected_form(scheme), path)
+    if " " in path:
+        advice = "write each argument as #arg=" if scheme.option("arg") else "write %20 for it"
+        raise rejected("the path contains a space", advice, path[path.index(" ") :])
+    for mark in IN_PATH.decode():
+        if mark in path:
+            advice = f"name one file, or write %{ord(mark):02X} if it is a part of the name"
+            raise rejected(f"{mark!r} is not a wildcard", advice, mark)
+
+
+def _with_url(target: Target, authority: str, tail: str) -> Target:
+    scheme = target.scheme
+    login, at, where = authority.rpartition("@")
+    if "," in where and scheme.form != Form.HOSTS:
+        advice = "write any(A, B) with a target for each host, or all(A, B) if all must be ready"
+        raise rejected(f"{scheme.name}:// takes one host", advice, where)
+    if where.endswith(":") and tail.startswith("//"):
+        raise rejected("the target has two schemes", guesses.expected_form(scheme), where)
+    if scheme.option("unix-socket") and re.match("(/|%2[Ff]|unix:/).*sock", where + tail):
+        advice = f"write {scheme.name}://localhost#unix-socket=PATH"
+        raise rejected("a Unix socket is not a host", advice, where + tail)
+    hosts = [_host_and_port(target, place) for place in where.split(",")]
+    if len({(one_spelling(host), port) for host, port in hosts}) < len(hosts):
+        raise rejected("a host appears twice", "name each host once", where)
+    (host, port), *more = hosts
+    target = replace(target, host=host, port=port or None, more=tuple(more))
+    if scheme.form in (Form.NAME, Form.HOST_PORT):
+        if at or tail not in ("", "/"):
+            message = f"{scheme.name}:// takes no {'login' if at else 'path'}"
+            raise rejected(message, guesses.expected_form(scheme), authority if at else tail)
+        return target
+    if found := re.search("[^!-~].*", tail):
+        message = "the path or query contains a space or a character that is not ASCII"
+        raise rejected(message, "percent-encode it, as in %20 for a space", found[0])
+    path, _, query = tail.partition("?")
+    if sentence := cut_password(authority, query):
+        raise Rejected(Problem.from_sentence(sentence, ENCODE_LOGIN))
+    user, _, password = map(decode, login.partition(":"))
+    return replace(target, path=path or "/", query=query, user=user, password=password)
+
+
+def _host_and_port(target: Target, where: str) -> tuple[str, int]:
+    """Return a host with its port or the scheme's default. The port of a name look-up is 0."""
+    scheme = target.scheme
+    expected = "write HOST:PORT" if target.bare else guesses.expected_form(scheme)
+    host, after = _split_ipv6(where) if where.startswith("[") else _split_host(where, expected)
+    if scheme.form == Form.NAME:
+        if after:
+            raise rejected("a name lookup takes no port", expected, after)
+        if is_address(host):
+            raise rejected("this is an address, not a name", "write ADDRESS:PORT to check a port")
+        if target.bare and host.isdecimal():
+            raise rejected("this is a port without a host", expected)
+        return host, 0
+    port = read_port(after[1:]) if after else scheme.port
+    if port is not None:
+        return host, port
+    if after[1:]:
+        raise rejected("the port is not valid", "use a number from 1 to 65535", after)
+    raise rejected("the port is missing", expected)
+
+
+def _split_ipv6(where: str) -> tuple[str, str]:
+    """Return the address in `[ADDRESS%ZONE]:PORT`, and the text after the brackets."""
+    found = re.fullmatch(r"\[([^]%]*(?:%[\w.-]+)?)\](:.*|)", where.replace("%25", "%"))
+    if not (found and ":" in found[1] and is_address(found[1])):
+        advice = "use a value like [2001:db8::1]:80"
+        raise rejected("the text in brackets is not an IPv6 address", advice, where)
+    return found[1], found[2]
+
+
+def _split_host(where: str, expected: str) -> tuple[str, str]:
+    """Return the name or IPv4 address in `HOST:PORT`, and the text after it."""
+    host, colon, port = where.partition(":")
+    if colon and is_address(where):
+        raise rejected("an IPv6 address needs brackets", "write [ADDRESS]:PORT", where)
+    if not host:
+        raise rejected("the host is missing", expected, where)
+    if not host.isascii():
+        raise rejected("the host name is not ASCII", "write it in its xn-- form", where)
+    if not is_name(host) or host.startswith("-"):
+        advice = "use letters, digits and hyphens: at most 63 between two dots, and 253 in all"
+        raise rejected("the host name is not valid", advice, where)
+    if re.fullmatch(r"\d+\.[\d.]+", host) and not is_address(host):
+        raise rejected("the IP address is not valid", "use four numbers from 0 to 255", where)
+    return host, colon + port
+
+
+def _missing_secrets(target: Target, environment: Mapping[str, str]) -> Iterator[Problem]:
+    """Yield a problem for each secret that a probe could not get."""
+    if target.password == "***":  # noqa: S105
+        yield Problem(
+            "the password is only a mask of three asterisks",
+            "write the real password (in SQLAlchemy, url.render_as_string(hide_password=False))",
+        )
+    names = {option.name for option in target.scheme.options if option.kind is VARIABLE}
+    for name, value in target.given:
+        variable = str(value)
+        if name not in names or not (reason := secret_problem(environment.get(variable, ""))):
+            continue
+        message = f"the environment variable {variable} {reason}"
+        advice = "set it before service-precheck starts"
+        if not is_usual_name(variable):
+            message, advice = f"this variable {reason}", f"write #{name}=NAME"
+        elif name == "password-env" and variable not in environment:
+            advice += ", or remove the option if the login needs no password"
+        elif name == "password-env" and not environment[variable]:
+            advice += f"; to allow an empty password, write USER:$({variable})@HOST instead"
+        yield Problem(message, advice, f"#{name}=", is_unset=variable not in environment)
+
+
+def _note_libpq(target: Target, rest: str, environment: Mapping[str, str]) -> Target:
+    """Return the target, with a note if libpq's variables make psql connect in another way."""
+    ignored = {}
+    port = read_port(environment.get("PGPORT", ""))
+    if port not in (None, target.port) and not re.search(r":\d+$", _split_authority(rest)[0]):
+        ignored[f"PGPORT={port}"] = f":{port} after the host"
+    mode = environment.get("PGSSLMODE")
+    has_choice = wants_tls(target) or dict(target.given).keys() & {"tls", "unix-socket"}
+    if mode in ("disable", "require", "verify-ca", "verify-full") and not has_choice:
+        ignored[f"PGSSLMODE={mode}"] = f"sslmode={mode} to the URL's parameters"
+    if not ignored:
+        return target
+    advice = f"to connect as psql does, add {' and '.join(ignored.values())}"
+    note = f"the gate ignores {' and '.join(ignored)}; {advice}"
+    return replace(target, notes=(*target.notes, note))
