@@ -122,11 +122,11 @@ class Stream:
             data = self._tls.take()
         self._send(data)
 
-    def read_some(self, max_bytes: int = CHUNK_BYTES) -> bytes:
-        """Wait for data and return up to `max_bytes`, or b"" at the end of the connection."""
+    def read_some(self, most: int = CHUNK_BYTES) -> bytes:
+        """Wait for data and return up to `most` bytes, or b"" at the end of the connection."""
         if not self._buffer:
             self._buffer += self._receive()
-        return self._taken(max_bytes)
+        return self._taken(most)
 
     def read_exactly(self, count: int, what: str = "") -> bytes:
         """Return `count` bytes. If the connection ends first, the cause is `closed-early`.
@@ -142,18 +142,18 @@ class Stream:
         while count:
             count -= len(self.read_exactly(min(count, CHUNK_BYTES), what))
 
-    def read_until(self, mark: bytes, max_bytes: int = MAX_BUFFERED_BYTES, what: str = "") -> bytes:
+    def read_until(self, mark: bytes, most: int = MAX_BUFFERED_BYTES, what: str = "") -> bytes:
         """Return everything up to and including `mark`. `what` describes this data in messages.
 
-        The cause is `protocol` if the first `max_bytes` bytes do not contain `mark`, and
+        The cause is `protocol` if the first `most` bytes do not contain `mark`, and
         `closed-early` if the connection ends first.
         """
         searched = 0
-        while (at := self._buffer.find(mark, searched, max_bytes)) < 0:
-            if len(self._buffer) >= max_bytes:
+        while (at := self._buffer.find(mark, searched, most)) < 0:
+            if len(self._buffer) >= most:
                 what = what or f"{mark!r}"
                 raise blocked(
-                    Cause.PROTOCOL, f"{self.peer} sent {max_bytes} bytes without the end of {what}"
+                    Cause.PROTOCOL, f"{self.peer} sent {most} bytes without the end of {what}"
                 )
             searched = max(0, len(self._buffer) - len(mark) + 1)
             self._fill(what or f"{mark!r}")
@@ -281,9 +281,9 @@ class Stream:
             raise blocked(Cause.LOCAL, f"reading the root certificates took longer than {limit}")
         return TlsClient(settings, host, self.peer, context)
 
-    def _taken(self, max_bytes: int) -> bytes:
-        data = bytes(self._buffer[:max_bytes])
-        del self._buffer[:max_bytes]
+    def _taken(self, most: int) -> bytes:
+        data = bytes(self._buffer[:most])
+        del self._buffer[:most]
         return data
 
     def _fill(self, wanted: str) -> None:
