@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import errno
-import os
 import socket
 from collections.abc import Callable
 from pathlib import Path
@@ -29,14 +28,24 @@ def outcome(running: Running) -> str:
     ("target", "call", "code", "condition"),
     [
         ("exec:///usr/bin/true", "os.pipe", errno.EMFILE, Condition.UNKNOWN),
-        ("exec:///usr/bin/true", "os.posix_spawnp", errno.EAGAIN, Condition.UNKNOWN),
-        ("exec:///usr/bin/true", "os.posix_spawnp", errno.ENOMEM, Condition.UNKNOWN),
-        ("exec:///usr/bin/true", "os.posix_spawnp", errno.EACCES, Condition.DOWN),
+        ("exec:///usr/bin/true", "subprocess.Popen", errno.EAGAIN, Condition.UNKNOWN),
+        ("exec:///usr/bin/true", "subprocess.Popen", errno.ENOMEM, Condition.UNKNOWN),
+        ("exec:///usr/bin/true", "subprocess.Popen", errno.EACCES, Condition.DOWN),
         ("file://FOLDER/file#contains=a", "os.open", errno.EMFILE, Condition.UNKNOWN),
         ("file://FOLDER/file#contains=a", "os.open", errno.EACCES, Condition.DOWN),
         ("file://FOLDER/file#contains=a", "os.open", errno.EIO, Condition.DOWN),
-        ("unix://FOLDER/s", "start_connecting_unix", errno.ENFILE, Condition.UNKNOWN),
-        ("unix://FOLDER/s", "start_connecting_unix", errno.EACCES, Condition.DOWN),
+        (
+            "unix://FOLDER/s",
+            "service_precheck.net.sockets.start_connecting_unix",
+            errno.ENFILE,
+            Condition.UNKNOWN,
+        ),
+        (
+            "unix://FOLDER/s",
+            "service_precheck.net.sockets.start_connecting_unix",
+            errno.EACCES,
+            Condition.DOWN,
+        ),
     ],
 )
 def test_on_this_machine(
@@ -52,8 +61,7 @@ def test_on_this_machine(
             pytest.MonkeyPatch.context() as patch,
         ):
             running.wait_for(Condition.UP)
-            owner = os if call.startswith("os.") else sockets
-            patch.setattr(owner, call.removeprefix("os."), Mock(side_effect=OSError(code, "")))
+            patch.setattr(call, Mock(side_effect=OSError(code, "")))
             assert outcome(running) == condition
 
 

@@ -172,7 +172,3 @@ def explain_errno(code: int) -> tuple[Cause, str]:
     if code in _LOCAL:
         return Cause.LOCAL, f"was not probed: {os.strerror(code)} (on this machine)"
     return _CAUSES.get(code) or (Cause.UNREACHABLE, f"cannot be reached ({os.strerror(code)})")
-
-
-# Until the last callers have moved to the standard library:
-tracked = lambda sock: sock

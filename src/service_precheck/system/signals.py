@@ -76,9 +76,3 @@ def _exit(number: int, _frame: object) -> None:
         else:
             cleanup.before_exit()
         os._exit(128 + number)
-
-
-# Until the last callers have moved to the standard library:
-kill_children, end_children, reap = cleanup.before_exit, cleanup.before_exec, cleanup.reap_orphans
-files, remove = cleanup.registry.files, cleanup.remove_file
-call_with_mask = lambda function, *arguments, **_: function(*arguments)

@@ -8,12 +8,10 @@ from __future__ import annotations
 
 import math
 import queue
-import select
 import threading
 import time
 from collections import deque
 from collections.abc import Callable
-from concurrent.futures import Future
 from contextlib import suppress
 from pathlib import Path
 from typing import TypeVar
@@ -95,33 +93,3 @@ def join_all(timeout: float) -> None:
     while tasks and time.monotonic() < deadline:
         time.sleep(0.001)
         tasks = [task for task in tasks if task.exists()]
-
-
-# Until the last callers have moved to the standard library:
-Lock, get_ident, Poll = threading.Lock, threading.get_ident, getattr(select, "poll", None)
-STACK = 256 * 1024
-
-
-class Background(Future):
-    def run(self, function):
-        self.set_result(function())
-
-    def get(self, timeout=-1):
-        return self.result(None if timeout < 0 else timeout)
-
-
-def background(function, name):
-    result = Background()
-    try:
-        spawn(lambda: result.run(function), name)
-    except RuntimeError:
-        result.run(function)
-    return result
-
-
-def start_thread(function, arguments):
-    spawn(lambda: function(*arguments), "monitor")
-
-
-def run_thread(function, _name):
-    function()
