@@ -12,15 +12,14 @@ from contextlib import suppress
 from dataclasses import dataclass
 from operator import attrgetter
 
-from service_precheck.core.errors import Masked, Mistake, OperatorError, similar
+from service_precheck.core.errors import Masked, Mistake, MistakeKind, OperatorError, similar
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import Json, number, part, parts, text
 from service_precheck.protocols.kube.options import Spec
-from service_precheck.targets import schemes
 from service_precheck.targets.command_line import read_gate_arguments, starts_with_tool, with_advice
 from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.groups import Node, leaves
-from service_precheck.targets.target import COMMON, Target
+from service_precheck.targets.target import Target
 
 from .containers import (
     VARIABLE,
@@ -312,20 +311,12 @@ def _unknown_options(target: str, place: str) -> list[Mistake]:
     if not separator or not name.isalnum() or re.search(r"#[^#=]*\$\(", target):
         return []
     try:
-        scheme = schemes.load(name.lower())
-    except schemes.Unusable:
-        return []
-    if scheme is None:
-        return []
-    known = {f"#{option.name}" for option in (*scheme.options, *COMMON)}
-    try:
         parse_all([(VARIABLE.sub(r"___\1___", target), place)], probed=False)
     except OperatorError as error:
-        # The text in question of a mistake in an option is this option.
         return [
-            Mistake(Masked(restored(mistake.given)), mistake.wrong, restored(mistake.right), place)
+            Mistake(Masked(restored(mistake.given)), mistake.wrong, mistake.right, place)
             for mistake in error.mistakes
-            if mistake.given.startswith("#") and mistake.given.partition("=")[0] not in known
+            if mistake.kind is MistakeKind.UNKNOWN_OPTION
         ]
     return []
 
