@@ -1,7 +1,7 @@
 """Read the reply to the command INFO, in which a Redis server describes itself.
 
-See "INFO" in the Redis documentation. Redis reports the roles `master` and `slave`. This project calls them
-primary and replica, and also accepts these two words from a server.
+See "INFO" in the Redis documentation. Redis reports the roles `master` and `slave`. This project
+calls them primary and replica, and also accepts these two words from a server.
 """
 
 from __future__ import annotations
@@ -20,7 +20,8 @@ _PRODUCTS = ("Valkey", "Dragonfly")
 class Info:
     """The fields of a reply to the command INFO or CLUSTER INFO.
 
-    The fields stay in one text, because a dictionary of a long reply would take up thirty times as much memory.
+    The fields stay in one text, because a dictionary of a long reply would take up thirty times as
+    much memory.
     """
 
     def __init__(self, reply: str) -> None:
@@ -28,7 +29,7 @@ class Info:
 
     def _values(self, start: str) -> Iterator[str]:
         """Yield the rest of each line that begins with `start`."""
-        for line in re.finditer(rf"\r\n{re.escape(start)}([^\r]*)", self._reply):
+        for line in re.finditer(rf"\r\n{re.escape(start)}(.*?)(?=\r\n|\Z)", self._reply, re.DOTALL):
             yield line[1]
 
     def _value(self, name: str) -> str:
@@ -39,7 +40,7 @@ class Info:
         return printable(self._value(name), 100)
 
     def number(self, name: str) -> int:
-        """Return the whole number in a field, or -1 if the field is missing or contains something else."""
+        """Return the whole number in a field, or -1 if there is none."""
         digits = self._value(name)
         return int(digits) if re.fullmatch(r"[0-9]{1,18}", digits) else -1
 
