@@ -57,9 +57,10 @@ def event(kind: str, resource: Object) -> Object:
 class ApiServer:
     """A fake API server that follows a script.
 
-    If `paths` has a reply for the exact path of a request, the server sends it. Otherwise, each request
-    for a list gets the next reply in `lists`, and the last reply repeats. Each watch gets the next entry
-    of `watches`: either a reply, or a queue of events. A None in the queue ends the watch.
+    If `paths` has a reply for the exact path of a request, the server sends it. Otherwise, each
+    request for a list gets the next reply in `lists`, and the last reply repeats. Each watch gets
+    the next entry of `watches`: either a reply, or a queue of events. A None in the queue ends the
+    watch.
     """
 
     def __init__(self, port: int = 0, tls: ssl.SSLContext | None = None) -> None:
@@ -68,7 +69,8 @@ class ApiServer:
         self.paths: dict[str, Reply] = {}
         self.requests: list[str] = []
         self.tokens: list[str] = []
-        # For connections with TLS: the subject of each client certificate, and each requested server name.
+        # For connections with TLS: the subject of each client certificate, and each requested
+        # server name.
         self.client_certificates: list[object] = []
         self.server_names: list[str | None] = []
         outer = self
@@ -177,8 +179,8 @@ def watching(text: str, timeout: float = 5.0) -> Iterator[Verdict]:
 
 @pytest.fixture(autouse=True)
 def _fresh(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Forget the custom kinds and plugins of earlier tests, and allow watches without a pause between
-    them."""
+    """Forget the custom kinds and plugins of earlier tests, and allow watches without a pause
+    between them."""
     monkeypatch.setattr(probe, "MIN_WATCH_INTERVAL_SECONDS", 0.0)
     monkeypatch.setattr(discovery, "_found", {})
     monkeypatch.setattr(discovery, "_missing", {})

@@ -57,8 +57,8 @@ def test_client_sends_a_refused_token_only_once(api: ApiServer, tmp_path: Path, 
 
 
 def test_refused_login_ignores_retry_after(api: ApiServer, config: Path, ask: Ask) -> None:
-    """The client follows the header Retry-After if the server is not ready (503), but not if the server
-    refuses the login (401)."""
+    """The client follows the header Retry-After if the server is not ready (503), but not if the
+    server refuses the login (401)."""
     api.lists = [status(401, "Unauthorized", Retry_After="7")]
     assert ask(f"kube://cm/a#kubeconfig={config}").retry_after is None
     api.lists = [status(503, "starting", Retry_After="2")]
@@ -99,7 +99,8 @@ def test_client_refuses_objects_above_the_size_limit(
 
 
 def test_objects_of_a_list_get_their_kind(api: ApiServer, config: Path, ask: Ask) -> None:
-    """The API server leaves out the kind and the API version of the objects in a list, but not in a watch."""
+    """The API server leaves out the kind and the API version of the objects in a list, but not in a
+    watch."""
     secrets = [{"metadata": {"name": "x"}}]
     api.lists = [ok({"kind": "SecretList", "apiVersion": "v1", "items": secrets})]
     fields = "#jsonpath={.kind}=Secret#jsonpath={.apiVersion}=v1"
@@ -107,7 +108,8 @@ def test_objects_of_a_list_get_their_kind(api: ApiServer, config: Path, ask: Ask
 
 
 def test_incomplete_error_keeps_its_message(tmp_path: Path, ask: Ask) -> None:
-    """If the connection ends in the middle of an error reply, the verdict shows the part that arrived."""
+    """If the connection ends in the middle of an error reply, the verdict shows the part that
+    arrived."""
     reply = b"HTTP/1.1 502 Bad Gateway\r\nContent-Length: 99\r\n\r\nno route to the API server"
     with Server(answer(b"\r\n\r\n", reply, then=close)) as server:
         config = kubeconfig(tmp_path, f"http://{server.address}")

@@ -30,7 +30,10 @@ def in_versions(*versions: str) -> Reply:
 
 
 def test_each_name_of_a_kind_is_looked_up_once(api: ApiServer, config: Path) -> None:
-    """The client remembers what it found out about a kind. After `forget`, it queries the server again."""
+    """The client remembers what it found out about a kind.
+
+    After `forget`, it queries the server again.
+    """
     api.paths["/apis/example.org"] = ok({"preferredVersion": {"version": "v1beta2"}})
     gadgets: Object = {"name": "gadgets", "singularName": "gadget", "kind": "Gadget"}
     gadgets |= {"namespaced": True, "shortNames": ["gg"]}
@@ -51,8 +54,10 @@ def test_each_name_of_a_kind_is_looked_up_once(api: ApiServer, config: Path) -> 
 
 
 def test_kind_is_found_in_any_version_of_its_group(api: ApiServer, config: Path, ask: Ask) -> None:
-    """The client searches the group's preferred version first, then the others. It stops when it finds
-    the kind."""
+    """The client searches the group's preferred version first, then the others.
+
+    It stops when it finds the kind.
+    """
     api.paths["/apis/example.org"] = in_versions("v1", "v1beta3", "v1beta2")
     api.paths["/apis/example.org/v1"] = served("receiver")
     api.paths["/apis/example.org/v1beta2"] = status(404)

@@ -6,8 +6,8 @@ from service_precheck.kubernetes.kinds import Kind, built_in, names
 
 
 def test_each_name_finds_the_kind() -> None:
-    """You can write a kind in the singular, in the plural or with its short name, each with or without
-    the group."""
+    """You can write a kind in the singular, in the plural or with its short name, each with or
+    without the group."""
     for text in ("deploy", "Deployment", "deployments", "deployments.apps", "deployment.v1.apps"):
         kind = built_in(text)
         assert kind is not None
@@ -22,7 +22,10 @@ def test_each_name_finds_the_kind() -> None:
 
 
 def test_path_contains_group_version_and_namespace() -> None:
-    """An object's path in the API contains its group, version and namespace. Paths in the core group
-    start with /api instead of /apis. Objects of some kinds have no namespace."""
+    """An object's path in the API contains its group, version and namespace.
+
+    Paths in the core group start with /api instead of /apis. Objects of some kinds have no
+    namespace.
+    """
     assert Kind("a", "as", "g", "v2").path("n") == "/apis/g/v2/namespaces/n/as"
     assert Kind("a", "as", "", "v1", namespaced=False).path("n") == "/api/v1/as"

@@ -35,7 +35,10 @@ from tests.kubernetes.scripted import (
 
 @pytest.fixture
 def mutual_tls_api() -> Iterator[tuple[ApiServer, Authority]]:
-    """Return an API server that requires a client certificate. Its own certificate is for api.example."""
+    """Return an API server that requires a client certificate.
+
+    Its own certificate is for api.example.
+    """
     with tls_server("api.example", ssl.CERT_REQUIRED) as server:
         yield server
 
@@ -54,7 +57,8 @@ def in_memory() -> list[str]:
 
 
 def test_context_sets_namespace_and_token(api: ApiServer, tmp_path: Path, ask: Ask) -> None:
-    """The option `context` selects a context of the kubeconfig file, with its namespace and token."""
+    """The option `context` selects a context of the kubeconfig file, with its namespace and
+    token."""
     config = kubeconfig(tmp_path, f"http://127.0.0.1:{api.port}", token="very-secret")
     api.lists = [listed("1")]
     assert "in other yet" in ask(f"kube://cm/a#context=y#kubeconfig={config}").seen
@@ -66,7 +70,10 @@ def test_context_sets_namespace_and_token(api: ApiServer, tmp_path: Path, ask: A
 def test_several_yaml_files(
     api: ApiServer, tmp_path: Path, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """$KUBECONFIG may list several files. If a setting is in more than one, the first file counts."""
+    """$KUBECONFIG may list several files.
+
+    If a setting is in more than one, the first file counts.
+    """
     whole = json.loads(kubeconfig(tmp_path, f"http://127.0.0.1:{api.port}").read_text())
     first, second = tmp_path / "first", tmp_path / "second"
     first.write_text(yaml.safe_dump({"current-context": "y"}))
@@ -108,8 +115,8 @@ def test_large_and_empty_files(
     ask: Ask,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """The client reads large files, base64 with line breaks, and empty files, since all of these are
-    common."""
+    """The client reads large files, base64 with line breaks, and empty files, since all of these
+    are common."""
     api, authority = tls_api
     trusted = base64.encodebytes(authority.file.read_bytes()).decode().replace("\n", "\r\n")
     cluster = {"certificate-authority-data": trusted, "extensions": [{"name": "x" * 300_000}]}
@@ -130,8 +137,8 @@ def test_large_and_empty_files(
 def test_server_without_scheme(
     tls_api: tuple[ApiServer, Authority], api: ApiServer, tmp_path: Path, ask: Ask
 ) -> None:
-    """If the server's address has no scheme, the client uses TLS only if another setting is about TLS.
-    client-go does the same."""
+    """If the server's address has no scheme, the client uses TLS only if another setting is about
+    TLS. client-go does the same."""
     api.lists = [listed("1", named("a"))]
     assert ask(f"kube://cm/a#kubeconfig={kubeconfig(tmp_path, f'127.0.0.1:{api.port}')}").ready
     server, authority = tls_api
@@ -143,7 +150,10 @@ def test_server_without_scheme(
 def test_python_without_files_in_memory(
     tls_api: tuple[ApiServer, Authority], tmp_path: Path, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Conda's Python lacks `memfd_create`. A temporary file replaces the one in memory, and does not remain."""
+    """Conda's Python lacks `memfd_create`.
+
+    A temporary file replaces the one in memory, and does not remain.
+    """
     api, authority = tls_api
     cluster = {"certificate-authority-data": base64.b64encode(authority.file.read_bytes()).decode()}
     path = kubeconfig(tmp_path, f"https://127.0.0.1:{api.port}", cluster)
@@ -158,7 +168,8 @@ def test_python_without_files_in_memory(
 def test_client_certificate_logs_in(
     mutual_tls_api: tuple[ApiServer, Authority], tmp_path: Path, ask: Ask, how: str
 ) -> None:
-    """The client certificate can be in the kubeconfig file, in separate files, or in a plugin's output."""
+    """The client certificate can be in the kubeconfig file, in separate files, or in a plugin's
+    output."""
     api, authority = mutual_tls_api
     client = authority.client("cart@example.org")
     cluster: Object = {"tls-server-name": "api.example"}
@@ -338,8 +349,10 @@ def test_unusable_file_is_local(tmp_path: Path, ask: Ask, text: str, expected_te
 def test_unusable_field_is_named(
     tmp_path: Path, ask: Ask, cluster: Object, user: Object, expected_text: str
 ) -> None:
-    """If a field has a wrong value, the verdict names the field, the file, and the cluster or user. It
-    contains no secret."""
+    """If a field has a wrong value, the verdict names the field, the file, and the cluster or user.
+
+    It contains no secret.
+    """
     config = kubeconfig(tmp_path, "https://127.0.0.1:1", cluster, **user)
     verdict = ask(f"kube://cm/a#kubeconfig={config}")
     assert verdict.cause == "local"
@@ -357,8 +370,10 @@ def test_unusable_namespace_is_named(tmp_path: Path, ask: Ask) -> None:
 
 
 def test_unsupported_settings_are_refused(tmp_path: Path, ask: Ask) -> None:
-    """The client refuses settings that it does not support. If it ignored them, it might reach another
-    server than kubectl, or log in as another user."""
+    """The client refuses settings that it does not support.
+
+    If it ignored them, it might reach another server than kubectl, or log in as another user.
+    """
     secret = "http://proxy-user:S3cretPw@proxy:3128"
     users: tuple[Object, ...] = (
         {"as": secret},
@@ -386,8 +401,10 @@ def test_unsupported_settings_are_refused(tmp_path: Path, ask: Ask) -> None:
     ],
 )
 def test_login_in_server_address_is_hidden(tmp_path: Path, ask: Ask, server: str) -> None:
-    """If the server's address contains a login, the client refuses the address. No verdict contains the
-    login (fault 68)."""
+    """If the server's address contains a login, the client refuses the address.
+
+    No verdict contains the login (fault 68).
+    """
     config = kubeconfig(tmp_path, server)
     verdict = ask(f"kube://cm/a#kubeconfig={config}")
     assert verdict.cause in ("unsupported", "local")
@@ -474,8 +491,10 @@ YAMLS = st.lists(
 )
 @given(KUBECONFIGS | YAMLS | st.binary(max_size=12))
 def test_any_kubeconfig_gives_access_or_a_verdict(tmp_path: Path, text: str | bytes) -> None:
-    """Whatever a kubeconfig file contains, the client accepts it or raises `NotReady`. No file stays
-    open."""
+    """Whatever a kubeconfig file contains, the client accepts it or raises `NotReady`.
+
+    No file stays open.
+    """
     path = tmp_path / "config"
     path.write_bytes(text if isinstance(text, bytes) else text.encode())
     with contextlib.suppress(NotReady):

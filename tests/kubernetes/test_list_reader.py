@@ -84,7 +84,8 @@ def test_objects_arrive_one_at_a_time() -> None:
 
 
 def test_a_large_object_needs_three_times_its_size() -> None:
-    """The reader needs memory for the bytes, the decoded text and the value, but for no other copy."""
+    """The reader needs memory for the bytes, the decoded text and the value, but for no other
+    copy."""
     size = 1_400_000
     text = stdlib.dumps({"items": [{"data": {"k": "x" * size}}]}).encode()
     tracemalloc.start()

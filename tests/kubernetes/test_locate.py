@@ -1,4 +1,5 @@
-"""How the client finds the API server: with a kubeconfig file, or with the pod's service account."""
+"""How the client finds the API server: with a kubeconfig file, or with the pod's service
+account."""
 
 from __future__ import annotations
 
@@ -19,7 +20,8 @@ def test_pod_uses_its_service_account(
     ask: Ask,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """In a pod, the token, the authority's certificate and the namespace come from mounted files."""
+    """In a pod, the token, the authority's certificate and the namespace come from mounted
+    files."""
     api, authority = tls_api
     (tmp_path / "token").write_text("of-the-pod")
     (tmp_path / "namespace").write_text("shop")
@@ -45,8 +47,8 @@ def test_kubeconfig_comes_before_the_service_account(
     ask: Ask,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Like kubectl, the client looks for $KUBECONFIG first, then for a file in the home folder, then
-    for the service account."""
+    """Like kubectl, the client looks for $KUBECONFIG first, then for a file in the home folder,
+    then for the service account."""
     pod, authority = tls_api
     account = tmp_path / "account"
     account.mkdir()
@@ -79,7 +81,10 @@ def test_kubeconfig_comes_before_the_service_account(
 def test_missing_files_in_kubeconfig_variable_are_ignored(
     api: ApiServer, config: Path, tmp_path: Path, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Files that $KUBECONFIG lists may be missing. The file in the option `kubeconfig` must exist."""
+    """Files that $KUBECONFIG lists may be missing.
+
+    The file in the option `kubeconfig` must exist.
+    """
     missing = tmp_path / "missing"
     api.lists = [listed("1", named("a"))]
     monkeypatch.setenv("KUBECONFIG", f"{missing}:{config}:{tmp_path / 'other'}")
@@ -91,8 +96,10 @@ def test_missing_files_in_kubeconfig_variable_are_ignored(
 
 
 def test_error_without_any_login(tmp_path: Path, ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
-    """If there is no login, the hint in a pod is about the service account. Elsewhere the verdict says
-    that there is no kubeconfig file."""
+    """If there is no login, the hint in a pod is about the service account.
+
+    Elsewhere the verdict says that there is no kubeconfig file.
+    """
     monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.delenv("KUBECONFIG", raising=False)
     verdict = ask("kube://cm/a")

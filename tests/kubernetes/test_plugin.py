@@ -1,5 +1,7 @@
-"""Credential plugins, which print a login for the API server. All targets share one run, and no process
-remains."""
+"""Credential plugins, which print a login for the API server.
+
+All targets share one run, and no process remains.
+"""
 
 from __future__ import annotations
 
@@ -49,8 +51,10 @@ def wait_until(condition: Callable[[], bool]) -> None:
 
 
 def test_plugin_prints_the_token(api: ApiServer, tmp_path: Path, ask: Ask) -> None:
-    """The plugin receives the arguments and variables from the kubeconfig file. It prints a token, which
-    the client sends to the server."""
+    """The plugin receives the arguments and variables from the kubeconfig file.
+
+    It prints a token, which the client sends to the server.
+    """
     FakePlugin(
         tmp_path,
         f'printf %s "$KUBERNETES_EXEC_INFO" > {tmp_path}/info\n'
@@ -122,7 +126,10 @@ def test_plugin_receives_cluster_info(
 def test_failed_plugin_runs_again_after_a_pause(
     tmp_path: Path, ask: Ask, script: str, expected_text: str
 ) -> None:
-    """If the plugin fails, all targets report it. The plugin does not run again for five seconds."""
+    """If the plugin fails, all targets report it.
+
+    The plugin does not run again for five seconds.
+    """
     program = FakePlugin(tmp_path, script)
     config = kubeconfig(tmp_path, "http://127.0.0.1:1", exec={"command": "./plugin"})
     seen = []
@@ -138,8 +145,8 @@ def test_failed_plugin_runs_again_after_a_pause(
 def test_plugin_repeats_its_secrets(
     tmp_path: Path, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """If the plugin repeats its arguments and its environment, the verdict masks the secrets in them
-    (fault 68)."""
+    """If the plugin repeats its arguments and its environment, the verdict masks the secrets in
+    them (fault 68)."""
     monkeypatch.setenv("CLOUD_API_KEY", "canary-1a")
     FakePlugin(tmp_path, 'echo "$0 $*; $ONE $CLOUD_API_KEY $KUBERNETES_EXEC_INFO" >&2; exit 1')
     spec = {
@@ -161,7 +168,8 @@ def test_plugin_repeats_its_secrets(
 
 
 def test_missing_plugin_shows_the_install_hint(tmp_path: Path, ask: Ask) -> None:
-    """If the plugin does not exist, the verdict shows the kubeconfig file's hint on how to install it."""
+    """If the plugin does not exist, the verdict shows the kubeconfig file's hint on how to install
+    it."""
     spec = {"command": "no-such-plugin", "installHint": "Install it\nfrom example.org"}
     config = kubeconfig(tmp_path, "http://127.0.0.1:1", exec=spec)
     verdict = ask(f"kube://cm/a#kubeconfig={config}")
@@ -183,8 +191,10 @@ def test_all_targets_share_one_run(api: ApiServer, tmp_path: Path) -> None:
 
 
 def test_slow_plugin_continues_between_attempts(api: ApiServer, tmp_path: Path) -> None:
-    """If an attempt ends before the plugin does, the verdict says so. The plugin continues, and a later
-    attempt uses its login."""
+    """If an attempt ends before the plugin does, the verdict says so.
+
+    The plugin continues, and a later attempt uses its login.
+    """
     program = FakePlugin(
         tmp_path, f"while ! test -e {tmp_path}/now; do sleep 0.02; done\n{prints(token='tok')}"
     )
@@ -219,7 +229,8 @@ def test_plugin_has_a_time_limit(tmp_path: Path, ask: Ask, monkeypatch: pytest.M
 
 @pytest.mark.parametrize("how", ["timeout", "signal", "success", "check", "terminated check"])
 def test_plugin_ends_with_the_gate(tmp_path: Path, how: str) -> None:
-    """However the gate or `precheck check` ends, it also ends the plugin and the plugin's children."""
+    """However the gate or `precheck check` ends, it also ends the plugin and the plugin's
+    children."""
     program = FakePlugin(tmp_path, f"sleep 1000 & echo $! >> {tmp_path}/runs; wait")
     config = kubeconfig(tmp_path, "http://127.0.0.1:1", exec={"command": "./plugin"})
     target = f"kube://cm/a#kubeconfig={config}#attempt-timeout=2s"
@@ -262,8 +273,10 @@ def test_plugin_ends_with_a_library_call(tmp_path: Path) -> None:
 
 
 def test_plugin_runs_once_more_after_a_refusal(api: ApiServer, tmp_path: Path, ask: Ask) -> None:
-    """If the server refuses the token, the plugin runs once more. If the server also refuses the new
-    token, the plugin does not run again (fault 49)."""
+    """If the server refuses the token, the plugin runs once more.
+
+    If the server also refuses the new token, the plugin does not run again (fault 49).
+    """
     program = FakePlugin(
         tmp_path, f"""echo '{{"status": {{"token": "token-'$(wc -l < {tmp_path}/runs)'"}}}}'"""
     )

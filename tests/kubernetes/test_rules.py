@@ -224,10 +224,11 @@ def test_object_is_judged(word: str, changes: Changes, cause: str | None, seen: 
 def test_outdated_condition_does_not_count(
     seen: int | None, whole: int | None, newest: int | None, counts: bool
 ) -> None:
-    """If a condition describes an older generation of the object, ignore it, as `kubectl wait` does.
+    """If a condition describes an older generation of the object, ignore it, as `kubectl wait`
+    does.
 
-    If the condition does not state its generation, use the generation of the whole status. Nodes and jobs
-    state neither of them, so their conditions always count.
+    If the condition does not state its generation, use the generation of the whole status. Nodes
+    and jobs state neither of them, so their conditions always count.
     """
 
     def known(**numbers: int | None) -> Object:

@@ -1,8 +1,8 @@
 """Tests of every scheme that connects to a server, with hostile servers.
 
-Whatever a hostile server sends, a probe must not report "ready", crash, run past its deadline or use much
-memory. Many tests replay a recording of a real server, with changes. Schemes such as `https` have no
-recording, so they run only the other tests. New schemes are included automatically.
+Whatever a hostile server sends, a probe must not report "ready", crash, run past its deadline or
+use much memory. Many tests replay a recording of a real server, with changes. Schemes such as
+`https` have no recording, so they run only the other tests. New schemes are included automatically.
 """
 
 from __future__ import annotations
@@ -34,7 +34,8 @@ from tests.bed.tls import TLS, Authority
 pytestmark = pytest.mark.usefixtures("one_root")
 
 RECORDINGS = {recording.name: recording for recording in all_recordings()}
-# For these schemes, an open port is enough to be ready. `test_tcp.py` tests what can go wrong after that.
+# For these schemes, an open port is enough to be ready. `test_tcp.py` tests what can go wrong after
+# that.
 BARE = ("tcp",)
 TIMEOUT_SECONDS = 0.4
 
@@ -134,8 +135,8 @@ def assert_not_ready(verdict: Verdict) -> None:
     assert verdict.seen.isprintable()
 
 
-# On a busy machine, a verdict may arrive this many seconds after the deadline. A probe that ignores its
-# deadline would never return one.
+# On a busy machine, a verdict may arrive this many seconds after the deadline. A probe that ignores
+# its deadline would never return one.
 GRACE_SECONDS = 10.0
 
 
@@ -165,15 +166,16 @@ def leaks() -> Iterator[None]:
 
 @pytest.mark.parametrize("name", TEXTS)
 def test_the_server_accepts_and_sends_nothing(name: str, ask: Ask, authority: Authority) -> None:
-    """If a server accepts the connection and sends nothing, the attempt ends at its deadline (fault 3).
+    """If a server accepts the connection and sends nothing, the attempt ends at its deadline (fault
+    3).
 
     The cause is `no-reply`.
     """
     with Server(hang) as server:
         verdict = ask(at(TEXTS[name], server.address, authority), TIMEOUT_SECONDS)
     assert_not_ready(verdict)
-    # If the first request gets no reply, some probes send a second request to find out why. The cause is then
-    # more precise.
+    # If the first request gets no reply, some probes send a second request to find out why. The
+    # cause is then more precise.
     assert verdict.cause in ("no-reply", "no-leader", "no-quorum")
 
 
@@ -204,9 +206,8 @@ def test_the_port_is_closed(name: str, ask: Ask, authority: Authority) -> None:
 def test_the_server_never_stops_sending(
     name: str, chunk: bytes, ask: Ask, authority: Authority
 ) -> None:
-    """If a server never stops sending, the target is not ready, and the probe keeps only a little of the
-    data (fault 5).
-    """
+    """If a server never stops sending, the target is not ready, and the probe keeps only a little
+    of the data (fault 5)."""
     with Server(flood(chunk * (16_384 // len(chunk)))) as server:
         target = at(TEXTS[name], server.address, authority)
         ask(target, TIMEOUT_SECONDS)
@@ -253,17 +254,16 @@ SETTINGS = b"\0\0\x06\x04\0\0\0\0\0\0\x03\0\0\0\x64"
 def test_another_protocol_is_named(
     name: str, reply: bytes, words: str, ask: Ask, authority: Authority
 ) -> None:
-    """If a server replies in another protocol, the verdict names that protocol, in the same words for all
-    schemes.
-    """
+    """If a server replies in another protocol, the verdict names that protocol, in the same words
+    for all schemes."""
     # For gRPC, HTTP/2 is the right protocol. The Kafka probe reads the first bytes as a length.
     if reply == SETTINGS and protocol(name) in ("grpc", "kafka"):
         return
     with Server(reply_with(reply, close)) as server:
         verdict = ask(at(TEXTS[name], server.address, authority), 2)
     assert verdict.cause == "protocol", (
-        f"{verdict.seen}; the probe must call `unexpected.explain` after at most {len(reply)} bytes; "
-        "if the reply is valid in your protocol, add an exception at the start of this test"
+        f"{verdict.seen}; the probe must call `unexpected.explain` after at most {len(reply)} "
+        "bytes; if the reply is valid in your protocol, add an exception at the start of this test"
     )
     assert verdict.seen.partition(server.address)[2].startswith((" does not speak ", words))
     assert words in verdict.seen
@@ -316,8 +316,8 @@ SERVICES = [name for name in schemes.BUILT_IN if scheme_of(name).cost]
 def test_every_service_is_recorded(name: str) -> None:
     """Every service needs a recording.
 
-    If the service supports TLS, it also needs one with TLS. The tests of secrets, signals and imports use
-    these recordings as well.
+    If the service supports TLS, it also needs one with TLS. The tests of secrets, signals and
+    imports use these recordings as well.
     """
     own = [recording for recording in RECORDINGS.values() if recording.scheme.name == name]
     command = f"python -m tests.bed.recording {folder_of(name)}"
@@ -326,7 +326,8 @@ def test_every_service_is_recorded(name: str) -> None:
     assert own, f"{name} has no recording; run {command} '{plain}://{{place}}' HOST:PORT"
     if scheme_of(name).option("ca") is not None:
         assert any(recording.speaks_tls for recording in own), (
-            f"no recording of {name} uses TLS; run {command}-tls '{name}://{{place}}#ca={{ca}}' HOST:PORT"
+            f"no recording of {name} uses TLS; run {command}-tls '{name}://{{place}}#ca={{ca}}' "
+            "HOST:PORT"
         )
 
 
@@ -360,7 +361,9 @@ def sends_password_in_a_line(name: str) -> bool:
 def test_a_line_break_in_a_password_starts_no_command(
     name: str, end: str, ask: Ask, authority: Authority, tmp_path: Path
 ) -> None:
-    """A password from a file can contain a line break. The server must not take the rest for a command.
+    """A password from a file can contain a line break.
+
+    The server must not take the rest for a command.
 
     The probe may send such a password only after its length, as in Redis's protocol.
     """
@@ -375,7 +378,10 @@ def test_a_line_break_in_a_password_starts_no_command(
 
 
 def with_suffix(text: str, suffix: str) -> Iterator[str]:
-    """Yield variants of a target. In each, the user, the path, the query or one option ends with `suffix`."""
+    """Yield variants of a target.
+
+    In each, the user, the path, the query or one option ends with `suffix`.
+    """
     address, *options = text.split("#")
     start, _, rest = address.partition("://")
     login, _, rest = rest.rpartition("@")
@@ -433,10 +439,11 @@ def follows_its_length(data: bytes, end: int) -> bool:
 def test_a_line_break_or_nul_in_a_target_starts_no_command(
     name: str, end: str, ask: Ask, authority: Authority
 ) -> None:
-    """A user, a path or an option can encode a line break or NUL. The server must not take the rest for a
-    command, or for another field.
+    """A user, a path or an option can encode a line break or NUL. The server must not take the rest
+    for a command, or for another field.
 
-    The parser may reject the target. Otherwise, the probe must escape the text, or send it after its length.
+    The parser may reject the target. Otherwise, the probe must escape the text, or send it after
+    its length.
     """
     if end != "%00" and not sends_lines(name):
         return
@@ -453,7 +460,8 @@ def test_a_line_break_or_nul_in_a_target_starts_no_command(
         received = b"".join(bytes(connection.received) for connection in server.connections)
         for found in re.finditer(rb"[\n\0]INJECTED", received):
             assert follows_its_length(received, found.end()), (
-                f"{text} injects text; use the kind LINE for an option, or reject the target in `check`"
+                f"{text} injects text; use the kind LINE for an option, or reject the target in "
+                "`check`"
             )
 
 
@@ -487,8 +495,8 @@ def test_the_connection_closes_after_any_byte(name: str, ask: Ask, authority: Au
     """
     recording = RECORDINGS[name]
     size = len(recording.server_bytes())
-    # In a short exchange, try every byte. In a long one, try every byte of the beginning, and some of the
-    # others.
+    # In a short exchange, try every byte. In a long one, try every byte of the beginning, and some
+    # of the others.
     spread = range(0, size, max(1, size // connection_count(name, 300)))
     cuts = sorted({*spread, *range(min(connection_count(name, 64), size)), size})
     proven = []
@@ -553,9 +561,11 @@ def test_the_server_reports_the_opposite(name: str, ask: Ask, authority: Authori
 
 @recorded
 def test_the_server_sends_random_changes(name: str, ask: Ask, authority: Authority) -> None:
-    """Whatever a server changes in its replies, the probe returns a verdict and never crashes (fault 67).
+    """Whatever a server changes in its replies, the probe returns a verdict and never crashes
+    (fault 67).
 
-    Among other things, the server changes lengths, and inserts long numbers, NUL bytes and halves of characters.
+    Among other things, the server changes lengths, and inserts long numbers, NUL bytes and halves
+    of characters.
     """
     random = Random(name)
     for _ in range(connection_count(name, 150)):

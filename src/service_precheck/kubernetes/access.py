@@ -14,10 +14,10 @@ from service_precheck.net.tls_settings import Settings
 class Access:
     """The address of a Kubernetes API server, and the login for it.
 
-    `token(refused)` returns the current token, or "" if the login has none. Tokens rotate, so call it for
-    each request. If the server has just refused a token, pass that token; otherwise pass None. The path of
-    every request starts with `path`. `settings` holds the TLS settings, or None for plain HTTP. `namespace`
-    is the default namespace for objects.
+    `token(refused)` returns the current token, or "" if the login has none. Tokens rotate, so call
+    it for each request. If the server has just refused a token, pass that token; otherwise pass
+    None. The path of every request starts with `path`. `settings` holds the TLS settings, or None
+    for plain HTTP. `namespace` is the default namespace for objects.
 
     Use the access in a `with` block. At the end of the block, the files in memory that contain its
     certificates disappear.

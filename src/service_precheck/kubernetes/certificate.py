@@ -1,8 +1,8 @@
 """Certificates and keys that a kubeconfig file contains or a plugin returns.
 
-OpenSSL reads keys only from files. So this module writes certificates and keys to files in memory, which
-never reach a disk. macOS has no such files, and some builds of Python for Linux cannot create them. In these cases, the
-module writes temporary files that only this user can read.
+OpenSSL reads keys only from files. So this module writes certificates and keys to files in memory,
+which never reach a disk. macOS has no such files, and some builds of Python for Linux cannot create
+them. In these cases, the module writes temporary files that only this user can read.
 """
 
 from __future__ import annotations
@@ -51,15 +51,15 @@ def certificate_error(path: str) -> str:
 
 
 def key_error(certificate: str, key: str) -> str:
-    """Return the reason why a private key is unusable with a certificate, or an empty text if it is usable.
+    """Return why a private key is unusable with a certificate, or "" if it is usable.
 
     Both arguments are paths of files.
     """
     if not certificate:
         return "needs a certificate, too"
     try:
-        # The function `str` returns an empty text, which OpenSSL uses as the password. Without a function,
-        # OpenSSL would ask for a password at the terminal.
+        # The function `str` returns an empty text, which OpenSSL uses as the password. Without a
+        # function, OpenSSL would ask for a password at the terminal.
         ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_cert_chain(certificate, key, str)
     except ssl.SSLError as error:
         if error.reason == "KEY_VALUES_MISMATCH":

@@ -1,9 +1,9 @@
 """Read objects from the Kubernetes API server over HTTP/1.1.
 
-See "Kubernetes API Concepts" in the Kubernetes documentation. The server sends a list in pages of 50
-objects. A watch then reports the changes since the version of that list. When the server ends the watch,
-the next watch continues from the newest version that the server has sent. That version may come from a
-bookmark event.
+See "Kubernetes API Concepts" in the Kubernetes documentation. The server sends a list in pages of
+50 objects. A watch then reports the changes since the version of that list. When the server ends
+the watch, the next watch continues from the newest version that the server has sent. That version
+may come from a bookmark event.
 """
 
 from __future__ import annotations
@@ -31,8 +31,8 @@ from .objects import Json, number, part, text
 # The number of objects on a page of a list, and the most objects that a list may have.
 OBJECTS_PER_PAGE = 50
 MAX_OBJECTS = 10_000
-# Like client-go, ask the server to end a watch after a random time between this many seconds and twice as
-# many.
+# Like client-go, ask the server to end a watch after a random time between this many seconds and
+# twice as many.
 MIN_WATCH_SECONDS = 300
 # If the server does not end a watch in time, the client ends it this many seconds later.
 WATCH_GRACE_SECONDS = 30.0
@@ -48,8 +48,8 @@ class Gone(Exception):
 class Client:
     """Sends requests to one API server.
 
-    The requests share a connection until the server closes it. Then the client opens a new one. All methods
-    raise NotReady. Use the client in a `with` block.
+    The requests share a connection until the server closes it. Then the client opens a new one. All
+    methods raise NotReady. Use the client in a `with` block.
     """
 
     def __init__(self, access: Access, attempt: Attempt) -> None:
@@ -166,8 +166,8 @@ class Client:
     def _request(self, path: str, accept: str) -> Response:
         """Send a request and return the successful response.
 
-        If the server refuses the token and there is a newer one, send the request again with the newer
-        token.
+        If the server refuses the token and there is a newer one, send the request again with the
+        newer token.
         """
         self._token = self.access.token(None)
         while True:
@@ -229,7 +229,10 @@ class Client:
         if response.status == 404:
             full_path = f"{self.access.path}{path}".partition("?")[0]
             message = printable(text(status, "message"), 300)
-            seen = f"{self._peer} returned {response} for {printable(full_path, 300)}{message and f': {message}'}"
+            seen = (
+                f"{self._peer} returned {response} for "
+                f"{printable(full_path, 300)}{message and f': {message}'}"
+            )
             return blocked(Cause.MISSING_OBJECT, seen)
         return self._error(response.status, status, response)
 

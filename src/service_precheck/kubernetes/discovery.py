@@ -1,12 +1,12 @@
 """Look up a kind of object by its name at the API server.
 
-See "API discovery" in "Kubernetes API Concepts". `GET /apis/GROUP` lists the versions of a group. `GET
-/apis/GROUP/VERSION` lists the resources of a version. Any logged-in user may send both requests. The
-preferred version of a group may lack the kind. So the search starts with that version and continues with
-the others in the group's order, as in client-go.
+See "API discovery" in "Kubernetes API Concepts". `GET /apis/GROUP` lists the versions of a group.
+`GET /apis/GROUP/VERSION` lists the resources of a version. Any logged-in user may send both
+requests. The preferred version of a group may lack the kind. So the search starts with that version
+and continues with the others in the group's order, as in client-go.
 
-The process remembers every kind that it finds. It searches for a missing kind at most once in 10 seconds,
-even if many targets need that kind.
+The process remembers every kind that it finds. It searches for a missing kind at most once in 10
+seconds, even if many targets need that kind.
 """
 
 from __future__ import annotations

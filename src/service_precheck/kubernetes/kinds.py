@@ -1,7 +1,8 @@
 """The kinds of objects that come with Kubernetes, and queries for objects of any kind.
 
-The names and short names are those that `kubectl api-resources` lists for Kubernetes 1.34. Any other kind
-is written `KIND.GROUP` or `KIND.VERSION.GROUP`, as in kubectl. The module `discovery` finds such kinds.
+The names and short names are those that `kubectl api-resources` lists for Kubernetes 1.34. Any
+other kind is written `KIND.GROUP` or `KIND.VERSION.GROUP`, as in kubectl. The module `discovery`
+finds such kinds.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ class Kind:
     namespaced: bool = True
 
     def path(self, namespace: str) -> str:
-        """Return the path that lists the objects of this kind, in all namespaces if `namespace` is empty.
+        """Return the path that lists this kind, in all namespaces if `namespace` is empty.
 
         See "Resource URIs" in "Kubernetes API Concepts".
         """
@@ -42,10 +43,9 @@ class Kind:
 class Query:
     """A request for a list of objects of one kind.
 
-    The list contains all objects unless `name`, the label selector `labels` or the field selector `fields`
-    restricts it. With `metadata_only`, the API server sends only the objects' metadata.
-    An empty `namespace` means all namespaces. For kinds without namespaces,
-    it is ignored.
+    The list contains all objects unless `name`, the label selector `labels` or the field selector
+    `fields` restricts it. With `metadata_only`, the API server sends only the objects' metadata. An
+    empty `namespace` means all namespaces. For kinds without namespaces, it is ignored.
     """
 
     kind: Kind
@@ -76,8 +76,8 @@ class Query:
 _APPS, _BATCH, _NET, _RBAC = "apps", "batch", "networking.k8s.io", "rbac.authorization.k8s.io"
 # These groups exist in a cluster only after somebody has installed their CustomResourceDefinitions.
 _ADDED = ("gateway.networking.k8s.io",)
-# Each row has a name, a plural, a short name, a group and a version. All kinds of the core group must be in
-# these tables. That group has no name, so nobody can write such a kind as `KIND.GROUP`.
+# Each row has a name, a plural, a short name, a group and a version. All kinds of the core group
+# must be in these tables. That group has no name, so nobody can write such a kind as `KIND.GROUP`.
 _NAMESPACED = (
     ("pod", "pods", "po", "", "v1"),
     ("service", "services", "svc", "", "v1"),
@@ -141,7 +141,8 @@ def is_always_served(kind: Kind) -> bool:
 
 def is_object_name(kind: Kind, name: str) -> bool:
     """Return whether an object of a built-in kind may have this name."""
-    # Roles and their bindings may have other names, too. For example, there is a ClusterRole `system:node`.
+    # Roles and their bindings may have other names, too. For example, there is a ClusterRole
+    # `system:node`.
     return kind.group == _RBAC or bool(re.fullmatch(DNS_SUBDOMAIN, name))
 
 

@@ -7,7 +7,9 @@ _KINDS = {
     "acid.zalan.do": "postgresql",
     "admissionregistration.k8s.io": "mutatingwebhookconfiguration validatingwebhookconfiguration",
     "apiregistration.k8s.io": "apiservice",
-    "argoproj.io": "analysisrun application applicationset appproject cronworkflow rollout workflow",
+    "argoproj.io": (
+        "analysisrun application applicationset appproject cronworkflow rollout workflow"
+    ),
     "autoscaling": "horizontalpodautoscaler hpa",
     "bitnami.com": "sealedsecret",
     "cdi.kubevirt.io": "datavolume",
@@ -15,7 +17,9 @@ _KINDS = {
     "cluster.x-k8s.io": "machine machinedeployment machineset",
     "coordination.k8s.io": "lease",
     "elasticsearch.k8s.elastic.co": "elasticsearch",
-    "external-secrets.io": "clusterexternalsecret clustersecretstore externalsecret pushsecret secretstore",
+    "external-secrets.io": (
+        "clusterexternalsecret clustersecretstore externalsecret pushsecret secretstore"
+    ),
     "gateway.networking.k8s.io": "gatewayclass grpcroute httproute",
     "helm.toolkit.fluxcd.io": "helmrelease hr",
     "kafka.strimzi.io": "kafka kafkaconnect kafkaconnector kafkatopic kafkauser",
@@ -36,14 +40,16 @@ _KINDS = {
     "rabbitmq.com": "rabbitmqcluster",
     "serving.kserve.io": "inferenceservice",
     "snapshot.storage.k8s.io": "volumesnapshot",
-    "source.toolkit.fluxcd.io": "gitrepo gitrepository helmchart helmrepo helmrepository ocirepo ocirepository",
+    "source.toolkit.fluxcd.io": (
+        "gitrepo gitrepository helmchart helmrepo helmrepository ocirepo ocirepository"
+    ),
     "sparkoperator.k8s.io": "sparkapplication",
     "tekton.dev": "pipelinerun taskrun",
 }
 
 
 def group_of(word: str) -> str:
-    """Return the API group of the kind that a word names, in the singular or plural, or "" if it is unknown."""
+    """Return the API group of a kind in the singular or plural, or "" if it is unknown."""
     word = word.lower()
     names = {word, word.removesuffix("s"), word.removesuffix("es")}
     if word.endswith("ies"):

@@ -1,7 +1,8 @@
 """Read the address of an API server, and the login for it, from kubeconfig files.
 
-See "Organizing Cluster Access Using kubeconfig Files" in the Kubernetes documentation. An unsupported
-setting is an error if the gate would otherwise use another server or another user than kubectl.
+See "Organizing Cluster Access Using kubeconfig Files" in the Kubernetes documentation. An
+unsupported setting is an error if the gate would otherwise use another server or another user than
+kubectl.
 """
 
 from __future__ import annotations
@@ -99,7 +100,7 @@ def _server(cluster: Entry, user: Entry) -> http1.Location:
 
 
 def _is_harmless(server: str) -> bool:
-    """Return whether a message may show an address, because no part of the address can be a password."""
+    """Return whether an address is safe to show, because it cannot contain a password."""
     scheme, _, rest = server.partition("://")
     _, *after_colons = (rest if scheme.isalnum() else server).split(":")
     port_or_ipv6 = frozenset("0123456789abcdefABCDEF[]./")
@@ -140,8 +141,8 @@ def _tls_settings(access: Access, cluster: Entry, user: Entry, login: Login | No
 def _file(access: Access, entry: Entry, name: str, find_error: Callable[[str], str]) -> str:
     """Return the path of a certificate or key, or an empty text if the entry has none.
 
-    The entry contains either the path of a file or the data itself. `find_error(path)` returns the reason why a
-    file is unusable, or an empty text if it is usable.
+    The entry contains either the path of a file or the data itself. `find_error(path)` returns the
+    reason why a file is unusable, or an empty text if it is usable.
     """
     data = f"{name}-data"
     if entry.has(data):
@@ -191,7 +192,8 @@ def _plugin(user: Entry, cluster: Entry) -> Plugin | None:
         "spec": settings,
     }
     variable = (INFO_VARIABLE, json.dumps(info))
-    # Like kubectl, resolve a path relative to the kubeconfig file, but look for a bare name in PATH.
+    # Like kubectl, resolve a path relative to the kubeconfig file, but look for a bare name in
+    # PATH.
     path = spec.path("command") if "/" in command else command
     hint = printable(" ".join(spec.lines("installHint").split()), 200)
     return plugin(path, spec.texts("args"), (*spec.pairs("env"), variable), hint)

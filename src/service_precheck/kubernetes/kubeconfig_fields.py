@@ -1,7 +1,8 @@
 """Read the fields of kubeconfig files, and check each of them.
 
-See "Organizing Cluster Access Using kubeconfig Files" in the Kubernetes documentation. An error names the
-unusable field and its file. It is not final, because somebody may fix the file while the gate waits.
+See "Organizing Cluster Access Using kubeconfig Files" in the Kubernetes documentation. An error
+names the unusable field and its file. It is not final, because somebody may fix the file while the
+gate waits.
 """
 
 from __future__ import annotations
@@ -18,8 +19,8 @@ from service_precheck.system.files import read_whole
 from .objects import Json, part, parts, text
 from .yaml import read
 
-# The most bytes that a kubeconfig file may have. Even one with hundreds of clusters and their certificates
-# has only about 1 MiB.
+# The most bytes that a kubeconfig file may have. Even one with hundreds of clusters and their
+# certificates has only about 1 MiB.
 MAX_FILE_BYTES = 8 << 20
 
 
@@ -89,7 +90,10 @@ class Entry:
             raise self.error(name, "is not valid base64") from error
 
     def path(self, name: str) -> str:
-        """Return the path in a field. A relative path starts at the folder of the kubeconfig file."""
+        """Return the path in a field.
+
+        A relative path starts at the folder of the kubeconfig file.
+        """
         path = self.text(name)
         return path and str(self._file.parent / path)
 
@@ -112,7 +116,8 @@ class Entry:
             return str(value)
         if not isinstance(value, str):
             raise self.error(name, "is not a string")
-        # The parser for JSON has replaced incomplete characters with U+FFFD, unlike the one for YAML.
+        # The parser for JSON has replaced incomplete characters with U+FFFD, unlike the one for
+        # YAML.
         if re.search(r"[\0\ud800-\udfff\ufffd]", value):
             raise self.error(name, "contains a NUL or an incomplete character")
         return value

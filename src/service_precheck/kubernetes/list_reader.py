@@ -29,8 +29,8 @@ def not_an_object(peer: str, raw: bytes) -> NotReady:
 class ListReader:
     """Reads a JSON object whose field `items` contains the objects of a list.
 
-    `fields` contains the list's own kind, API version and metadata, as far as they have arrived. The fields of a
-    list may have any order.
+    `fields` contains the list's own kind, API version and metadata, as far as they have arrived.
+    The fields of a list may have any order.
     """
 
     def __init__(self, peer: str, pieces: Iterator[bytes]) -> None:

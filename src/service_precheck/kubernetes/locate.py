@@ -1,8 +1,8 @@
 """Find the API server and a login for it, as kubectl does.
 
-There are four sources, in this order of priority: the kubeconfig file that the caller names, the files in
-$KUBECONFIG, the file ~/.kube/config, and the pod's service account. See "Accessing the API from a Pod" and
-"Organizing Cluster Access Using kubeconfig Files" in the Kubernetes documentation.
+There are four sources, in this order of priority: the kubeconfig file that the caller names, the
+files in $KUBECONFIG, the file ~/.kube/config, and the pod's service account. See "Accessing the API
+from a Pod" and "Organizing Cluster Access Using kubeconfig Files" in the Kubernetes documentation.
 """
 
 from __future__ import annotations
@@ -23,15 +23,17 @@ ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
 
 
 def locate(attempt: Attempt, kubeconfig: str = "", context: str = "") -> Access:
-    """Return the address of the API server and a login for it. Raises NotReady (`local`, `unsupported`).
+    """Return the address of the API server and a login for it.
 
-    `kubeconfig` is the path of the kubeconfig file to use, and `context` is the name of a context. If one
-    of them is empty, kubectl's default applies.
+    Raises NotReady (`local`, `unsupported`).
+
+    `kubeconfig` is the path of the kubeconfig file to use, and `context` is the name of a context.
+    If one of them is empty, kubectl's default applies.
     """
     files = [kubeconfig] if kubeconfig else _default_files()
     host = os.environ.get("KUBERNETES_SERVICE_HOST", "")
     if files:
-        from .kubeconfig import read_access
+        from .kubeconfig import read_access  # noqa: PLC0415 it loads PyYAML
 
         return read_access(files, context, attempt)
     if context:
@@ -47,7 +49,7 @@ def locate(attempt: Attempt, kubeconfig: str = "", context: str = "") -> Access:
 
 
 def own_namespace() -> str:
-    """Return the namespace of this pod, or "" if the gate does not log in with the pod's service account."""
+    """Return this pod's namespace, or "" if the gate does not use the pod's service account."""
     if "KUBERNETES_SERVICE_HOST" not in os.environ or _default_files():
         return ""
     try:
@@ -62,7 +64,8 @@ def _default_files() -> list[str]:
         return [path for path in listed.split(":") if path and not _is_missing(path)]
     home = os.environ.get("HOME")
     path = f"{home}/.kube/config"
-    # In a pod, HOME may come from the image and be unreadable for the pod's user. That is not an error.
+    # In a pod, HOME may come from the image and be unreadable for the pod's user. That is not an
+    # error.
     return [path] if home and file_version(path) is not None else []
 
 

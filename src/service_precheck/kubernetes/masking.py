@@ -52,8 +52,10 @@ _ADVICE = re.compile(
 # Go puts a colon between an action and its error: `load signing key: Get "http://vault": ...`.
 _WRAPPED = re.compile(
     r'(?:Get|Head|Post|Put|Patch|Delete) \\?"https?://|dial (?:tcp|udp)\b|(?:open|read|stat) /'
-    r"|context (?:deadline|canceled)|(?i:(?:access|permission) denied|(?:failed|unable) to |timed out"
-    r"|(?:could|does) not |(?:file )?not (?:found|set)\b|no (?:such|valid) |40[13] [FU]|connection re|rpc error)"
+    r"|context (?:deadline|canceled)|(?i:(?:access|permission) denied|(?:failed|unable) to |timed "
+    r"out"
+    r"|(?:could|does) not |(?:file )?not (?:found|set)\b|no (?:such|valid) |40[13] [FU]|connection "
+    r"re|rpc error)"
     r'|[a-z.]+ \\?"[\w.-]+\\?" (?:not found|is forbidden)'
 )
 # The name of a volume may contain any word: `failed for volume "smtp-credentials" : ...`.
@@ -67,10 +69,13 @@ _FOLLOWING = re.compile(
     rf"(?P<name>{LABEL}s?)\s+(?:(?:is|was|set to|for(?: \S+?){{1,2}}(?=:)):?\s+)?+{_VALUE}",
     re.IGNORECASE,
 )
-# After "password" or "token" and a space, these words continue a sentence. Other words may be the value.
+# After "password" or "token" and a space, these words continue a sentence. Other words may be the
+# value.
 _PROSE = re.compile(
-    r"[=:(]|\W$|-\w|(?:and|are|at|authentication|cannot|does|empty|env\w*|error|exchange|expired|failed|file|for|found"
-    r"|from|has|in|incorrect|invalid|is|may|mismatch|missing|must|not|of|on|or|pair|provided|rejected|required|set"
+    r"[=:(]|\W$|-\w|(?:and|are|at|authentication|cannot|does|empty|env\w*|error|exchange|expired"
+    r"|failed|file|for|found"
+    r"|from|has|in|incorrect|invalid|is|may|mismatch|missing|must|not|of|on|or|pair|provided"
+    r"|rejected|required|set"
     r"|by|cache|endpoint|provider|refresh|request|service|store|validation|verification"
     r"|should|supplied|to|too|value|variable|was|will|with|wrong)\W*$",
     re.IGNORECASE,
@@ -82,7 +87,7 @@ _OPTION = re.compile(
 
 
 def masked(line: str, known: Iterable[str] = ()) -> str:
-    """Return a line of a log with `***` in place of the `known` secrets, and of all that looks like a secret."""
+    """Return a line with `***` in place of the `known` secrets and of probable secrets."""
     for secret in known:
         line = line.replace(secret, "***")
     return _FOLLOWING.sub(_following, without_values(line))
@@ -100,9 +105,10 @@ def masked_message(message: str) -> str:
 
 
 def without_values(line: str) -> str:
-    """Return a text without the logins and query values in its URLs, and without values such as that in `password=x`.
+    """Return a text without the logins and query values of URLs, or the x in `password=x`.
 
-    This is enough for the messages of Kubernetes. In these, a name follows the word "secret" or "key".
+    This is enough for the messages of Kubernetes. In these, a name follows the word "secret" or
+    "key".
     """
     if len(line) > MAX_LINE_LENGTH:
         # The cut must not leave the start of a URL's password behind.
@@ -116,7 +122,10 @@ def without_values(line: str) -> str:
 
 
 def command_line(words: Iterable[str]) -> str:
-    """Return a command in one line, without the values of options that may be passwords. It still needs `masked`."""
+    """Return a command in one line, without the values of options that may be passwords.
+
+    It still needs `masked`.
+    """
     line = " ".join(f'"{word}"' if " " in word else word for word in words)
     return _OPTION.sub(r"\1***", re.sub(r"\s*\n\s*", " ", line))
 
@@ -130,7 +139,8 @@ def _assigned(found: re.Match[str]) -> str:
         found.string, max(0, found.start() - 300), found.end("name")
     )
     is_prose = re.match(r"(YES|NO)\)", value) or (found["sign"] == ":" and is_error)
-    # PostgreSQL's detail follows the name of a constraint: `"users_email_key": Key (email)`, or `duplicate key`.
+    # PostgreSQL's detail follows the name of a constraint: `"users_email_key": Key (email)`, or
+    # `duplicate key`.
     is_detail = re.fullmatch(r'key(\\?")?: Key', found[0]) and found.string.startswith(
         " (", found.end()
     )

@@ -1,4 +1,7 @@
-"""Read fields of JSON objects. A missing field counts as empty, and so does a field of the wrong type."""
+"""Read fields of JSON objects.
+
+A missing field counts as empty, and so does a field of the wrong type.
+"""
 
 from __future__ import annotations
 

@@ -1,11 +1,11 @@
 """Run exec plugins, which are programs that print a login for the API server.
 
-See "client-go credential plugins" in the Kubernetes documentation. If several targets use the same program
-with the same arguments and environment, they share one run and its login. The login stays in use until
-shortly before it expires, or until the API server refuses it.
+See "client-go credential plugins" in the Kubernetes documentation. If several targets use the same
+program with the same arguments and environment, they share one run and its login. The login stays
+in use until shortly before it expires, or until the API server refuses it.
 
-A run may take longer than an attempt. In that case, the attempt ends at its own deadline, and the next
-attempt waits for the same run. Once no target waits for a run any more, the run is killed.
+A run may take longer than an attempt. In that case, the attempt ends at its own deadline, and the
+next attempt waits for the same run. Once no target waits for a run any more, the run is killed.
 """
 
 from __future__ import annotations
@@ -38,7 +38,8 @@ INFO_VARIABLE = "KUBERNETES_EXEC_INFO"
 RUN_TIMEOUT_SECONDS = 60.0
 # Run the plugin again this many seconds before its login expires.
 REFRESH_MARGIN_SECONDS = 10.0
-# Wait this many seconds before the next run if the last run failed, or if its login was expired or refused.
+# Wait this many seconds before the next run if the last run failed, or if its login was expired or
+# refused.
 RETRY_SECONDS = 5.0
 
 
@@ -68,9 +69,10 @@ class _Waiter:
 class Plugin:
     """An exec plugin and its login.
 
-    Several threads may wait for one run of the plugin. Only the thread that holds the lock `_turn` reads
-    the plugin's output, for at most a second at a time. The other threads wait for the lock. `leave` ends
-    the run only after the last waiter has left, so no thread can be reading the output at that moment.
+    Several threads may wait for one run of the plugin. Only the thread that holds the lock `_turn`
+    reads the plugin's output, for at most a second at a time. The other threads wait for the lock.
+    `leave` ends the run only after the last waiter has left, so no thread can be reading the output
+    at that moment.
     """
 
     def __init__(
@@ -86,21 +88,21 @@ class Plugin:
         self._run: Command | None = None
         self._began = 0.0
         self._login: Login | None = None
-        # The time at which to replace the login. It is wall-clock time, because plugins report the expiry
-        # that way.
+        # The time at which to replace the login. It is wall-clock time, because plugins report the
+        # expiry that way.
         self._refresh_at = 0.0
         # The time of the last failure, and the error that it caused.
         self._failed: tuple[float, NotReady] | None = None
-        # `_replaces` is true if the current run replaces a refused login. `_replaced` is the time when the
-        # last such run ended.
+        # `_replaces` is true if the current run replaces a refused login. `_replaced` is the time
+        # when the last such run ended.
         self._replaces = False
         self._replaced = float("-inf")
 
     def login(self, attempt: Attempt, refused: str | None = None) -> Login:
         """Return the plugin's login. Raises NotReady (`local`).
 
-        `refused` is a token that the API server has refused, or None. The plugin then runs again to replace
-        the token, unless another run has just done so.
+        `refused` is a token that the API server has refused, or None. The plugin then runs again to
+        replace the token, unless another run has just done so.
         """
         # The plugin may repeat its command line and its environment in an error message.
         keep_variables(os.environ)
@@ -233,7 +235,9 @@ _plugins: dict[tuple[str, tuple[str, ...], Environment], Plugin] = {}
 
 
 def plugin(path: str, arguments: tuple[str, ...], environment: Environment, hint: str) -> Plugin:
-    """Return the plugin for a command. All targets with the same command and environment share one plugin.
+    """Return the plugin for a command.
+
+    All targets with the same command and environment share one plugin.
 
     `hint` explains how to install the program.
     """
@@ -244,8 +248,8 @@ def plugin(path: str, arguments: tuple[str, ...], environment: Environment, hint
 def _secrets(arguments: tuple[str, ...], environment: Environment) -> Iterator[str]:
     """Yield everything that could be a secret in a plugin's command line and environment.
 
-    Subcommands and the names of options are not secrets. In `login get-token --key=x -p y`, only `x` and `y`
-    are.
+    Subcommands and the names of options are not secrets. In `login get-token --key=x -p y`, only
+    `x` and `y` are.
     """
     has_options = False
     for argument in arguments:

@@ -1,8 +1,8 @@
 """The smallest set of RBAC permissions that allows a query.
 
-See "Using RBAC Authorization" in the Kubernetes documentation. A rule with `resourceNames` allows a list
-that selects an object by its name. It does not allow a list with a label selector, which needs permission
-for all objects of the kind.
+See "Using RBAC Authorization" in the Kubernetes documentation. A rule with `resourceNames` allows a
+list that selects an object by its name. It does not allow a list with a label selector, which needs
+permission for all objects of the kind.
 """
 
 from __future__ import annotations
@@ -24,8 +24,8 @@ _UNSAFE_IN_NAMES = re.compile(r"[^A-Za-z0-9._:@-]")
 class Rule:
     """The permission to list and watch objects of one resource.
 
-    If `name` is empty, the rule allows access to all objects. `namespace` is empty for kinds without
-    namespaces, and for objects in all namespaces.
+    If `name` is empty, the rule allows access to all objects. `namespace` is empty for kinds
+    without namespaces, and for objects in all namespaces.
     """
 
     group: str
@@ -43,12 +43,12 @@ def rule(query: Query) -> Rule:
 def role_name(place: str, namespace: str, account: str, name: str = "") -> str:
     """Return the name of the role that a service account needs in the namespace `place`.
 
-    For a cluster role, `place` is empty. `namespace` is the account's own namespace. In that namespace, the
-    role's name is `name`, or `service-precheck-ACCOUNT` if `name` is empty.
+    For a cluster role, `place` is empty. `namespace` is the account's own namespace. In that
+    namespace, the role's name is `name`, or `service-precheck-ACCOUNT` if `name` is empty.
 
-    In any other place, accounts from several namespaces may need a role. So the name of the role there is
-    `name` or `service-precheck`, followed by `-NAMESPACE:ACCOUNT`. The colon keeps these names unique,
-    because the name of an account never contains one.
+    In any other place, accounts from several namespaces may need a role. So the name of the role
+    there is `name` or `service-precheck`, followed by `-NAMESPACE:ACCOUNT`. The colon keeps these
+    names unique, because the name of an account never contains one.
     """
     if place == namespace:
         return name or f"{NAME}-{account}"
@@ -58,7 +58,8 @@ def role_name(place: str, namespace: str, account: str, name: str = "") -> str:
 def commands(missing: Rule, user: str) -> str:
     """Return one line of kubectl commands that grant a missing permission to a user.
 
-    The name of the new role also contains the resource, because the user may lack several permissions.
+    The name of the new role also contains the resource, because the user may lack several
+    permissions.
     """
     where = f"-n {for_shell(missing.namespace)} " if missing.namespace else ""
     role = "role" if missing.namespace else "clusterrole"

@@ -1,20 +1,20 @@
 """Decide whether a Kubernetes object is ready, by the rules of its kind.
 
-The rules are based on three tools: kubectl (`rollout status` and `wait`), Argo CD (its health checks), and
-Flux, which uses kstatus (`sigs.k8s.io/cli-utils/pkg/kstatus`). Where these tools differ, the strictest rule
-counts, unless it could make the gate wait forever. For that reason, the gate does not wait for the
-following, although the tool in parentheses does:
+The rules are based on three tools: kubectl (`rollout status` and `wait`), Argo CD (its health
+checks), and Flux, which uses kstatus (`sigs.k8s.io/cli-utils/pkg/kstatus`). Where these tools
+differ, the strictest rule counts, unless it could make the gate wait forever. For that reason, the
+gate does not wait for the following, although the tool in parentheses does:
 
-- updated pods of a DaemonSet with the strategy `OnDelete`, because somebody must delete the old pods first
-  (kstatus);
-- a report of progress from a deployment that has all its replicas, because a paused deployment sends none
-  (kstatus, Argo CD);
+- updated pods of a DaemonSet with the strategy `OnDelete`, because somebody must delete the old
+  pods first (kstatus);
+- a report of progress from a deployment that has all its replicas, because a paused deployment
+  sends none (kstatus, Argo CD);
 - the end of a ready pod that Kubernetes never restarts (Argo CD);
 - the external address of a service (Argo CD);
 - each listener of a gateway, and the structural schema of a CustomResourceDefinition (Argo CD).
 
-In messages, the text of a verdict follows the name of the object. So it starts with a verb, as in "is
-rolled out, with 3 of 3 ...".
+In messages, the text of a verdict follows the name of the object. So it starts with a verb, as in
+"is rolled out, with 3 of 3 ...".
 """
 
 from __future__ import annotations
@@ -35,7 +35,8 @@ from .status import MAX_REASON_LENGTH, conditions
 OUTDATED = "outdated"
 # It returns this status if the status of a condition is missing or is not a string.
 MALFORMED = "malformed"
-# These controllers keep their pods running. Such a pod succeeds only if something stops it, such as an eviction.
+# These controllers keep their pods running. Such a pod succeeds only if something stops it, such as
+# an eviction.
 _KEEP_RUNNING = ("DaemonSet", "ReplicaSet", "ReplicationController", "StatefulSet")
 # In these groups, an object without a status is mere configuration, such as a PriorityClass.
 _BUILT_IN_GROUPS = (
@@ -97,7 +98,7 @@ def _not_ready(seen: str) -> Verdict:
 
 
 def _behind(resource: Json) -> Verdict | None:
-    """Return "not ready" if the controller has not processed the newest version of an object, else None."""
+    """Return "not ready" if the controller has not processed the newest version, else None."""
     if number(resource, "metadata", "generation") > number(
         resource, "status", "observedGeneration"
     ):
@@ -123,7 +124,10 @@ def _pod(pod: Json) -> Verdict:
         for container in parts(pod, "status", kind):
             why = text(container, "state", "waiting", "reason")
             if why and not waiting:
-                waiting = f"; container {printable(text(container, 'name'), 63)} is waiting: {printable(why, 60)}"
+                waiting = (
+                    f"; container {printable(text(container, 'name'), 63)} is waiting: "
+                    f"{printable(why, 60)}"
+                )
     state = "Running, but not ready" if phase == "Running" else printable(phase, 60) or "new"
     return _not_ready(f"is {state}{reason and f' ({reason})'}{waiting}")
 
@@ -236,7 +240,10 @@ def _job(job: Json) -> Verdict:
             if done or uncounted
             else "has no pods yet"
         )
-    hint = "remove ttlSecondsAfterFinished from the job, or pods that start after its deletion wait for ever"
+    hint = (
+        "remove ttlSecondsAfterFinished from the job, or pods that start after its deletion wait "
+        "for ever"
+    )
     return Verdict(Cause.NOT_READY, seen, hint if lifetime >= 0 else "")
 
 

@@ -1,9 +1,9 @@
 """Check the syntax of a label selector.
 
-A selector is a list of requirements, separated by commas. Each requirement is `KEY`, `!KEY`, `KEY=VALUE`
-(also with `==`, `!=`, `>` or `<`), `KEY in (A,B)` or `KEY notin (A,B)`. See "Labels and Selectors" in the
-Kubernetes documentation, and `labels.Parse` in k8s.io/apimachinery. The API server rejects any other
-selector with the status 400, so waiting would never help.
+A selector is a list of requirements, separated by commas. Each requirement is `KEY`, `!KEY`,
+`KEY=VALUE` (also with `==`, `!=`, `>` or `<`), `KEY in (A,B)` or `KEY notin (A,B)`. See "Labels and
+Selectors" in the Kubernetes documentation, and `labels.Parse` in k8s.io/apimachinery. The API
+server rejects any other selector with the status 400, so waiting would never help.
 """
 
 from __future__ import annotations

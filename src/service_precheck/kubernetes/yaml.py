@@ -1,8 +1,8 @@
 """Parse a kubeconfig file, which is YAML or JSON.
 
 This module uses only PyYAML's events. Its loaders would turn some names into dates or numbers, and
-the fast one crashes on deep nesting. Here, a word without quotes becomes null, a boolean, an integer
-or a string.
+the fast one crashes on deep nesting. Here, a word without quotes becomes null, a boolean, an
+integer or a string.
 """
 
 from __future__ import annotations
@@ -28,7 +28,8 @@ def read(text: str, path: str) -> object:
     """
     with suppress(ValueError):
         return json.parse(text.encode())
-    # The loader written in C is twenty times as fast as the other one, but some installations lack it.
+    # The loader written in C is twenty times as fast as the other one, but some installations lack
+    # it.
     loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
     try:
         return _Document(yaml.parse(text, loader)).value()
@@ -56,7 +57,10 @@ class _Document:
         return values[0] if values else None
 
     def _value(self, event: yaml.Event, levels: int) -> object:
-        """Return the value that starts with `event`. Raises ValueError if it has more than this many levels."""
+        """Return the value that starts with `event`.
+
+        Raises ValueError if it has more than this many levels.
+        """
         if levels < 0:
             raise ValueError("nested too deeply")
         if isinstance(event, yaml.AliasEvent):

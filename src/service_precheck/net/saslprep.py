@@ -1,4 +1,4 @@
-"""SASLprep (RFC 4013, a profile of RFC 3454): normalize a password, so that both sides of a login agree.
+"""SASLprep (RFC 4013): normalize a password, so that both sides of a login agree.
 
 Characters that are newer than Unicode 3.2 are not allowed.
 """
@@ -10,7 +10,10 @@ import unicodedata
 
 
 def prepared(text: str) -> str:
-    """Return `text` normalized (RFC 4013 section 2). Raises ValueError if SASLprep does not allow it."""
+    """Return `text` normalized (RFC 4013 section 2).
+
+    Raises ValueError if SASLprep does not allow it.
+    """
     mapped = "".join(
         " " if stringprep.in_table_c12(c) else c for c in text if not stringprep.in_table_b1(c)
     )

@@ -1,8 +1,8 @@
 """SCRAM: a login in which client and server prove to each other that they know the password.
 
-This module supports SCRAM-SHA-1 (RFC 5802), SCRAM-SHA-256 (RFC 7677), and SCRAM-SHA-512 as in Kafka. It does
-not support channel binding. Each protocol transports the four messages in its own way.
-Decision 20 explains why we do not use scramp.
+This module supports SCRAM-SHA-1 (RFC 5802), SCRAM-SHA-256 (RFC 7677), and SCRAM-SHA-512 as in
+Kafka. It does not support channel binding. Each protocol transports the four messages in its own
+way. Decision 20 explains why we do not use scramp.
 """
 
 from __future__ import annotations
@@ -20,9 +20,10 @@ from service_precheck.core.secrets import printable
 
 _DIGESTS = {"SCRAM-SHA-1": "sha1", "SCRAM-SHA-256": "sha256", "SCRAM-SHA-512": "sha512"}
 MECHANISMS = tuple(_DIGESTS)
-# The most iterations to accept. RFC 7677 section 4 requires at least 4,096, and today's servers use 4,096 to
-# 15,000 by default. OWASP recommends 600,000 for SHA-256. Neither a deadline nor a signal can interrupt the
-# computation. With SHA-512, OpenSSL takes one to four seconds for 1,000,000 iterations.
+# The most iterations to accept. RFC 7677 section 4 requires at least 4,096, and today's servers use
+# 4,096 to 15,000 by default. OWASP recommends 600,000 for SHA-256. Neither a deadline nor a signal
+# can interrupt the computation. With SHA-512, OpenSSL takes one to four seconds for 1,000,000
+# iterations.
 MAX_ITERATIONS = 1_000_000
 _NONCE_BYTES = 18
 
@@ -30,9 +31,10 @@ _NONCE_BYTES = 18
 class Scram:
     """One login: send `first()`, then `final(server_first)`, and end with `verify(server_final)`.
 
-    `user` may be empty if the protocol has already sent it. If the protocol normalizes passwords, pass a
-    normalized `password`. `peer` is the server's name in messages. `min_iterations` is the lowest number of iterations to
-    accept. If a single iteration were enough, a fake server could easily guess the password from our proof.
+    `user` may be empty if the protocol has already sent it. If the protocol normalizes passwords,
+    pass a normalized `password`. `peer` is the server's name in messages. `min_iterations` is the
+    lowest number of iterations to accept. If a single iteration were enough, a fake server could
+    easily guess the password from our proof.
     """
 
     def __init__(
@@ -68,7 +70,10 @@ class Scram:
         if iterations > MAX_ITERATIONS:
             more = "more than " if len(digits) > 20 else ""
             seen = f"{self.peer} requires {more}{iterations} iterations in the SCRAM login"
-            hint = "lower the server's iteration count, then set the password of the gate's account again"
+            hint = (
+                "lower the server's iteration count, then set the password of the gate's account "
+                "again"
+            )
             raise blocked(
                 Cause.UNSUPPORTED, f"{seen}, but the gate allows at most {MAX_ITERATIONS}", hint
             )
@@ -89,7 +94,10 @@ class Scram:
         return without_proof + b",p=" + b64encode(proof)
 
     def verify(self, server_final: bytes) -> None:
-        """Check that the server knows the password too. Raises NotReady (`auth-refused`, `protocol`)."""
+        """Check that the server knows the password too.
+
+        Raises NotReady (`auth-refused`, `protocol`).
+        """
         fields = _fields(server_final)
         if b"e" in fields:
             reason = fields[b"e"].decode("utf-8", "replace")

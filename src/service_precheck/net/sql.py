@@ -1,4 +1,5 @@
-"""Decide whether the result of a user's SQL query means "ready". PostgreSQL and MySQL share this rule."""
+"""Decide whether the result of a user's SQL query means "ready". PostgreSQL and MySQL share this
+rule."""
 
 from __future__ import annotations
 
@@ -12,8 +13,9 @@ _FALSE = ("f", "false", "off")
 def check_row(peer: str, row: tuple[str | None, ...] | None) -> None:
     """Raise NotReady if a query has no first row, or if this row is a single NULL, false or 0.
 
-    Queries such as `SELECT EXISTS (...)` and `SELECT count(*)` always return a row. The message never
-    contains the server's text. Spaces at the end of a value do not count, because `char(n)` adds them.
+    Queries such as `SELECT EXISTS (...)` and `SELECT count(*)` always return a row. The message
+    never contains the server's text. Spaces at the end of a value do not count, because `char(n)`
+    adds them.
     """
     if row is None:
         found = "no row"

@@ -5,9 +5,10 @@
         rabbit.connect("app", "s3cret").channel()       # a connection of the driver pika
         rabbit.eval("rabbit_alarm:get_alarms()")        # run Erlang in the node
 
-`stop()` shuts the broker down, and `kill()` sends SIGKILL. `start()` starts it again and waits for it, and
-`launch()` does not wait. `RabbitMQ` takes lines of rabbitmq.conf as positional arguments. With an authority,
-the broker also serves TLS at `tls_port`, and accepts client certificates as logins (mechanism EXTERNAL).
+`stop()` shuts the broker down, and `kill()` sends SIGKILL. `start()` starts it again and waits for
+it, and `launch()` does not wait. `RabbitMQ` takes lines of rabbitmq.conf as positional arguments.
+With an authority, the broker also serves TLS at `tls_port`, and accepts client certificates as
+logins (mechanism EXTERNAL).
 """
 
 from __future__ import annotations
@@ -121,8 +122,8 @@ class RabbitMQ:
         words = []
         if os.geteuid() == 0:
             words = ["setpriv", "--reuid=rabbitmq", "--regid=rabbitmq", "--clear-groups"]
-        # Start epmd in the broker's process group, so that it ends with the broker. The epmd that RabbitMQ
-        # itself would start keeps running.
+        # Start epmd in the broker's process group, so that it ends with the broker. The epmd that
+        # RabbitMQ itself would start keeps running.
         script = 'epmd -port "$ERL_EPMD_PORT" -address 127.0.0.1 & exec "$0"'
         return [*words, "sh", "-c", script, str(PROGRAM)]
 
@@ -157,7 +158,10 @@ class RabbitMQ:
 
     @property
     def tls_place(self) -> str:
-        """The address of the TLS listener as `host:port`. The certificate is valid for this host."""
+        """The address of the TLS listener as `host:port`.
+
+        The certificate is valid for this host.
+        """
         return f"localhost:{self.tls_port}"
 
     @property
@@ -173,7 +177,8 @@ class RabbitMQ:
     def wait(self) -> None:
         """Wait until the broker accepts connections. This is the last step of its start."""
         self._daemon.wait_until(self._accepts, 60)
-        # The tests count log lines. By default, the broker drops lines when there are more than 500 a second.
+        # The tests count log lines. By default, the broker drops lines when there are more than 500
+        # a second.
         self.eval(
             "logger:update_handler_config(rmq_1_stdout, config, #{burst_limit_enable => false, "
             "drop_mode_qlen => 100000, flush_qlen => 100000})"
@@ -208,7 +213,8 @@ class RabbitMQ:
         done = subprocess.run(
             [
                 *(need("erl_call", "erlang-base"), "-address", f"localhost:{self._distribution}"),
-                # Use a random name. The node refuses a client with the name of one that has not quite left.
+                # Use a random name. The node refuses a client with the name of one that has not
+                # quite left.
                 *("-c", COOKIE, "-r", "-e"),
             ],
             input=", ".join(expressions) + ".\n",

@@ -17,7 +17,8 @@ from tests.bed.sockets import Behaviour, Connection, Server, answer, close, hang
 
 
 def start(mechanisms: str = "PLAIN", *capabilities: str) -> bytes:
-    """Return the message Connection.Start, in which a broker lists its login mechanisms and extensions."""
+    """Return the message Connection.Start, in which a broker lists its login mechanisms and
+    extensions."""
     extensions = messages.nested({name: messages.flag(True) for name in capabilities})
     properties = {
         "product": messages.words("Warren"),
@@ -40,9 +41,8 @@ END = b"\xce"
 
 
 def replies_with(*replies: bytes, then: Behaviour = hang) -> Behaviour:
-    """Return the behaviour of a broker that answers the client's messages with these replies, one after the
-    other.
-    """
+    """Return the behaviour of a broker that answers the client's messages with these replies, one
+    after the other."""
 
     def behave(connection: Connection) -> None:
         for reply in replies:
@@ -80,16 +80,16 @@ def test_amqp_1(ask: Ask) -> None:
     ],
 )
 def test_invalid_start(reply: bytes, cause: str, words: str, ask: Ask) -> None:
-    """If the broker's first message is not a valid Connection.Start, the verdict describes the message."""
+    """If the broker's first message is not a valid Connection.Start, the verdict describes the
+    message."""
     with Server(say(reply)) as server:
         verdict = ask(f"amqp://{server.address}")
     assert (verdict.cause, words in verdict.seen) == (cause, True), verdict.seen
 
 
 def test_unknown_field_type(ask: Ask) -> None:
-    """If a table contains a field of unknown type, the cause is `protocol`, because the probe cannot know
-    where the field ends.
-    """
+    """If a table contains a field of unknown type, the cause is `protocol`, because the probe
+    cannot know where the field ends."""
     reply = messages.method(
         0, messages.START, b"\x00\x09", messages.long(messages.short("x") + b"?1")
     )
@@ -153,7 +153,10 @@ def test_broker_without_alarms(ask: Ask) -> None:
 
 
 def test_one_channel(ask: Ask) -> None:
-    """All checks use the same channel. RabbitMQ counts a closed channel against the user's limit for a moment."""
+    """All checks use the same channel.
+
+    RabbitMQ counts a closed channel against the user's limit for a moment.
+    """
     queue = messages.method(1, messages.QUEUE_DECLARE_OK, messages.short("q"), bytes(8))
     exchange = messages.method(1, messages.EXCHANGE_DECLARE_OK)
     greeting = start("PLAIN", messages.REPORTS_ALARMS)
@@ -196,7 +199,10 @@ def test_exclusive_queue(ask: Ask) -> None:
     ],
 )
 def test_unanswered_request(replies: tuple[bytes, ...], option: str, words: str, ask: Ask) -> None:
-    """The verdict names the request that the broker did not answer. For a queue, the hint points to its node."""
+    """The verdict names the request that the broker did not answer.
+
+    For a queue, the hint points to its node.
+    """
     # The broker sends its replies in advance, so the probe never waits for one of them.
     with Server(say(b"".join((start(), *replies)))) as server:
         verdict = ask(f"amqp://app:s3cret-word@{server.address}{option}", 0.5)
@@ -206,7 +212,8 @@ def test_unanswered_request(replies: tuple[bytes, ...], option: str, words: str,
 
 
 def test_silent_port(ask: Ask) -> None:
-    """RabbitMQ's management port ignores the AMQP header, so the hint for a silent server names the usual port."""
+    """RabbitMQ's management port ignores the AMQP header, so the hint for a silent server names the
+    usual port."""
     with Server(hang) as server:
         verdict = ask(f"amqp://{server.address}", 0.2)
     assert verdict.cause == "no-reply"
@@ -214,7 +221,8 @@ def test_silent_port(ask: Ask) -> None:
 
 
 def test_notices(ask: Ask) -> None:
-    """Between replies, the broker may send heartbeats, and report that an alarm has started or ended.
+    """Between replies, the broker may send heartbeats, and report that an alarm has started or
+    ended.
 
     The probe skips these messages.
     """
@@ -303,7 +311,8 @@ def test_mistakes(text: str, words: str) -> None:
 
 @given(raw=st.binary(max_size=200))
 def test_any_fields(raw: bytes) -> None:
-    """Whatever a message contains, the functions that read its fields return a value or report `protocol`."""
+    """Whatever a message contains, the functions that read its fields return a value or report
+    `protocol`."""
     causes = set()
     for read in (
         messages.Fields.pairs,
@@ -320,7 +329,8 @@ def test_any_fields(raw: bytes) -> None:
 
 @given(raw=st.binary(max_size=300))
 def test_any_close(raw: bytes) -> None:
-    """Whatever the broker sends when it closes a connection or a channel, the verdict has a valid cause."""
+    """Whatever the broker sends when it closes a connection or a channel, the verdict has a valid
+    cause."""
     try:
         error = ServerError(messages.Fields(raw, "mq:5672"))
         obstacles = [errors.explain(error), errors.explain_channel(error)]

@@ -1,7 +1,7 @@
 """Try a Cassandra cluster with the driver cassandra-driver, to compare with the probe.
 
     with Driver() as driver:
-        driver.works(node.place, "SELECT * FROM shop.orders", level="QUORUM", user="app", password="...")
+        driver.works(node.place, "SELECT * FROM shop.orders", level="QUORUM")
 
 The driver runs in its own process, because it leaves threads behind.
 """
@@ -51,7 +51,8 @@ class Driver:
     ) -> bool:
         """Return True if the driver can connect and run these statements at a consistency level.
 
-        `options` may contain `user`, `password`, `keyspace`, and `ca`, a file with the authority's certificate.
+        `options` may contain `user`, `password`, `keyspace`, and `ca`, a file with the authority's
+        certificate.
         """
         return self._process.submit(_works, place, statements, level, options).result(60)
 

@@ -4,7 +4,7 @@
         node.place; node.stop(); node.start()
     with Cassandra(settings=LOGINS) as node:            # it requires a login
     with Cassandra() as one, Cassandra(seed=one) as two:
-    with Cassandra(started=False) as node:              # `node.start()` starts it, and does not wait
+    with Cassandra(started=False) as node:              # `node.start()` starts it without waiting
 
 A node serves clients at `place`. The second node of a cluster uses the same ports on 127.0.0.2.
 """
@@ -39,8 +39,8 @@ if TYPE_CHECKING:
 
     from tests.bed.tls import Authority
 
-# With these settings, a node requires a login and checks permissions. It creates the user `cassandra`, whose
-# password is `cassandra`.
+# With these settings, a node requires a login and checks permissions. It creates the user
+# `cassandra`, whose password is `cassandra`.
 LOGINS = {
     "authenticator": "PasswordAuthenticator",
     "authorizer": "CassandraAuthorizer",
@@ -52,8 +52,8 @@ LOGINS = {
 ADMIN = ("cassandra", "cassandra")
 # These options make the JVM start fast and use little memory.
 JAVA = ("-Xms256m", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
-# A node normally waits for the other nodes of its cluster: before it starts, before it creates the first user, and
-# before it stops.
+# A node normally waits for the other nodes of its cluster: before it starts, before it creates the
+# first user, and before it stops.
 SYSTEM = {
     "cassandra.skip_wait_for_gossip_to_settle": 0,
     "cassandra.ring_delay_ms": 1000,

@@ -55,8 +55,8 @@ VOID: Reply = (RESULT, b"\0\0\0\1")
 class Node(Server):
     """A scripted node that needs no login.
 
-    `replies` maps the beginning of a statement, or the type of another message, to the reply that replaces the
-    default one. `statements` lists the statements that the client has sent.
+    `replies` maps the beginning of a statement, or the type of another message, to the reply that
+    replaces the default one. `statements` lists the statements that the client has sent.
     """
 
     def __init__(self, replies: Mapping[str | int, Reply] | None = None, version: int = 4) -> None:
@@ -212,7 +212,8 @@ def test_one_part_is_missing(ask: Ask) -> None:
 
 @pytest.mark.parametrize(("count", "reads"), [(0, 1), (MAX_PARTS, 48), (MAX_PARTS + 1, 25)])
 def test_number_of_reads(count: int, reads: int, ask: Ask) -> None:
-    """However many parts a table has, an attempt reads at most MAX_PARTS of them, and reports a sample."""
+    """However many parts a table has, an attempt reads at most MAX_PARTS of them, and reports a
+    sample."""
     local = rows((b"4.0", b"dc1", tokens(*range(count))))
     with Node({"SELECT release": local, "SELECT tokens": VOID}) as node:
         verdict = ask(f"cassandra://{node.address}/shop#table=orders")

@@ -3,7 +3,8 @@
     with Driver() as driver:
         driver.works(kafka.place, "orders")
 
-The driver runs in its own process, because it leaves threads and sockets behind when it cannot connect.
+The driver runs in its own process, because it leaves threads and sockets behind when it cannot
+connect.
 """
 
 from __future__ import annotations

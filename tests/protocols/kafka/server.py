@@ -5,10 +5,10 @@
     with Kafka(2, {"PLAIN": "PLAINTEXT", "IN": "SASL_PLAINTEXT"}, settings) as kafka:
         kafka.where("IN", 2); kafka.stop(2, SIGKILL); kafka.begin(2); kafka.wait(2)
 
-Node 1 is both the controller and a broker. The other nodes are only brokers. Brokers connect to each other
-through the first listener. Clients of that listener have all permissions. To change an advertised address,
-set `advertised["IN", 2] = "nowhere.invalid:1"` before the start. If a broker is killed, the cluster notices
-it after three seconds.
+Node 1 is both the controller and a broker. The other nodes are only brokers. Brokers connect to
+each other through the first listener. Clients of that listener have all permissions. To change an
+advertised address, set `advertised["IN", 2] = "nowhere.invalid:1"` before the start. If a broker is
+killed, the cluster notices it after three seconds.
 """
 
 from __future__ import annotations
@@ -74,7 +74,10 @@ class Kafka:
         return int(self.place.rpartition(":")[2])
 
     def where(self, listener: str, node: int = 1) -> str:
-        """Return the address at which a broker listens. The address that it advertises may be different."""
+        """Return the address at which a broker listens.
+
+        The address that it advertises may be different.
+        """
         return f"127.0.0.1:{self._ports[listener, node]}"
 
     def __enter__(self) -> Self:
@@ -212,7 +215,8 @@ class Kafka:
             admin.create_topics({topic: {"assignments": {0: [*replicas]}}}, wait_for_metadata=True)
 
     def _format(self, node: int) -> None:
-        """Write the files that the command `kafka-storage format` would write, without starting a JVM."""
+        """Write the files that the command `kafka-storage format` would write, without starting a
+        JVM."""
         folder = self.folder / str(node)
         folder.mkdir()
         # Kafka requires ids that are 16 bytes in base64.

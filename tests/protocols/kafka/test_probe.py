@@ -77,9 +77,9 @@ def offsets(name: str, *errors: int) -> bytes:
 class Broker(Server):
     """A scripted broker.
 
-    `replies` maps an API to the reply that replaces the default one. `requests` lists the APIs that the
-    client has requested. By default, the broker is the only one in its cluster. It accepts no logins, and
-    leads the only partition of the topic `orders`.
+    `replies` maps an API to the reply that replaces the default one. `requests` lists the APIs that
+    the client has requested. By default, the broker is the only one in its cluster. It accepts no
+    logins, and leads the only partition of the topic `orders`.
     """
 
     def __init__(
@@ -146,9 +146,8 @@ def test_old_brokers(ask: Ask) -> None:
     ],
 )
 def test_versions(reply: bytes, cause: str, words: str, ask: Ask) -> None:
-    """A broker is not ready if it supports none of the probe's versions of a request, or if its list of
-    versions is invalid.
-    """
+    """A broker is not ready if it supports none of the probe's versions of a request, or if its
+    list of versions is invalid."""
     verdict = verdict_on(ask, {"ApiVersions": reply})
     assert verdict.cause == cause
     assert words in verdict.seen
@@ -216,9 +215,8 @@ HERE = (1, "127.0.0.1", 1)
     ],
 )
 def test_metadata(reply: bytes, options: str, cause: str, words: str, ask: Ask) -> None:
-    """A target is not ready if the broker's metadata are invalid, or if they describe an incomplete cluster
-    or topic.
-    """
+    """A target is not ready if the broker's metadata are invalid, or if they describe an incomplete
+    cluster or topic."""
     verdict = verdict_on(ask, {"Metadata": reply}, options)
     assert verdict.cause == cause, verdict
     assert words in verdict.seen
@@ -250,7 +248,8 @@ def test_missing_replica(ask: Ask) -> None:
     ],
 )
 def test_leaders(reply: bytes, cause: str, words: str, ask: Ask) -> None:
-    """For a topic to be ready, the leader of each partition must return an offset for that partition."""
+    """For a topic to be ready, the leader of each partition must return an offset for that
+    partition."""
     verdict = verdict_on(ask, {"ListOffsets": reply}, "#topic=orders")
     assert verdict.cause == cause
     assert words in verdict.seen
@@ -319,7 +318,10 @@ def test_in_sync_replicas(
     words: str,
     ask: Ask,
 ) -> None:
-    """Only in-sync replicas that answer count. The probe connects to no more of them than it needs."""
+    """Only in-sync replicas that answer count.
+
+    The probe connects to no more of them than it needs.
+    """
     with ExitStack() as stack:
         brokers = {node: stack.enter_context(Broker()) for node in (1, 2, 3, 4)}
         listed = [(node, member.host, member.port) for node, member in brokers.items()]
@@ -343,7 +345,10 @@ def test_in_sync_replicas(
     ],
 )
 def test_shared_address(options: str, is_ready: bool, ask: Ask) -> None:
-    """Brokers that advertise the same address count as one. They may still lead partitions, as in a proxy."""
+    """Brokers that advertise the same address count as one.
+
+    They may still lead partitions, as in a proxy.
+    """
     with Broker({"ListOffsets": offsets("orders", 0, 0)}) as first, Broker() as other:
         listed = [(node, first.host, first.port) for node in (1, 2, 3)]
         orders = topic("orders", partition(0), partition(1, leader=2))
@@ -360,7 +365,8 @@ def test_shared_address(options: str, is_ready: bool, ask: Ask) -> None:
     [(40_000, "", MAX_FAILED_BROKERS), (40_000, "#brokers=12", 12), (5, "", 5)],
 )
 def test_many_stopped_brokers(listed: int, options: str, tried: int, ask: Ask) -> None:
-    """The probe gives up after a few brokers that do not reply, even if the cluster lists thousands."""
+    """The probe gives up after a few brokers that do not reply, even if the cluster lists
+    thousands."""
     with Server(close) as dead, Broker() as first:
         brokers = [(node, dead.host, dead.port) for node in range(listed)]
         first.replies["Metadata"] = metadata(brokers)
@@ -420,7 +426,10 @@ LOGIN = struct.pack(">h", 0) + array(string("PLAIN"))
     ],
 )
 def test_failed_logins(replies: dict[str, bytes], cause: str, words: str, ask: Ask) -> None:
-    """A login has several steps. The cause and the text of the verdict depend on the step that failed."""
+    """A login has several steps.
+
+    The cause and the text of the verdict depend on the step that failed.
+    """
     with Broker({"SaslHandshake": LOGIN} | replies) as broker:
         verdict = ask(f"kafka://a:secret@{broker.address}#mechanism=PLAIN")
     assert verdict.cause == cause
@@ -428,9 +437,8 @@ def test_failed_logins(replies: dict[str, bytes], cause: str, words: str, ask: A
 
 
 def test_plain_login(ask: Ask) -> None:
-    """With the mechanism PLAIN, the probe sends a NUL before the user and another before the password (RFC
-    4616 section 2).
-    """
+    """With the mechanism PLAIN, the probe sends a NUL before the user and another before the
+    password (RFC 4616 section 2)."""
     accepted = struct.pack(">hhi", 0, -1, 0)
     with Broker({"SaslHandshake": LOGIN, "SaslAuthenticate": accepted}) as broker:
         assert ask(f"kafka://a:secret@{broker.address}#mechanism=PLAIN").ready
@@ -451,7 +459,8 @@ def test_without_a_login(ask: Ask) -> None:
 
 
 def test_refused_login_with_several_hosts(ask: Ask) -> None:
-    """After a refused login, the probe tries no other host, because the cluster might lock the account."""
+    """After a refused login, the probe tries no other host, because the cluster might lock the
+    account."""
     refused = struct.pack(">hhi", 58, -1, -1)
     replies = {"SaslHandshake": LOGIN, "SaslAuthenticate": refused}
     with Broker(replies) as first, Broker(replies) as two, Server(close) as dead:
@@ -489,7 +498,10 @@ def test_refused_login_at_an_advertised_broker(options: str, cause: str | None, 
 
 
 def test_hints_for_tls_at_an_advertised_broker(authority: Authority, ask: Ask) -> None:
-    """The hint fits the cause. It never suggests TLS options that would not help with this broker."""
+    """The hint fits the cause.
+
+    It never suggests TLS options that would not help with this broker.
+    """
     others = {
         "tls-expired": (
             Broker(tls=TLS(authority.issue(days=4))),
@@ -581,7 +593,8 @@ RECORDED = [
     ),
 )
 def test_any_reply(name: str, reply: bytes) -> None:
-    """Each function that reads a reply returns a value or raises ValueError, whatever the reply contains."""
+    """Each function that reads a reply returns a value or raises ValueError, whatever the reply
+    contains."""
     message = ""
     try:
         READERS[name](fields.Reader(reply))

@@ -28,7 +28,10 @@ from tests.kubernetes.scripted import ApiServer, listed
         ),
         (
             "kube://shop/pod#timeout=5m",
-            "kube://shop/pod/NAME, kube://shop/pod#selector=...#timeout=5m or kube://shop/pod#all#timeout=5m",
+            (
+                "kube://shop/pod/NAME, kube://shop/pod#selector=...#timeout=5m or "
+                "kube://shop/pod#all#timeout=5m"
+            ),
         ),
         ("kube://a/pod/b/c", "the target does not name an object"),
         (
@@ -37,7 +40,10 @@ from tests.kubernetes.scripted import ApiServer, listed
         ),
         (
             "kube://certificate/nifi-ca",
-            "there is no built-in kind 'certificate'; write kube://certificate.cert-manager.io/nifi-ca",
+            (
+                "there is no built-in kind 'certificate'; "
+                "write kube://certificate.cert-manager.io/nifi-ca"
+            ),
         ),
         (
             "kube://flux-system/gitrepositories#all#min=2",
@@ -57,7 +63,10 @@ from tests.kubernetes.scripted import ApiServer, listed
         ("kube://node#all-namespaces", "a node has no namespace; write kube://node#all"),
         (
             "kube://shop/service#all",
-            "the gate counts the endpoints of only one service; write kube://shop/service/NAME, or add #exists",
+            (
+                "the gate counts the endpoints of only one service; "
+                "write kube://shop/service/NAME, or add #exists"
+            ),
         ),
         ("kube://a//b", "the target does not name an object"),
         ("kube://pods/../b", "'..' is not a valid name"),
@@ -154,7 +163,10 @@ def test_mistake_is_explained(text: str, expected_text: str) -> None:
     ],
 )
 def test_unusual_names_are_allowed(text: str) -> None:
-    """The name of a role may contain colons and capitals. An object of a custom kind may have any name."""
+    """The name of a role may contain colons and capitals.
+
+    An object of a custom kind may have any name.
+    """
     assert isinstance(parse(text), Target)
 
 

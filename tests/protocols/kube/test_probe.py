@@ -24,8 +24,8 @@ from tests.kubernetes.scripted import ApiServer, kubeconfig, listed, named, ok, 
 def test_selector_needs_all_objects_or_min(api: ApiServer, config: Path, ask: Ask) -> None:
     """By default, all objects that match `selector` must be ready.
 
-    `min` sets how many of them are enough. If the API server splits a long list into pages, the probe reads
-    every page.
+    `min` sets how many of them are enough. If the API server splits a long list into pages, the
+    probe reads every page.
     """
     done = named("a", status={"phase": "Succeeded"})
     more = {
@@ -84,7 +84,8 @@ def test_failed_job_is_final(
 def test_deployment_past_its_deadline(
     api: ApiServer, config: Path, ask: Ask, option: str, changes: Changes, final: bool
 ) -> None:
-    """A rollout can recover after its progress deadline, so it ends the gate only with `failed=fail`."""
+    """A rollout can recover after its progress deadline, so it ends the gate only with
+    `failed=fail`."""
     late: Changes = {
         "metadata.name": "x",
         "status.updatedReplicas": 1,
@@ -96,7 +97,8 @@ def test_deployment_past_its_deadline(
 
 
 def test_job_that_expires(api: ApiServer, config: Path, ask: Ask) -> None:
-    """If a job is missing, or will be deleted after its end, the probe explains what that means for later pods."""
+    """If a job is missing, or will be deleted after its end, the probe explains what that means for
+    later pods."""
     api.lists = [listed("1")]
     for name in ("job/x", "job#selector=a"):
         verdict = ask(f"kube://{name}#kubeconfig={config}")
@@ -215,7 +217,8 @@ def test_same_node_with_selector(
 
 
 def test_all_objects_of_a_kind(api: ApiServer, config: Path, ask: Ask) -> None:
-    """With `all`, each object of the kind in the namespace must be ready, and at least one must exist.
+    """With `all`, each object of the kind in the namespace must be ready, and at least one must
+    exist.
 
     The pods of a complete job do not block. With `min`, all objects must be ready, too.
     """
@@ -261,7 +264,10 @@ def test_all_objects_of_a_kind(api: ApiServer, config: Path, ask: Ask) -> None:
 def test_failed_pod_counts_until_it_is_replaced(
     api: ApiServer, config: Path, ask: Ask, owner: str, created: str, is_replaced: bool
 ) -> None:
-    """Evicted pods and failed attempts of a job stay in the list. They do not block once there is a new pod."""
+    """Evicted pods and failed attempts of a job stay in the list.
+
+    They do not block once there is a new pod.
+    """
     day = "2026-12-24T"
     owners = [{"kind": owner, "uid": "u"}]
     old, new = (
@@ -322,7 +328,8 @@ def test_stopped_pod_counts_until_it_is_replaced(
 def test_a_later_version_replaces_a_dead_pod(
     api: ApiServer, config: Path, ask: Ask, deployment: str, is_replaced: bool
 ) -> None:
-    """After a node's shutdown, its pods stay in the list, also when their ReplicaSet has no other pods left."""
+    """After a node's shutdown, its pods stay in the list, also when their ReplicaSet has no other
+    pods left."""
 
     def pod(deployment: str, version: int) -> Object:
         owner = {"kind": "ReplicaSet", "name": f"{deployment}-v{version}", "uid": str(version)}
@@ -343,7 +350,8 @@ def test_a_later_version_replaces_a_dead_pod(
 def test_only_the_same_index_replaces_a_failed_pod(
     api: ApiServer, config: Path, ask: Ask, index: str, is_replaced: bool
 ) -> None:
-    """In an indexed job, a newer pod with another index does other work, so the failed pod still counts."""
+    """In an indexed job, a newer pod with another index does other work, so the failed pod still
+    counts."""
 
     def pod(phase: str, second: int, index: str) -> Object:
         metadata = {
@@ -376,7 +384,8 @@ def test_all_namespaces(api: ApiServer, config: Path, ask: Ask) -> None:
 def test_gate_does_not_wait_for_its_own_pod(
     config: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """In a pod, the gate rejects `all` for the pods of its own namespace, because it would wait for itself.
+    """In a pod, the gate rejects `all` for the pods of its own namespace, because it would wait for
+    itself.
 
     A gate with a kubeconfig file may use another cluster, so it accepts the target.
     """
@@ -427,8 +436,10 @@ def test_selector_that_matches_the_own_pod(
 def test_objects_that_kubernetes_deletes_are_not_gone(
     api: ApiServer, config: Path, ask: Ask
 ) -> None:
-    """Objects that Kubernetes is deleting do not count for `selector`. But as long as they exist, their
-    containers may run, so they do not make `not(...)` ready."""
+    """Objects that Kubernetes is deleting do not count for `selector`.
+
+    But as long as they exist, their containers may run, so they do not make `not(...)` ready.
+    """
     ending = named("db-0")
     ending["metadata"]["deletionTimestamp"] = "2026-11-23T22:14:17Z"
     api.lists = [listed("1", ending)]
@@ -467,7 +478,8 @@ def test_not_rejects_options_about_the_content(member: str) -> None:
 
 
 def test_unreachable_server_does_not_prove_absence(tmp_path: Path, ask: Ask) -> None:
-    """If the API server does not reply, the verdict does not claim that the object is missing (fault 52)."""
+    """If the API server does not reply, the verdict does not claim that the object is missing
+    (fault 52)."""
     with Server(say(b""), opened=False) as nobody:
         config = kubeconfig(tmp_path, f"http://{nobody.address}")
         verdict = ask(f"kube://cm/a#kubeconfig={config}")
@@ -475,10 +487,11 @@ def test_unreachable_server_does_not_prove_absence(tmp_path: Path, ask: Ask) -> 
 
 
 def test_unknown_path_is_not_a_missing_object(api: ApiServer, tmp_path: Path, ask: Ask) -> None:
-    """If the server does not know a built-in kind such as Pod, the hint is to check the server's address.
+    """If the server does not know a built-in kind such as Pod, the hint is to check the server's
+    address.
 
-    If the server does not know a custom kind, the cause is `missing-object`. But this proves nothing, because
-    the server does not list any kinds.
+    If the server does not know a custom kind, the cause is `missing-object`. But this proves
+    nothing, because the server does not list any kinds.
     """
     config = kubeconfig(tmp_path, f"http://127.0.0.1:{api.port}/k8s/clusters/c-1")
     api.lists = [status(404, "page not found")]
@@ -498,9 +511,8 @@ def test_unknown_path_is_not_a_missing_object(api: ApiServer, tmp_path: Path, as
 
 
 def test_hint_grants_the_missing_right(api: ApiServer, config: Path, ask: Ask) -> None:
-    """If the API server refuses the request, the hint shows how to grant the user exactly the missing
-    permission (fault 50).
-    """
+    """If the API server refuses the request, the hint shows how to grant the user exactly the
+    missing permission (fault 50)."""
     user = "system:serviceaccount:front:web"
     api.lists = [status(403, f'jobs.batch "m" is forbidden: User "{user}" cannot list resource')]
     verdict = ask(f"kube://job/m#kubeconfig={config}")
@@ -514,7 +526,8 @@ def test_hint_grants_the_missing_right(api: ApiServer, config: Path, ask: Ask) -
 
 
 def test_a_hint_never_runs_text_from_the_server(api: ApiServer, config: Path, ask: Ask) -> None:
-    """If you paste the hint into a shell, no part of the user's name becomes a command (fault 67)."""
+    """If you paste the hint into a shell, no part of the user's name becomes a command (fault
+    67)."""
     user = "x; touch /tmp/a $(id) `id` 'y"
     api.lists = [status(403, f'it is forbidden: User "{user}" cannot list resource')]
     words = shlex.split(ask(f"kube://job/m#kubeconfig={config}").hint)
@@ -526,7 +539,8 @@ def test_a_hint_never_runs_text_from_the_server(api: ApiServer, config: Path, as
 def test_hints_of_several_targets_do_not_collide(
     api: ApiServer, config: Path, ask: Ask, user: str
 ) -> None:
-    """The hints for several targets create roles and bindings, whose names are all different (fault 50)."""
+    """The hints for several targets create roles and bindings, whose names are all different (fault
+    50)."""
     api.lists = [status(403, f'it is forbidden: User "{user}" cannot list resource')]
     made = []
     for text in ("job/m", "job/n", "cm/m", "pod#selector=a", "node/m", "front/job/m"):

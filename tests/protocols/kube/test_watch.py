@@ -32,7 +32,8 @@ from tests.kubernetes.scripted import (
 
 
 def test_next_watch_continues_from_the_bookmark(api: ApiServer, config: Path) -> None:
-    """If the server ends a watch, the next watch continues from the last bookmark, without a new list."""
+    """If the server ends a watch, the next watch continues from the last bookmark, without a new
+    list."""
     first: queue.Queue[Object | None] = queue.Queue()
     second: queue.Queue[Object | None] = queue.Queue()
     api.lists, api.watches = [listed("10")], [first, second]
@@ -51,7 +52,8 @@ def test_next_watch_continues_from_the_bookmark(api: ApiServer, config: Path) ->
 
 @pytest.mark.parametrize("how", ["event", "status"])
 def test_gone_costs_one_list(api: ApiServer, config: Path, how: str) -> None:
-    """After the error 410 Gone, the probe sends only one request for a list and one for a watch (fault 47).
+    """After the error 410 Gone, the probe sends only one request for a list and one for a watch
+    (fault 47).
 
     The error may arrive in an event or as the HTTP status.
     """
@@ -70,9 +72,8 @@ def test_gone_costs_one_list(api: ApiServer, config: Path, how: str) -> None:
 
 
 def test_throttled_request_waits_for_the_given_time(api: ApiServer, config: Path, ask: Ask) -> None:
-    """If the API server replies 429, the gate waits as long as the reply requires before it requests the
-    list or watch again (fault 48).
-    """
+    """If the API server replies 429, the gate waits as long as the reply requires before it
+    requests the list or watch again (fault 48)."""
     api.lists = [status(429, "too many", Retry_After="7")]
     verdict = ask(f"kube://cm/a#kubeconfig={config}")
     assert (verdict.cause, verdict.retry_after, verdict.inconclusive) == ("overloaded", 7.0, True)
@@ -87,8 +88,8 @@ def test_throttled_request_waits_for_the_given_time(api: ApiServer, config: Path
 
 
 def test_other_targets_continue_without_the_api_server(tmp_path: Path) -> None:
-    """While the API server is down, the gate shows the last known state of the object, and checks the other
-    targets (fault 52).
+    """While the API server is down, the gate shows the last known state of the object, and checks
+    the other targets (fault 52).
 
     The gate opens when the API server is back.
     """
@@ -114,7 +115,10 @@ def test_other_targets_continue_without_the_api_server(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("name", ["job/x", "job#selector=app=x"])
 def test_complete_job_counts_after_its_deletion(api: ApiServer, config: Path, name: str) -> None:
-    """Kubernetes deletes a complete job after its time to live. A gate that has seen the complete job still opens."""
+    """Kubernetes deletes a complete job after its time to live.
+
+    A gate that has seen the complete job still opens.
+    """
     job = changed(READY_OBJECTS["job"], {"metadata.name": "x"})
     ending = changed(job, {"metadata.deletionTimestamp": "2026-12-24T00:00:00Z"})
     deleted: queue.Queue[Object | None] = queue.Queue()
@@ -131,7 +135,10 @@ def test_complete_job_counts_after_its_deletion(api: ApiServer, config: Path, na
 
 
 def test_monitor_does_not_check_a_complete_job_again(api: ApiServer, config: Path) -> None:
-    """Once a job is complete, the monitor sends no more requests. So it does not notice when Kubernetes deletes it."""
+    """Once a job is complete, the monitor sends no more requests.
+
+    So it does not notice when Kubernetes deletes it.
+    """
     api.lists = [listed("10", changed(READY_OBJECTS["job"], {"metadata.name": "x"})), listed("20")]
     target = f"kube://job/x#name=job#kubeconfig={config}"
     with closing(Monitor(target, every=0.05)) as health:
@@ -185,7 +192,8 @@ def _job(name: str, *conditions: str) -> Object:
 
 
 def test_deleted_complete_job_counts_for_min(api: ApiServer, config: Path) -> None:
-    """A complete job counts for `min` after its deletion, also when the gate has to list the jobs again."""
+    """A complete job counts for `min` after its deletion, also when the gate has to list the jobs
+    again."""
     events: queue.Queue[Object | None] = queue.Queue()
     first, second = _job("a", "Complete"), _job("b", "Complete")
     api.lists, api.watches = [listed("10", first, _job("b")), listed("20", second)], [events]
@@ -203,7 +211,8 @@ def test_deleted_complete_job_counts_for_min(api: ApiServer, config: Path) -> No
 
 
 def test_deleted_failed_job_needs_a_new_one(api: ApiServer, config: Path) -> None:
-    """With `failed=wait`, a selected job that has failed blocks until a job with the same name is complete."""
+    """With `failed=wait`, a selected job that has failed blocks until a job with the same name is
+    complete."""
     events: queue.Queue[Object | None] = queue.Queue()
     failed = _job("a", "Failed")
     ending = changed(failed, {"metadata.deletionTimestamp": "x"})
@@ -223,7 +232,8 @@ def test_deleted_failed_job_needs_a_new_one(api: ApiServer, config: Path) -> Non
 def test_job_that_is_deleted_before_its_end_stops_counting(
     api: ApiServer, config: Path, ask: Ask, option: str, is_ready: bool
 ) -> None:
-    """After the deletion of a running job, a gate that saw the job agrees with one that starts later."""
+    """After the deletion of a running job, a gate that saw the job agrees with one that starts
+    later."""
     events: queue.Queue[Object | None] = queue.Queue()
     old, running = _job("a", "Complete"), _job("b")
     api.lists, api.watches = [listed("10", old, running), listed("20", old)], [events]
@@ -237,7 +247,8 @@ def test_job_that_is_deleted_before_its_end_stops_counting(
 
 
 def test_hint_after_the_deletion_of_a_running_job(api: ApiServer, config: Path) -> None:
-    """The hint advises to create the job again, and blames its time to live only if it has ended."""
+    """The hint advises to create the job again, and blames its time to live only if it has
+    ended."""
     events: queue.Queue[Object | None] = queue.Queue()
     api.lists, api.watches = [listed("10", _job("x"))], [events]
     verdicts = watching(f"kube://job/x#kubeconfig={config}")
@@ -307,7 +318,10 @@ def _pod(owner: str, index: int, minute: int, phase: str, kind: str = "Job") -> 
 
 
 def test_failed_pod_of_a_deleted_job_needs_a_new_one(api: ApiServer, config: Path) -> None:
-    """Kubernetes deletes the pods of a job one by one. The failed pod counts until a new job has a pod."""
+    """Kubernetes deletes the pods of a job one by one.
+
+    The failed pod counts until a new job has a pod.
+    """
     events: queue.Queue[Object | None] = queue.Queue()
     failed, good = _pod("a", 0, 1, "Failed"), _pod("a", 1, 2, "Succeeded")
     api.lists, api.watches = [listed("10", failed, good)], [events]

@@ -6,7 +6,8 @@ from tests.bed.facts import Facts, Lie
 
 FACTS = Facts(
     tested=("MongoDB 8.0",),
-    # A login hashes the password 10,000 to 15,000 times. The gate loads OpenSSL (`_hashlib`) for this.
+    # A login hashes the password 10,000 to 15,000 times. The gate loads OpenSSL (`_hashlib`) for
+    # this.
     lies={
         "mongodb": (
             Lie(b"isWritablePrimary\x00\x01", b"isWritablePrimary\x00\x00", "starting"),

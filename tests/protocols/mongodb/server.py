@@ -6,10 +6,10 @@
     with MongoDB(set_name="rs0") as a, MongoDB(set_name="rs0") as b:
         initiate(a, b)                          # a replica set
 
-A `Member` plays the states and errors that a real server does not show on demand. Its state is its reply to
-the command `hello`. Functions such as `secondary(...)` build this reply, with the fields from MongoDB's
-reference and source code. The member accepts the reads and writes that its state allows. `replies` can replace
-the reply to any command.
+A `Member` plays the states and errors that a real server does not show on demand. Its state is its
+reply to the command `hello`. Functions such as `secondary(...)` build this reply, with the fields
+from MongoDB's reference and source code. The member accepts the reads and writes that its state
+allows. `replies` can replace the reply to any command.
 """
 
 from __future__ import annotations
@@ -47,9 +47,9 @@ Client = pymongo.MongoClient[Document]
 class MongoDB(Daemon):
     """A MongoDB server at `place`, which also listens on `unix_socket`.
 
-    With `login`, it requires a login and has this user. With `authority`, it requires TLS, and with `demand`
-    also a client certificate. With `set_name`, it is a new member of a replica set, and waits for `initiate`.
-    `options` are those of `mongod`.
+    With `login`, it requires a login and has this user. With `authority`, it requires TLS, and with
+    `demand` also a client certificate. With `set_name`, it is a new member of a replica set, and
+    waits for `initiate`. `options` are those of `mongod`.
     """
 
     def __init__(
@@ -108,7 +108,8 @@ class MongoDB(Daemon):
         self._folder.cleanup()
 
     def client(self, **options: object) -> Client:
-        """Return a client of the driver that connects only to this server, with its login if it has one."""
+        """Return a client of the driver that connects only to this server, with its login if it has
+        one."""
         return client(f"mongodb://{self.place}/?directConnection=true", **self._options, **options)
 
     def add_user(self, name: str, password: str, *mechanisms: str, database: str = "admin") -> None:
@@ -153,7 +154,10 @@ def initiate(*servers: MongoDB) -> None:
 
 
 def client(url: str, **options: object) -> Client:
-    """Return a client of the driver. It gives up after a short time if it finds no suitable server."""
+    """Return a client of the driver.
+
+    It gives up after a short time if it finds no suitable server.
+    """
     patience: dict[str, object] = {"serverSelectionTimeoutMS": 700, "connectTimeoutMS": 500}
     return pymongo.MongoClient(url, **{**patience, "socketTimeoutMS": 2000, **options})  # type: ignore[arg-type]
 
@@ -202,7 +206,8 @@ def standalone(**fields: object) -> Document:
 
 
 def member(me: str, hosts: Sequence[str], name: str = "rs0", **fields: object) -> Document:
-    """The reply to `hello` of a member that is neither primary nor secondary, for example while it starts."""
+    """The reply to `hello` of a member that is neither primary nor secondary, for example while it
+    starts."""
     return {
         "hosts": list(hosts),
         "setName": name,
@@ -229,7 +234,10 @@ def primary(me: str, hosts: Sequence[str], name: str = "rs0", **fields: object) 
 def secondary(
     me: str, hosts: Sequence[str], of: str = "", name: str = "rs0", **fields: object
 ) -> Document:
-    """The reply to `hello` of a secondary. `of` is the primary's address, if the secondary knows it."""
+    """The reply to `hello` of a secondary.
+
+    `of` is the primary's address, if the secondary knows it.
+    """
     known = {"primary": of} if of else {}
     return member(me, hosts, name, secondary=True, **known, **fields)
 
@@ -240,7 +248,10 @@ def error(code: int, name: str, words: str) -> Document:
 
 
 class Member(Server):
-    """A scripted server. `requests` contains the commands that it has received, and `commands` their names."""
+    """A scripted server.
+
+    `requests` contains the commands that it has received, and `commands` their names.
+    """
 
     def __init__(self, hello: Document | None = None, *, tls: TLS | None = None) -> None:
         super().__init__(self._serve_client, tls=tls)
@@ -262,8 +273,8 @@ class Member(Server):
                 held += data
             length, request, _, opcode = struct.unpack("<iiii", held[:16])
             message, held = held[16:length], held[length:]
-            # The driver's first request still has the old format OP_QUERY (2004), which requires a reply in
-            # the format OP_REPLY (1).
+            # The driver's first request still has the old format OP_QUERY (2004), which requires a
+            # reply in the format OP_REPLY (1).
             old = opcode == 2004
             document = message[message.index(0, 4) + 9 :] if old else message[5:]
             size = struct.unpack("<i", document[:4])[0]

@@ -1,6 +1,7 @@
 """Tests of `mongodb:` with scripted servers: BSON, invalid replies, and mistakes in targets.
 
-The tests with real servers are in `real/`, those with scripted members of replica sets in `test_states.py`.
+The tests with real servers are in `real/`, those with scripted members of replica sets in
+`test_states.py`.
 """
 
 from __future__ import annotations
@@ -60,7 +61,8 @@ def test_decodes_what_the_driver_encodes(document: dict[str, object]) -> None:
 
 
 def test_undecoded_types() -> None:
-    """The decoder skips values whose type the gate does not need, and still reads the fields that follow."""
+    """The decoder skips values whose type the gate does not need, and still reads the fields that
+    follow."""
     document = {
         "id": oracle.ObjectId(),
         "at": oracle.Timestamp(1, 2),
@@ -74,7 +76,8 @@ def test_undecoded_types() -> None:
 
 @given(st.binary(max_size=200))
 def test_any_bytes(raw: bytes) -> None:
-    """If the decoder gets bytes that are not a document, it raises ValueError and no other exception."""
+    """If the decoder gets bytes that are not a document, it raises ValueError and no other
+    exception."""
     try:
         bson.decode(raw)
     except ValueError:
@@ -95,7 +98,8 @@ def test_any_mutation(document: dict[str, object], data: st.DataObject) -> None:
 
 
 def test_depth_is_bounded() -> None:
-    """The decoder rejects a deeply nested document before it reaches the interpreter's recursion limit."""
+    """The decoder rejects a deeply nested document before it reaches the interpreter's recursion
+    limit."""
     raw = b"\x05\0\0\0\0"
     for _ in range(2000):
         inner = b"\x03a\0" + raw
@@ -184,7 +188,8 @@ FIELDS = st.sampled_from(
 
 @given(st.dictionaries(FIELDS, RECEIVED))
 def test_any_hello(reply: dict[str, object]) -> None:
-    """Whatever a reply to `hello` contains, the probe can describe the member, and can explain an error."""
+    """Whatever a reply to `hello` contains, the probe can describe the member, and can explain an
+    error."""
     member = Member.from_hello("db:27017", ("db", 27017), reply)
     assert str(member)
     error = explain(ServerError("hello", reply), "db:27017", "")
@@ -220,7 +225,8 @@ def test_names_in_a_configuration(name: str, address: tuple[str, int] | None) ->
 
 
 def test_long_lists_are_cut(ask: Ask) -> None:
-    """If a replica set lists more members than MongoDB allows, the probe ignores those above the limit."""
+    """If a replica set lists more members than MongoDB allows, the probe ignores those above the
+    limit."""
     hosts = [f"127.0.0.1:{port}" for port in range(1, 400)]
     reply = oracle.encode({"setName": "rs0", "hosts": hosts, "secondary": True, "ok": 1.0})
     member = Member.from_hello("db:27017", ("db", 27017), bson.decode(reply))
@@ -258,7 +264,8 @@ WITHOUT_TLS = "remove #tls and the other TLS options"
 
 
 def test_missing_client_certificate(authority: Authority, ask: Ask) -> None:
-    """If the server closes the connection after the TLS handshake, the hint suggests a client certificate.
+    """If the server closes the connection after the TLS handshake, the hint suggests a client
+    certificate.
 
     MongoDB does this without a TLS alert.
     """
@@ -271,9 +278,8 @@ def test_missing_client_certificate(authority: Authority, ask: Ask) -> None:
 @pytest.mark.parametrize("end", [close, reset()], ids=["closed", "reset"])
 @pytest.mark.parametrize("scheme", ["mongodb", "etcd", "zookeeper"])
 def test_tls_at_a_port_without(scheme: str, end: Behaviour, ask: Ask) -> None:
-    """If a server closes the connection during a TLS handshake, the hint suggests a connection without TLS
-    (fault 15).
-    """
+    """If a server closes the connection during a TLS handshake, the hint suggests a connection
+    without TLS (fault 15)."""
 
     def behave(connection: Connection) -> None:
         connection.read()
@@ -295,7 +301,8 @@ def test_tls_at_a_port_without(scheme: str, end: Behaviour, ask: Ask) -> None:
     ],
 )
 def test_tls_at_a_port_that_stays_silent(scheme: str, hint: str, ask: Ask) -> None:
-    """If a server does not reply during a TLS handshake, the hint contains a possible reason (fault 3)."""
+    """If a server does not reply during a TLS handshake, the hint contains a possible reason (fault
+    3)."""
     with Server(hang) as server:
         verdict = ask(f"{scheme}://{server.address}#tls", 0.5)
     assert verdict.cause == "no-reply"
@@ -304,9 +311,8 @@ def test_tls_at_a_port_that_stays_silent(scheme: str, hint: str, ask: Ask) -> No
 
 @pytest.mark.parametrize("scheme", ["mongodb", "etcd", "zookeeper"])
 def test_tls_at_a_port_that_says_so(scheme: str, ask: Ask) -> None:
-    """If a server replies to a TLS handshake in plain text, the hint suggests a connection without TLS
-    (fault 15).
-    """
+    """If a server replies to a TLS handshake in plain text, the hint suggests a connection without
+    TLS (fault 15)."""
     with Server(say(b"HTTP/1.1 400 Bad Request\r\n\r\n")) as server:
         verdict = ask(f"{scheme}://{server.address}#tls")
     assert verdict.cause == "tls-plaintext"

@@ -1,4 +1,5 @@
-"""`mongodb+srv:` finds its hosts in DNS. PyMongo must find the same hosts, and refuse the same records."""
+"""`mongodb+srv:` finds its hosts in DNS. PyMongo must find the same hosts, and refuse the same
+records."""
 
 from __future__ import annotations
 
@@ -42,7 +43,10 @@ def driver_accepts(names: ScriptedDNS, text: str) -> bool:
 
 
 def test_a_replica_set_from_dns(names: ScriptedDNS) -> None:
-    """The SRV record lists the members, and the TXT record names the replica set. The search list is not used."""
+    """The SRV record lists the members, and the TXT record names the replica set.
+
+    The search list is not used.
+    """
     with Member() as a, Member() as b:
         places = [f"a.shop.example:{a.port}", f"b.shop.example:{b.port}"]
         a.hello = secondary(places[0], places, of=places[1])
@@ -87,7 +91,8 @@ def test_tls_is_the_default(names: ScriptedDNS) -> None:
 def test_the_driver_refuses_the_same_records(
     names: ScriptedDNS, host: str, texts: tuple[str, ...]
 ) -> None:
-    """The hosts must be in the domain of the name, and the TXT record may set only three parameters."""
+    """The hosts must be in the domain of the name, and the TXT record may set only three
+    parameters."""
     with Member() as server:
         names.add(SRV, "SRV", f"0 0 {server.port} {host}.")
         names.add(host, "A", "127.0.0.1")
@@ -122,7 +127,10 @@ def test_a_record_without_a_port(names: ScriptedDNS) -> None:
     ],
 )
 def test_a_name_that_a_service_could_have(names: ScriptedDNS, name: str, full: str) -> None:
-    """A stranger may own the SRV record, so the gate does not use it. Both spellings in the hint work."""
+    """A stranger may own the SRV record, so the gate does not use it.
+
+    Both spellings in the hint work.
+    """
     files = Set(*POD, servers=(names.address,))
     pod = Shared(Resolver(files))
     with Member() as server:
@@ -141,7 +149,10 @@ def test_a_name_that_a_service_could_have(names: ScriptedDNS, name: str, full: s
 
 
 def test_a_name_that_ends_in_svc(names: ScriptedDNS) -> None:
-    """PyMongo does not complete the name either. The hint contains the full name, and the Service is not gone."""
+    """PyMongo does not complete the name either.
+
+    The hint contains the full name, and the Service is not gone.
+    """
     text = "mongodb+srv://mongo.dev.svc"
     verdict = probe(text, Shared(Resolver(Set(*POD, servers=(names.address,)))))
     assert (verdict.cause, verdict.inconclusive) == ("name-not-found", True)

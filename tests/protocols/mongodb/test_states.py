@@ -1,6 +1,8 @@
-"""Tests of `mongodb:` with scripted members, for states and errors that a real server does not show on demand.
+"""Tests of `mongodb:` with scripted members, for states and errors that a real server does not show
+on demand.
 
-PyMongo must agree with the verdicts. This shows that the probe understands the replies as the driver does.
+PyMongo must agree with the verdicts. This shows that the probe understands the replies as the
+driver does.
 """
 
 from __future__ import annotations
@@ -40,7 +42,10 @@ class Three:
         self.url = f"mongodb://{','.join(self.places)}/"
 
     def elect(self, number: int | None) -> None:
-        """Make one member the primary and the others its secondaries. With None, the set has no primary."""
+        """Make one member the primary and the others its secondaries.
+
+        With None, the set has no primary.
+        """
         leader = "" if number is None else self.places[number]
         for place, node in zip(self.places, self.members, strict=True):
             if place == leader:
@@ -61,14 +66,18 @@ def three(enter: Enter) -> Three:
 
 
 def test_read_only_server(ask: Ask, enter: Enter) -> None:
-    """A server in read-only mode is ready. With `role=primary`, it is not, and the cause is `read-only`."""
+    """A server in read-only mode is ready.
+
+    With `role=primary`, it is not, and the cause is `read-only`.
+    """
     server = enter(Member(standalone(readOnly=True)))
     assert ask(f"mongodb://{server.address}").ready
     assert ask(f"mongodb://{server.address}#role=primary").cause == "read-only"
 
 
 def test_standalone_among_several_hosts(ask: Ask, enter: Enter) -> None:
-    """With a login, the probe ignores a standalone server among several hosts, as the driver does."""
+    """With a login, the probe ignores a standalone server among several hosts, as the driver
+    does."""
     hosts = f"{enter(Member()).address},{enter(Member()).address}"
     assert "drivers ignore" in ask(f"mongodb://app:app-secret@{hosts}/").seen
     assert not writes(client(f"mongodb://{hosts}/"))
@@ -126,7 +135,8 @@ def test_primary_out_of_reach(three: Three, ask: Ask, how: str) -> None:
 
 
 def test_dead_primary_in_the_target(three: Three, ask: Ask) -> None:
-    """If the primary in the target is down, the hint does not blame the configuration of the replica set."""
+    """If the primary in the target is down, the hint does not blame the configuration of the
+    replica set."""
     three.a.shut()
     verdict = ask(f"{three.url}?replicaSet=rs0#role=primary")
     assert verdict.cause == "refused"
@@ -160,7 +170,8 @@ def test_another_set_behind_a_listed_primary(three: Three, ask: Ask, enter: Ente
 
 
 def test_names_ignore_case(three: Three, ask: Ask) -> None:
-    """The probe ignores upper and lower case when it looks for a host in the replica set's configuration."""
+    """The probe ignores upper and lower case when it looks for a host in the replica set's
+    configuration."""
     port = three.a.port
     three.a.hello = primary(f"LocalHost:{port}", [f"LocalHost:{port}"])
     verdict = ask(f"mongodb://localhost:{port}/?replicaSet=rs0#role=primary")
@@ -170,9 +181,8 @@ def test_names_ignore_case(three: Three, ask: Ask) -> None:
 
 
 def test_a_silent_member_leaves_time_for_others(three: Three, ask: Ask) -> None:
-    """If a member does not reply, it uses only its share of the attempt, so the probe still checks the
-    other members.
-    """
+    """If a member does not reply, it uses only its share of the attempt, so the probe still checks
+    the other members."""
     three.elect(2)
     three.a.behaviour = hang
     assert ask(f"{three.url}?replicaSet=rs0#role=primary", timeout=3).ready
@@ -210,7 +220,8 @@ def test_a_silent_member_leaves_time_for_others(three: Three, ask: Ask) -> None:
 )
 @pytest.mark.parametrize("command", ["hello", "ping"])
 def test_errors(ask: Ask, enter: Enter, reply: Document, cause: str, command: str) -> None:
-    """Each error code leads to the right cause, and the verdict contains the code and the message."""
+    """Each error code leads to the right cause, and the verdict contains the code and the
+    message."""
     server = enter(Member())
     server.replies = {command: reply}
     verdict = ask(f"mongodb://{server.address}")
@@ -249,7 +260,8 @@ def test_login_errors(guarded: Member, ask: Ask, reply: Document, cause: str) ->
 
 
 def test_a_refused_login_is_not_repeated(three: Three, ask: Ask) -> None:
-    """After a refused login, the probe tries no other member, because that might lock the account."""
+    """After a refused login, the probe tries no other member, because that might lock the
+    account."""
     for node in three.members:
         node.replies["saslStart"] = error(18, "AuthenticationFailed", "Authentication failed.")
     assert ask(f"mongodb://app:app-secret@{','.join(three.places)}/").cause == "auth-refused"
@@ -258,7 +270,8 @@ def test_a_refused_login_is_not_repeated(three: Three, ask: Ask) -> None:
 
 @pytest.mark.parametrize("offered", [["MONGODB-X509"], ["GSSAPI", "PLAIN"], []])
 def test_logins_without_scram(guarded: Member, ask: Ask, offered: list[str]) -> None:
-    """If the user cannot log in with SCRAM, the cause is `unsupported`, and the probe sends no password."""
+    """If the user cannot log in with SCRAM, the cause is `unsupported`, and the probe sends no
+    password."""
     guarded.hello = standalone(saslSupportedMechs=offered)
     verdict = ask(f"mongodb://app:app-secret@{guarded.address}/")
     assert verdict.cause == "unsupported"
@@ -269,7 +282,8 @@ def test_logins_without_scram(guarded: Member, ask: Ask, offered: list[str]) -> 
 def test_login_with_plain(authority: Authority, ask: Ask, enter: Enter) -> None:
     """With `authMechanism=PLAIN`, the probe sends the password over TLS, as the driver does.
 
-    Only MongoDB Enterprise has this login. Before version 4.4, an empty message had to end each login.
+    Only MongoDB Enterprise has this login. Before version 4.4, an empty message had to end each
+    login.
     """
     server = enter(Member(tls=TLS(authority.issue())))
     server.replies["saslStart"] = {"conversationId": 1, "done": False, "payload": b"", "ok": 1.0}

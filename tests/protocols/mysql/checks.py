@@ -1,4 +1,5 @@
-"""Helpers for the tests of MySQL and MariaDB: accounts, writes by an application, and assertions."""
+"""Helpers for the tests of MySQL and MariaDB: accounts, writes by an application, and
+assertions."""
 
 from __future__ import annotations
 

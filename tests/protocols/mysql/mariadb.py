@@ -4,9 +4,9 @@
         db.sql("CREATE DATABASE shop")              # as root, through the socket
         db.port, db.socket, db.log
 
-`stop()` and `kill()` (SIGKILL) end the server. `start()` starts it again and waits until it accepts a
-login; `launch()` does not wait. The options are those of mariadbd, and a later one overrides an earlier
-one. Root has no password unless a test sets one.
+`stop()` and `kill()` (SIGKILL) end the server. `start()` starts it again and waits until it accepts
+a login; `launch()` does not wait. The options are those of mariadbd, and a later one overrides an
+earlier one. Root has no password unless a test sets one.
 """
 
 from __future__ import annotations
@@ -108,8 +108,8 @@ class MariaDB:
                 *unprivileged(),
                 *(install, "--no-defaults", f"--datadir={self.folder}/data", "--skip-test-db"),
                 *("--auth-root-authentication-method=normal", *QUICK[1:4]),
-                # When a server starts, it deletes the temporary tables in its folder. In /tmp, these might
-                # belong to other servers.
+                # When a server starts, it deletes the temporary tables in its folder. In /tmp,
+                # these might belong to other servers.
                 f"--tmpdir={self.folder}/tmp",
             ],
             capture_output=True,
@@ -171,7 +171,8 @@ class MariaDB:
         self._daemon.start()
 
     def start(self, *options: str) -> None:
-        """Start the server again, with these additional options, and wait until it accepts a login."""
+        """Start the server again, with these additional options, and wait until it accepts a
+        login."""
         self.launch(*options)
         self.wait()
 
@@ -186,7 +187,8 @@ class MariaDB:
     def connect(self, **more: Any) -> pymysql.Connection[Any]:  # noqa: ANN401 the driver's own
         """Return a PyMySQL connection.
 
-        By default, PyMySQL logs in as root through the Unix socket. The arguments in `more` override this.
+        By default, PyMySQL logs in as root through the Unix socket. The arguments in `more`
+        override this.
         """
         arguments: dict[str, Any] = {
             "user": "root",
@@ -197,7 +199,8 @@ class MariaDB:
         if "host" in more:
             return pymysql.connect(**(arguments | more))
         connection: Any = pymysql.connect(**(arguments | more), defer_connect=True)
-        # If PyMySQL cannot connect, it does not close its socket. So this code opens the socket itself.
+        # If PyMySQL cannot connect, it does not close its socket. So this code opens the socket
+        # itself.
         sock = socket.socket(socket.AF_UNIX)
         try:
             sock.connect(self.socket)

@@ -1,7 +1,7 @@
 """Runs MySQL 9 from Debian's unstable suite, which `tools.servers` installs into a folder.
 
-`MySQL` has the same methods as `mariadb.MariaDB`. Creating the data takes three seconds, so each test process
-does it only once, and copies the result for each server.
+`MySQL` has the same methods as `mariadb.MariaDB`. Creating the data takes three seconds, so each
+test process does it only once, and copies the result for each server.
 """
 
 from __future__ import annotations
@@ -61,8 +61,8 @@ def _template() -> Path:
     argv = _argv("--initialize-insecure", f"--datadir={inside}/data", *QUICK)
     done = subprocess.run(argv, capture_output=True, text=True, stdin=subprocess.DEVNULL)
     assert done.returncode == 0, done.stdout + done.stderr
-    # This file contains the server's UUID, which must be unique. If the file is missing, a server creates a
-    # new one when it starts.
+    # This file contains the server's UUID, which must be unique. If the file is missing, a server
+    # creates a new one when it starts.
     (made / "data/auto.cnf").unlink()
     return made / "data"
 

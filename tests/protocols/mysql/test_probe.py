@@ -65,8 +65,8 @@ OK = b"\0\0\0\2\0\0\0"
 def converse(*replies: bytes) -> Callable[[Connection], None]:
     """Return the behaviour of a server that sends these replies.
 
-    It sends the first one at once, and each further one after the client has sent something. After the last
-    one, it closes the connection.
+    It sends the first one at once, and each further one after the client has sent something. After
+    the last one, it closes the connection.
     """
 
     def behave(connection: Connection) -> None:
@@ -105,7 +105,10 @@ def test_rsa(message: bytes) -> None:
 
 
 def test_rsa_with_a_longer_key() -> None:
-    """A longer RSA key can encrypt a longer message. A message that is too long for the key is an error."""
+    """A longer RSA key can encrypt a longer message.
+
+    A message that is too long for the key is an error.
+    """
     key = rsa.generate_private_key(3, 3072)
     pem = key.public_key().public_bytes(
         serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo
@@ -160,7 +163,8 @@ def test_damaged_keys(at: int, inserted: bytes) -> None:
     ],
 )
 def test_the_password_is_never_sent_as_it_is(ask: Ask, plugin: bytes, more: bytes) -> None:
-    """Without TLS, the probe never sends the password in clear text, whatever the server requests."""
+    """Without TLS, the probe never sends the password in clear text, whatever the server
+    requests."""
     replies = [greeting(), packet(2, b"\xfe" + plugin + b"\0" + NONCE + b"\0")]
     replies += [packet(4, more)] if more else []
     replies.append(error(6, 1045, b"Access denied", b"#28000"))
@@ -203,7 +207,10 @@ def test_the_key_of_an_impostor(ask: Ask, plugin: bytes) -> None:
     with Server(offers_its_key(plugin)) as server:
         verdict = ask(target(server))
         assert verdict.cause == "unsupported"
-        expected = f"the password to be encrypted with a key that the gate cannot verify ({plugin.decode()})"
+        expected = (
+            "the password to be encrypted with a key that the gate cannot verify "
+            f"({plugin.decode()})"
+        )
         assert verdict.seen.endswith(expected)
         assert "use #tls=require, or trust any key with #tls=off" in verdict.hint
         assert decrypted(bytes(server.connections[0].received)) == []
@@ -212,7 +219,8 @@ def test_the_key_of_an_impostor(ask: Ask, plugin: bytes) -> None:
 
 
 def test_the_oldest_login(ask: Ask) -> None:
-    """If a server requests another login method but does not name it, it means the method from before MySQL 4.1."""
+    """If a server requests another login method but does not name it, it means the method from
+    before MySQL 4.1."""
     replies = greeting(), packet(2, b"\xfe"), error(4, 1045, b"Access denied", b"#28000")
     with Server(converse(*replies)) as server:
         verdict = ask(target(server))
@@ -221,9 +229,8 @@ def test_the_oldest_login(ask: Ask) -> None:
 
 
 def test_without_a_user_any_method_will_do(ask: Ask) -> None:
-    """If a target has no user, it is ready even if the server requires a login method that the probe does
-    not support.
-    """
+    """If a target has no user, it is ready even if the server requires a login method that the
+    probe does not support."""
     switch = packet(2, b"\xfeauth_gssapi_client\0")
     with Server(converse(greeting(), switch, error(4, 1045, b"no", b"#28000"))) as server:
         verdict = ask(target(server, ""))
@@ -232,7 +239,10 @@ def test_without_a_user_any_method_will_do(ask: Ask) -> None:
 
 
 def test_without_a_user_the_method_may_be_turned_off(ask: Ask) -> None:
-    """MySQL 8.4 refuses a third of all unknown users with error 1524. This proves that it handles logins."""
+    """MySQL 8.4 refuses a third of all unknown users with error 1524.
+
+    This proves that it handles logins.
+    """
     refusal = error(2, 1524, b"Plugin 'mysql_native_password' is not loaded", b"#HY000")
     with Server(converse(greeting(), refusal)) as server:
         assert ask(target(server, "")).ready
@@ -240,8 +250,9 @@ def test_without_a_user_the_method_may_be_turned_off(ask: Ask) -> None:
 
 
 def test_a_proxy_without_a_server(ask: Ask) -> None:
-    """ProxySQL itself accepts logins, and any name of a database. So the probe also sends a query, which
-    ProxySQL cannot answer without a server (fault 60b).
+    """ProxySQL itself accepts logins, and any name of a database.
+
+    So the probe also sends a query, which ProxySQL cannot answer without a server (fault 60b).
     """
     timeout = b"Max connect timeout reached while reaching hostgroup 0 after 10000ms"
     replies = greeting(), packet(2, OK), packet(1, OK), error(1, 9001, timeout, b"#HY000")
@@ -252,8 +263,9 @@ def test_a_proxy_without_a_server(ask: Ask) -> None:
 
 
 def test_a_refusal_by_a_proxy(ask: Ask) -> None:
-    """Without a login, a refusal by the server proves that it handles logins. A refusal by ProxySQL proves
-    nothing about the server behind it (fault 60b).
+    """Without a login, a refusal by the server proves that it handles logins.
+
+    A refusal by ProxySQL proves nothing about the server behind it (fault 60b).
     """
     refusal = (
         b"ProxySQL Error: Access denied for user 'service-precheck'@'10.0.0.9' (using password: NO)"
@@ -267,7 +279,8 @@ def test_a_refusal_by_a_proxy(ask: Ask) -> None:
 
 @pytest.mark.parametrize("plugin", ["x" * 500, "\x1b[31m"])
 def test_strange_names_of_methods(ask: Ask, plugin: str) -> None:
-    """The server chooses the name of a login method, so the name may be long or contain control characters.
+    """The server chooses the name of a login method, so the name may be long or contain control
+    characters.
 
     The verdict shortens and escapes it.
     """
@@ -289,7 +302,8 @@ def test_an_endless_login(ask: Ask) -> None:
 
 
 def test_unexpected_data_in_the_login(ask: Ask) -> None:
-    """If the server sends data that does not belong to the login method, the cause is `protocol`."""
+    """If the server sends data that does not belong to the login method, the cause is
+    `protocol`."""
     with Server(converse(greeting(), packet(2, b"\x01\x03"))) as server:
         verdict = ask(target(server))
     assert verdict.cause == "protocol"
@@ -445,7 +459,8 @@ def shown(values: dict[bytes, bytes | None]) -> bytes:
     ],
 )
 def test_takes_writes(ask: Ask, changed: dict[bytes, bytes | None], cause: str | None) -> None:
-    """With `role=primary`, a server is ready only if it reports that all of its read-only modes are off.
+    """With `role=primary`, a server is ready only if it reports that all of its read-only modes are
+    off.
 
     Unless the server uses Galera, this takes one statement.
     """
@@ -476,7 +491,8 @@ def test_an_error_of_the_storage_engine(ask: Ask) -> None:
 
 
 def test_missing_variables(ask: Ask) -> None:
-    """With `role=primary`, a server is not ready if it does not report whether its read-only modes are on."""
+    """With `role=primary`, a server is not ready if it does not report whether its read-only modes
+    are on."""
     for reply in (packet(1, OK), shown({}), result(1, (b"other",), b"\x010")):
         with Server(converse(greeting(), packet(2, OK), reply)) as server:
             verdict = ask(target(server, options="#role=primary"))
@@ -549,28 +565,27 @@ def test_errors_of_a_query(code: int, state: str, cause: str) -> None:
 
 @pytest.mark.parametrize("code", [3955, 4150])
 def test_a_blocked_account(code: int) -> None:
-    """After too many wrong passwords, a server refuses the login with an error that has a general SQLSTATE."""
+    """After too many wrong passwords, a server refuses the login with an error that has a general
+    SQLSTATE."""
     assert explain(ServerError("db:1", code, "HY000", "Blocked.")).verdict.cause == "auth-refused"
 
 
 def test_an_unknown_refusal_of_a_login() -> None:
-    """If the probe does not know the code of an error, the SQLSTATE shows whether the server has refused
-    the login.
-    """
+    """If the probe does not know the code of an error, the SQLSTATE shows whether the server has
+    refused the login."""
     refusal = ServerError("db:1", 4999, "28000", "No.")
     assert explain(refusal).verdict.cause == "auth-refused"
     assert refuses_login(refusal)
     assert not refuses_login(ServerError("db:1", 4999, "HY000", "No."))
 
 
-# A server counts the connections that end before a login. If there are too many, it blocks the client's
-# address.
+# A server counts the connections that end before a login. If there are too many, it blocks the
+# client's address.
 
 
 def test_attempts_wait_for_the_greeting_on_one_connection(gate: Callable[..., Gate]) -> None:
-    """If a server accepts a connection but does not send its greeting, the next attempt waits on the same
-    connection (fault 58).
-    """
+    """If a server accepts a connection but does not send its greeting, the next attempt waits on
+    the same connection (fault 58)."""
     may_greet = threading.Event()
 
     def behave(connection: Connection) -> None:
@@ -606,8 +621,9 @@ def test_a_server_may_close_the_kept_connection(gate: Callable[..., Gate]) -> No
 
 
 def test_delayed_logins_do_not_pile_up(gate: Callable[..., Gate]) -> None:
-    """A login that connection control delays takes one of the server's connections. So the gate logs in again
-    only after the late reply. The hint names connection control.
+    """A login that connection control delays takes one of the server's connections.
+
+    So the gate logs in again only after the late reply. The hint names connection control.
     """
     may_reply = threading.Event()
 
@@ -626,7 +642,8 @@ def test_delayed_logins_do_not_pile_up(gate: Callable[..., Gate]) -> None:
 
 
 def test_a_delayed_name_is_replaced(ask: Ask) -> None:
-    """Connection control delays the logins of a name for ever, so a probe without a user changes its name.
+    """Connection control delays the logins of a name for ever, so a probe without a user changes
+    its name.
 
     The server remembers each name, so the probe changes it more and more rarely.
     """
@@ -648,7 +665,8 @@ def test_a_delayed_name_is_replaced(ask: Ask) -> None:
 
 
 def test_unfinished_logins_are_retried_with_growing_delays(ask: Ask) -> None:
-    """The server counts each unfinished login, so the gate retries with growing delays (fault 58)."""
+    """The server counts each unfinished login, so the gate retries with growing delays (fault
+    58)."""
     with Server(say(greeting())) as server:
         target = f"mysql://app:{PASSWORD}@{server.address}#tls=off"
         # On a busy machine, the greeting may take a while.
@@ -659,9 +677,8 @@ def test_unfinished_logins_are_retried_with_growing_delays(ask: Ask) -> None:
 
 @pytest.mark.parametrize("user", ["", f"app:{PASSWORD}@"])
 def test_missing_tls_is_retried_with_growing_delays(ask: Ask, user: str) -> None:
-    """If the server lacks TLS, each attempt leaves a refused login in its log, so the gate retries with
-    growing delays (fault 58).
-    """
+    """If the server lacks TLS, each attempt leaves a refused login in its log, so the gate retries
+    with growing delays (fault 58)."""
     refused = error(2, 1045, b"Access denied", b"#28000")
     with Server(converse(greeting(), refused)) as server:
         required = target(server, user, "#tls=require")
@@ -681,24 +698,24 @@ def test_settings_that_mysql_does_not_have(text: str) -> None:
 
 
 def test_a_repeated_tls_mode() -> None:
-    """A URI must not contain two TLS modes, because the drivers do not agree on which one counts."""
+    """A URI must not contain two TLS modes, because the drivers do not agree on which one
+    counts."""
     with pytest.raises(OperatorError, match="ssl-mode= twice"):
         parse("mysql://db/?ssl-mode=REQUIRED&ssl-mode=DISABLED")
 
 
 VALUES = "'INSERT INTO orders VALUES (2,''geheim'')'"
 BROKEN = {
-    f"Error 'Duplicate entry '2' for key 'PRIMARY'' on query. Default database: 'shop'. Query: {VALUES}": (
-        "(error 1062 in a statement)"
-    ),
-    "Could not execute Write_rows_v1 event on table shop.orders; Duplicate entry 'geheim' for key 'PRIMARY', "
-    "Error_code: 1062; handler error HA_ERR_FOUND_DUPP_KEY": (
+    "Error 'Duplicate entry '2' for key 'PRIMARY'' on query. Default database: 'shop'. Query: "
+    f"{VALUES}": ("(error 1062 in a statement)"),
+    "Could not execute Write_rows_v1 event on table shop.orders; Duplicate entry 'geheim' for "
+    "key 'PRIMARY', Error_code: 1062; handler error HA_ERR_FOUND_DUPP_KEY": (
         "(error 1062: Could not execute Write_rows_v1 event on table shop.orders)"
     ),
-    "Coordinator stopped because there were error(s) in the worker(s). The most recent failure being: Worker 1 "
-    "failed executing transaction 'aa-bb:3'": (
-        "(error 1062: Coordinator stopped because there were error(s) in the worker(s). The most recent failure "
-        "being: Worker 1 failed executing transaction)"
+    "Coordinator stopped because there were error(s) in the worker(s). The most recent failure "
+    "being: Worker 1 failed executing transaction 'aa-bb:3'": (
+        "(error 1062: Coordinator stopped because there were error(s) in the worker(s). "
+        "The most recent failure being: Worker 1 failed executing transaction)"
     ),
 }
 

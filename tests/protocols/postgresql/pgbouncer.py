@@ -1,7 +1,8 @@
-"""Runs Debian's pgbouncer in front of PostgreSQL: `PgBouncer({"shop": server}, {"app": "password"})`.
+"""Runs Debian's pgbouncer in front of PostgreSQL: `PgBouncer({"shop": server}, {"app":
+"password"})`.
 
-Each database has its own server, either a `PostgreSQL` or a port of 127.0.0.1. pgbouncer accepts clients
-even if the database's server is down.
+Each database has its own server, either a `PostgreSQL` or a port of 127.0.0.1. pgbouncer accepts
+clients even if the database's server is down.
 """
 
 from __future__ import annotations

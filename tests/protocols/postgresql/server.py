@@ -4,8 +4,8 @@
         primary.sql("CREATE TABLE t AS SELECT 1")
         standby.wait_until(lambda: standby.sql("SELECT count(*) FROM t") == [(1,)])
 
-`sql` runs statements as the superuser, through the socket. `crash` ends the server like a power cut, and
-`start` starts it again. The server runs as `nobody` if the tests run as root.
+`sql` runs statements as the superuser, through the socket. `crash` ends the server like a power
+cut, and `start` starts it again. The server runs as `nobody` if the tests run as root.
 """
 
 from __future__ import annotations
@@ -40,8 +40,8 @@ HBA = (
     "local replication all trust",
     "host all all 127.0.0.1/32 scram-sha-256",
 )
-# These settings make the server start fast and use little memory. Its data need not survive a crash of the
-# machine.
+# These settings make the server start fast and use little memory. Its data need not survive a crash
+# of the machine.
 SETTINGS = (
     "fsync = off",
     "shared_buffers = 16MB",
@@ -90,9 +90,9 @@ def hand_over(*paths: Path) -> None:
 class PostgreSQL:
     """A PostgreSQL server. `settings` are lines of postgresql.conf, and `hba` those of pg_hba.conf.
 
-    With an `authority`, the server has TLS and accepts client certificates from it. With an `origin`, it is a
-    standby of that server. By default, the `with` block starts when the server answers queries. With
-    `awaited=False`, it starts as soon as the port is open.
+    With an `authority`, the server has TLS and accepts client certificates from it. With an
+    `origin`, it is a standby of that server. By default, the `with` block starts when the server
+    answers queries. With `awaited=False`, it starts as soon as the port is open.
     """
 
     def __init__(
@@ -230,7 +230,10 @@ class PostgreSQL:
             return knock.connect_ex(("127.0.0.1", self.port)) == 0
 
     def wait_until(self, condition: Callable[[], bool], timeout: float = 30.0) -> None:
-        """Wait until a condition is true. Fail if the server ends first. See `Daemon.wait_until`."""
+        """Wait until a condition is true.
+
+        Fail if the server ends first. See `Daemon.wait_until`.
+        """
         self._daemon.wait_until(condition, timeout)
 
     def stop_accepting(self) -> None:
@@ -243,7 +246,10 @@ class PostgreSQL:
         self._daemon.start()
 
     def stop(self, number: int = signal.SIGINT) -> None:
-        """Shut the server down. SIGINT closes its clients' connections, and SIGTERM waits for them."""
+        """Shut the server down.
+
+        SIGINT closes its clients' connections, and SIGTERM waits for them.
+        """
         self._daemon.stop(number)
 
     def crash(self) -> None:

@@ -1,4 +1,5 @@
-"""Tests of the PostgreSQL probe with scripted servers, for replies that no real server sends on demand.
+"""Tests of the PostgreSQL probe with scripted servers, for replies that no real server sends on
+demand.
 
 The folder `real` has the tests with real servers.
 """
@@ -127,7 +128,8 @@ def test_endless_messages() -> None:
 
 @given(st.binary(max_size=200))
 def test_any_row(body: bytes) -> None:
-    """If a row consists of random bytes, the client returns valid columns or reports the cause `protocol`."""
+    """If a row consists of random bytes, the client returns valid columns or reports the cause
+    `protocol`."""
     cause = cause_of(message(b"D", body) + READY)
     assert cause in (None, "protocol")
     if cause is None:
@@ -147,7 +149,8 @@ def test_any_row(body: bytes) -> None:
     ).map(b"".join)
 )
 def test_any_reply(reply: bytes) -> None:
-    """If a reply consists of random messages, the client returns rows or reports an error with a valid cause."""
+    """If a reply consists of random messages, the client returns rows or reports an error with a
+    valid cause."""
     assert cause_of(reply) in (None, *Cause)
 
 
@@ -197,7 +200,10 @@ def test_errors_that_the_real_tests_cannot_cause() -> None:
     ],
 )
 def test_a_query_that_meets_damaged_storage(code: str, words: str) -> None:
-    """The verdict describes the damage. It leaves out the message, because a file's name may come from a row."""
+    """The verdict describes the damage.
+
+    It leaves out the message, because a file's name may come from a row.
+    """
     fields = {"V": "ERROR", "C": code, "M": 'could not open file "hunter2"'}
     returned = ServerError("db:5432", fields, encrypted=False)
     seen = errors.explain(returned, tls_off=True, of_query=True).verdict.seen
@@ -219,16 +225,16 @@ def test_a_server_that_cannot_start_a_process(ask: Ask) -> None:
 
 
 def test_an_error_instead_of_tls(ask: Ask) -> None:
-    """If the server replies to the request for TLS with an error, that error determines the cause."""
+    """If the server replies to the request for TLS with an error, that error determines the
+    cause."""
     with Server(say(error("57P03", "the database system is starting up"), close)) as server:
         verdict = ask(f"postgresql://{server.address}")
     assert verdict.cause == "starting"
 
 
 def test_data_before_the_handshake(ask: Ask) -> None:
-    """If data arrives before the TLS handshake, the cause is `protocol`, because an attacker could have
-    inserted it.
-    """
+    """If data arrives before the TLS handshake, the cause is `protocol`, because an attacker could
+    have inserted it."""
     with Server(say(b"S" + error("28P01", "planted"), hang)) as server:
         verdict = ask(f"postgresql://app:word@{server.address}", 1)
     assert verdict.cause == "protocol"
@@ -292,7 +298,8 @@ def test_missing_state() -> None:
 
 @given(st.lists(st.one_of(st.none(), st.text(max_size=5)), max_size=8))
 def test_any_state(row: list[str | None]) -> None:
-    """If the server's state consists of random columns, the probe returns a result or reports a valid cause."""
+    """If the server's state consists of random columns, the probe returns a result or reports a
+    valid cause."""
     for text in ("#role=primary", "#role=replica#max-lag=1s#table=t"):
         found = state(text, *row)
         assert not isinstance(found, Verdict) or found.cause in tuple(Cause)
@@ -306,7 +313,8 @@ def test_table_names_are_quoted() -> None:
 
 @pytest.mark.parametrize("kind", [*b"HGWdc"])
 def test_copy(kind: int) -> None:
-    """If the server sends a COPY message, the cause is `protocol`, and the verdict names the message."""
+    """If the server sends a COPY message, the cause is `protocol`, and the verdict names the
+    message."""
     with pytest.raises(NotReady, match="a COPY message") as caught:
         read_rows(message(bytes((kind,)), b"\0\0\0"))
     assert caught.value.verdict.cause == "protocol"
@@ -404,7 +412,8 @@ def test_saslprep_is_idempotent(text: str) -> None:
 
 @pytest.mark.parametrize("parameter", ["sslmode=disable", "host=/run/postgresql"])
 def test_channel_binding_without_tls(parameter: str) -> None:
-    """A URL that requires channel binding without TLS is a mistake, because no driver can connect."""
+    """A URL that requires channel binding without TLS is a mistake, because no driver can
+    connect."""
     with pytest.raises(OperatorError, match="channel binding needs TLS"):
         target(f"postgresql://app@db/shop?channel_binding=require&{parameter}")
 
@@ -425,7 +434,9 @@ def test_channel_binding_without_tls(parameter: str) -> None:
 def test_errors_of_pgpool(
     ask: Ask, text: str, more: dict[str, str], with_user: str, without_user: str
 ) -> None:
-    """Pgpool-II's refusal of a client is a refused login. It does not prove that a server is running.
+    """Pgpool-II's refusal of a client is a refused login.
+
+    It does not prove that a server is running.
 
     Other errors with the same code are not refused logins.
     """

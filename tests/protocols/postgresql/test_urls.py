@@ -94,7 +94,8 @@ def test_a_url_without_a_login() -> None:
 
 
 def test_a_connection_string_in_a_variable() -> None:
-    """A password can contain characters that have a meaning in targets, and the string can be in a group."""
+    """A password can contain characters that have a meaning in targets, and the string can be in a
+    group."""
     password = "a#b$c%d,e)f$(DSN)"
     for dsn in (f"host=db user=app password={password}", f"app:{password}@tcp(db:3306)/x"):
         for text in ("$(DSN)#name=x", "any($(DSN)#name=x, b)"):
@@ -178,7 +179,8 @@ PASSWORDS = st.tuples(
 def test_connection_strings_agree_with_libpq(
     before: list[str], password: str, after: list[str]
 ) -> None:
-    """The gate rejects the syntax that libpq rejects, reads the same values, and never shows the password."""
+    """The gate rejects the syntax that libpq rejects, reads the same values, and never shows the
+    password."""
     text = " ".join(("host=db user=app", *before, password, *after))
     target = None
     try:

@@ -5,12 +5,12 @@
         redis.client().set("a", "b")     # redis-py without retries
         redis.kill(); redis.start()
 
-| server                      | is                                                                  |
-|-----------------------------|---------------------------------------------------------------------|
-| `Redis(*options)`           | Debian's redis-server, which keeps its data after `stop`            |
-| `Valkey(*options)`          | valkey-server from a chroot with a newer Debian                     |
-| `Sentinel(master, quorum)`  | redis-sentinel, which watches `master` as `mymaster`                |
-| `cluster(count)`            | nodes that know each other and have no slots yet                    |
+| server                      | is                                                                |
+|-----------------------------|-------------------------------------------------------------------|
+| `Redis(*options)`           | Debian's redis-server, which keeps its data after `stop`          |
+| `Valkey(*options)`          | valkey-server from a chroot with a newer Debian                   |
+| `Sentinel(master, quorum)`  | redis-sentinel, which watches `master` as `mymaster`              |
+| `cluster(count)`            | nodes that know each other and have no slots yet                  |
 """
 
 from __future__ import annotations

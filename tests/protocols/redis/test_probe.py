@@ -1,4 +1,5 @@
-"""Tests of `redis:` with scripted servers: messages, other versions and products, and mistakes in targets."""
+"""Tests of `redis:` with scripted servers: messages, other versions and products, and mistakes in
+targets."""
 
 from __future__ import annotations
 
@@ -134,7 +135,8 @@ def test_error_reply() -> None:
     ],
 )
 def test_invalid_replies(reply: bytes, expected: str) -> None:
-    """If a reply is cut off, too long, nested or of another protocol, the client reports an error."""
+    """If a reply is cut off, too long, nested or of another protocol, the client reports an
+    error."""
     assert cause(lambda: client.read_reply(Replies(reply), ("PING",))) == expected
 
 
@@ -154,7 +156,8 @@ replies = st.recursive(
 
 @given(st.lists(replies, max_size=6).map(b"".join))
 def test_any_reply(reply: bytes) -> None:
-    """Whatever bytes the server sends, the client raises no exceptions except NotReady and ServerError."""
+    """Whatever bytes the server sends, the client raises no exceptions except NotReady and
+    ServerError."""
     cause(lambda: state.check_primary(Client(Replies(reply))))
     cause(lambda: state.check_replica(Client(Replies(reply)), link=True))
     cause(lambda: cluster.check(Client(Replies(reply)), every_slot=True))
@@ -265,9 +268,8 @@ def test_endless_redirections(ask: Ask) -> None:
 
 
 def test_redirection_without_a_host(ask: Ask) -> None:
-    """If a redirection contains no host, the probe connects to the host that sent it, which may differ from
-    the target's host.
-    """
+    """If a redirection contains no host, the probe connects to the host that sent it, which may
+    differ from the target's host."""
     with (
         Server(scripted(EXISTS=b":1\r\n"), host="127.0.0.2") as last,
         Server(scripted(EXISTS=b"-MOVED 12 :%d\r\n" % last.port), host="127.0.0.2") as second,
@@ -322,7 +324,8 @@ def test_missing_key_on_a_replica(info: bytes, inconclusive: bool, ask: Ask) -> 
 
 
 def test_unknown_primary_is_not_gone(ask: Ask) -> None:
-    """If a sentinel does not know the primary's name, this proves nothing about the primary or its keys."""
+    """If a sentinel does not know the primary's name, this proves nothing about the primary or its
+    keys."""
     with Server(scripted(SENTINEL=b"-ERR No such master with that name\r\n")) as server:
         verdict = ask(f"redis://{server.address}#sentinel=typo#key=a")
     assert (verdict.cause, verdict.inconclusive) == ("missing-object", True)
@@ -336,7 +339,8 @@ def test_login_without_effect(ask: Ask) -> None:
 
 
 def test_unexpected_replies(ask: Ask) -> None:
-    """If the reply to a command is of the wrong kind, the cause is `protocol`, and the verdict names the command."""
+    """If the reply to a command is of the wrong kind, the cause is `protocol`, and the verdict
+    names the command."""
     for word, reply, options in (
         ("PING", b"+HELLO\r\n", ""),
         ("AUTH", b":1\r\n", "#password-env=PATH"),
@@ -395,5 +399,8 @@ def test_mistakes(text: str, expected_text: str) -> None:
     ],
 )
 def test_passwords_are_masked(text: str, shown: str) -> None:
-    """A target may contain a password. Wherever the gate shows the target, it masks the password."""
+    """A target may contain a password.
+
+    Wherever the gate shows the target, it masks the password.
+    """
     assert str(grammar.parse(text)).replace("app:", "***:") == shown

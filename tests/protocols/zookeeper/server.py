@@ -8,11 +8,11 @@
     with Ensemble(3, started=False) as ensemble:     # no server has started yet
         ensemble.servers[0].start()
 
-`settings` go into `zoo.cfg`, as in `ZooKeeper(settings={"maxClientCnxns": 1})`, and `system` into the JVM's
-system properties. `tls` is the certificate that the server uses on `secure_port`. `demand` is the
-authority that must have issued the clients' certificates. `jars=later_release()` starts the release from
-Maven's repository. `server.word("srvr")` returns the reply to a four-letter command. `server.mode()` returns
-the server's mode.
+`settings` go into `zoo.cfg`, as in `ZooKeeper(settings={"maxClientCnxns": 1})`, and `system` into
+the JVM's system properties. `tls` is the certificate that the server uses on `secure_port`.
+`demand` is the authority that must have issued the clients' certificates. `jars=later_release()`
+starts the release from Maven's repository. `server.word("srvr")` returns the reply to a four-letter
+command. `server.mode()` returns the server's mode.
 """
 
 from __future__ import annotations
@@ -207,8 +207,8 @@ class ZooKeeper(Daemon):
 class Ensemble:
     """The servers of an ensemble, with the observers last.
 
-    They use the same port of 127.0.0.1, 127.0.0.2 and so on. `where` lists the addresses of all servers, as
-    in a target.
+    They use the same port of 127.0.0.1, 127.0.0.2 and so on. `where` lists the addresses of all
+    servers, as in a target.
     """
 
     def __init__(

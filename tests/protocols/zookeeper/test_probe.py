@@ -44,8 +44,8 @@ def server(
 ) -> Behaviour:
     """Return the behaviour of a server.
 
-    It replies `srvr` to the command of that name and `session` to a request for a session. It replies to
-    each further request with one of the error codes.
+    It replies `srvr` to the command of that name and `session` to a request for a session. It
+    replies to each further request with one of the error codes.
     """
 
     def behave(connection: Connection) -> None:
@@ -73,7 +73,10 @@ def server(
         ("zk?x=1", "a ZooKeeper target has no query"),
         (
             "zk#voters=2#mode=leader",
-            "#voters= counts all leaders and followers, so it cannot be combined with #mode=; remove one of them",
+            (
+                "#voters= counts all leaders and followers, so it cannot be combined with #mode=; "
+                "remove one of them"
+            ),
         ),
         ("10.0.0.1,10.0.0.2#voters=3", "#voters=3 needs 3 servers, but the target has 2"),
         ("me%3Ayou:secret@zk/a", "the user contains a colon"),
@@ -92,7 +95,8 @@ def test_mistakes(text: str, expected_text: str) -> None:
 def test_no_session_without_the_password(ask: Ask) -> None:
     """If the probe cannot read the password file, it does not connect.
 
-    Opening a session would be useless, and all servers of the ensemble would have to record the session.
+    Opening a session would be useless, and all servers of the ensemble would have to record the
+    session.
     """
     with Server(server()) as node:
         verdict = ask(f"zookeeper://{node.address}/a#user=me#password-file=/none/there")
@@ -114,9 +118,8 @@ def test_no_session_without_the_password(ask: Ask) -> None:
     ],
 )
 def test_path(text: str, path: str) -> None:
-    """A target contains the path of the znode after the hosts, as ZooKeeper's connection strings do, or in
-    the option `path`.
-    """
+    """A target contains the path of the znode after the hosts, as ZooKeeper's connection strings
+    do, or in the option `path`."""
     leaf = grammar.parse(f"zookeeper://{text}")
     assert isinstance(leaf, Target)
     assert Spec.from_target(leaf).path == path
@@ -176,7 +179,8 @@ def test_error_codes(user: str, codes: tuple[int, ...], cause: str, ask: Ask) ->
     assert str(ServerError(next(filter(None, codes)))) in verdict.seen
     assert "secret" not in f"{verdict.seen} {verdict.hint}"
     assert bytes(node.connections[-1].received[-12:]) == code(8) + code(2) + code(-11)
-    # All servers of the ensemble record each session, so the gate waits longer before the next attempt.
+    # All servers of the ensemble record each session, so the gate waits longer before the next
+    # attempt.
     assert verdict.retry_after == 0.5
 
 
@@ -200,7 +204,8 @@ def test_several_hosts(enter: Enter, ask: Ask) -> None:
 
 
 def test_server_names(enter: Enter, ask: Ask) -> None:
-    """If a target has several hosts, the verdict contains a server's name, its address and its mode."""
+    """If a target has several hosts, the verdict contains a server's name, its address and its
+    mode."""
     good = enter(Server(server(b"Mode: leader\n", opened(), 0)))
     verdict = ask(f"zookeeper://localhost:{good.port},127.0.0.2:{free_port()}")
     assert verdict.seen == f"localhost ({good.address}, leader) opened a session"
@@ -260,7 +265,8 @@ def test_no_session_before_enough_serve(enter: Enter, ask: Ask) -> None:
 
 
 def test_session_timeout(ask: Ask) -> None:
-    """The probe never requests a session timeout of more than one minute, even if the attempt may take longer."""
+    """The probe never requests a session timeout of more than one minute, even if the attempt may
+    take longer."""
     with Server(server(b"Mode: leader\n", opened(), 0)) as node:
         assert ask(f"zookeeper://{node.address}", 1e8).ready
         request = node.connections[-1].received

@@ -70,7 +70,8 @@ class Client:
     def open_channel(self) -> None:
         """Open the channel, unless it is already open.
 
-        All requests share it, because RabbitMQ counts a closed channel against the user's limit for a moment.
+        All requests share it, because RabbitMQ counts a closed channel against the user's limit for
+        a moment.
         """
         if not self._has_channel:
             self.send(messages.method(CHANNEL, messages.CHANNEL_OPEN, bytes(1)))
@@ -87,10 +88,12 @@ class Client:
         self.stream.write(b"".join(frames))
 
     def expect(self, *methods: tuple[int, int]) -> tuple[tuple[int, int], Fields]:
-        """Read the next method, and return it with its fields. Raises NotReady if it is not one of `methods`.
+        """Read the next method, and return it with its fields.
 
-        The first of `methods` is the usual reply. A broker may send notices about alarms at any time. These
-        are skipped unless `methods` contains them.
+        Raises NotReady if it is not one of `methods`.
+
+        The first of `methods` is the usual reply. A broker may send notices about alarms at any
+        time. These are skipped unless `methods` contains them.
         """
         while True:
             method, fields = self._read_method(f"its reply to {_REQUESTS[methods[0]]}")
@@ -113,7 +116,10 @@ class Client:
             if kind not in (messages.METHOD, messages.HEARTBEAT):
                 raise self._another_protocol(head)
             if length > MAX_FRAME_BYTES:
-                seen = f"{self.peer} announced a frame of {length} bytes; at most {MAX_FRAME_BYTES} are allowed"
+                seen = (
+                    f"{self.peer} announced a frame of {length} bytes; at most {MAX_FRAME_BYTES} "
+                    "are allowed"
+                )
                 raise blocked(Cause.PROTOCOL, seen)
             payload = self.stream.read_exactly(length + 1, "the whole frame")
             if payload[-1:] != messages.END:
@@ -125,10 +131,10 @@ class Client:
                 return (fields.number(2), fields.number(2)), fields
 
     def _another_protocol(self, head: bytes) -> NotReady:
-        """Return the exception for a server that speaks another protocol, or another version of AMQP."""
+        """Return the exception for another protocol, or another version of AMQP."""
         if head[:4] == b"AMQP":
-            # A server that speaks another version of AMQP replies with the header of that version (section
-            # 4.2.2).
+            # A server that speaks another version of AMQP replies with the header of that version
+            # (section 4.2.2).
             version = ".".join(map(str, head[5:] + self.stream.read_exactly(1, "its version")))
             return blocked(
                 Cause.UNSUPPORTED,

@@ -1,6 +1,7 @@
 """Explain why a broker closed the connection or a channel.
 
-The reply codes are those of the AMQP 0-9-1 specification, section 1.2. The texts are those of RabbitMQ.
+The reply codes are those of the AMQP 0-9-1 specification, section 1.2. The texts are those of
+RabbitMQ.
 """
 
 from __future__ import annotations
@@ -27,8 +28,8 @@ _CHANNEL = {
     406: Cause.NOT_READY,
     506: Cause.OVERLOADED,
 }
-# RabbitMQ also returns 404 for a queue that exists, if its node, its replicas or its process are down. The
-# text of the reply then contains one of these phrases.
+# RabbitMQ also returns 404 for a queue that exists, if its node, its replicas or its process are
+# down. The text of the reply then contains one of these phrases.
 _DOWN = ("is down", "inaccessible", "is stopped", "timed out", "no leader")
 
 
@@ -43,7 +44,10 @@ def explain(error: ServerError, user: str = "") -> NotReady:
         hint = "use another user: by default, guest may log in only from the broker's own machine"
         if error.peer.startswith(("127.", "[::1]")):
             # Behind a container's published port, the broker sees another address than loopback.
-            hint = "check the password; if this port is forwarded to the broker, use another user than guest"
+            hint = (
+                "check the password; if this port is forwarded to the broker, "
+                "use another user than guest"
+            )
     elif code == 530 and text.endswith("not found"):
         cause, hint = Cause.MISSING_OBJECT, "create the vhost: `rabbitmqctl add_vhost VHOST`"
     elif code == 530 and ("limit (" in text or "maximum allowed" in text):
@@ -58,7 +62,7 @@ def explain(error: ServerError, user: str = "") -> NotReady:
 
 
 def explain_channel(error: ServerError) -> NotReady:
-    """Return the exception for a queue or exchange whose check made the broker close the channel."""
+    """Return the exception for a channel that the broker closed."""
     cause = _CHANNEL.get(error.code, Cause.PROTOCOL)
     if error.code == 404 and any(words in error.text for words in _DOWN):
         cause = Cause.NOT_READY

@@ -1,7 +1,7 @@
 """Log in to an AMQP broker with PLAIN (RFC 4616) or EXTERNAL (RFC 4422 appendix A).
 
-The AMQP 0-9-1 specification describes the handshake in section 2.2.4. This module covers the part from
-Connection.Start-Ok to Connection.Tune-Ok.
+The AMQP 0-9-1 specification describes the handshake in section 2.2.4. This module covers the part
+from Connection.Start-Ok to Connection.Tune-Ok.
 """
 
 from __future__ import annotations
@@ -24,7 +24,10 @@ from .options import Spec
 
 @dataclass(frozen=True)
 class Login:
-    """A SASL mechanism, and the only message that the client sends for it. `user` is empty for EXTERNAL."""
+    """A SASL mechanism, and the only message that the client sends for it.
+
+    `user` is empty for EXTERNAL.
+    """
 
     mechanism: str
     response: bytes = field(default=b"", repr=False)
@@ -88,9 +91,9 @@ def log_in(client: Client, broker: Broker, login: Login) -> None:
 def _heartbeat(client: Client) -> int:
     """Return the interval of heartbeats to request, in seconds.
 
-    With a short interval, the broker soon notices that the client has closed a blocked connection. But the
-    client never sends a heartbeat, and the broker closes a connection that is silent for two intervals. So
-    two intervals must last longer than the attempt.
+    With a short interval, the broker soon notices that the client has closed a blocked connection.
+    But the client never sends a heartbeat, and the broker closes a connection that is silent for
+    two intervals. So two intervals must last longer than the attempt.
     """
     left = client.stream.deadline - clock.monotonic()
     return min(int(max(0.0, left) / 2) + 1, 60)

@@ -1,11 +1,11 @@
 """Write and read the frames, methods and fields of AMQP 0-9-1.
 
-See sections 2.3 (frames) and 4.2 (grammar) of the AMQP 0-9-1 specification. The types of table fields are
-those that RabbitMQ uses, as its errata page lists them. Two numbers identify a method: the number of its
-class, and its number in that class. For example, (10, 10) is Connection.Start.
+See sections 2.3 (frames) and 4.2 (grammar) of the AMQP 0-9-1 specification. The types of table
+fields are those that RabbitMQ uses, as its errata page lists them. Two numbers identify a method:
+the number of its class, and its number in that class. For example, (10, 10) is Connection.Start.
 
-The class `Fields` raises NotReady (`protocol`) if a field is invalid. It reads one level of a table at a
-time, so a deeply nested table cannot exhaust the memory.
+The class `Fields` raises NotReady (`protocol`) if a field is invalid. It reads one level of a table
+at a time, so a deeply nested table cannot exhaust the memory.
 """
 
 from __future__ import annotations
@@ -19,8 +19,8 @@ from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import printable
 
 HEADER = b"AMQP\x00\x00\x09\x01"
-# RabbitMQ's names for two extensions. With the first, a server reports that it refused a login. With the
-# second, it reports alarms.
+# RabbitMQ's names for two extensions. With the first, a server reports that it refused a login.
+# With the second, it reports alarms.
 REPORTS_REFUSAL, REPORTS_ALARMS = "authentication_failure_close", "connection.blocked"
 # The flags of a Declare method. Only `passive` is set, so the method creates nothing.
 PASSIVE = b"\x01"
@@ -41,8 +41,8 @@ EXCHANGE_DECLARE, EXCHANGE_DECLARE_OK = (40, 10), (40, 11)
 QUEUE_DECLARE, QUEUE_DECLARE_OK = (50, 10), (50, 11)
 PUBLISH = (60, 40)
 
-# The size in bytes of each type of table field. Values of the types in _WITH_LENGTH start with their
-# length.
+# The size in bytes of each type of table field. Values of the types in _WITH_LENGTH start with
+# their length.
 _SIZES = {
     **dict.fromkeys("tbB", 1),
     **dict.fromkeys("sUu", 2),
@@ -82,7 +82,10 @@ def method(channel: int, method_id: tuple[int, int], *arguments: bytes) -> bytes
 
 
 def content_header(channel: int, length: int) -> bytes:
-    """Return the frame that announces the content of a Basic.Publish. The content has no properties."""
+    """Return the frame that announces the content of a Basic.Publish.
+
+    The content has no properties.
+    """
     return _frame(CONTENT_HEADER, channel, struct.pack(">H2xQ2x", PUBLISH[0], length))
 
 

@@ -37,7 +37,8 @@ TLS_ONLY = (
 QUERY = ("auth_mechanism",)
 # These parameters do not change whether a client can use the broker, so the gate ignores them.
 _HARMLESS = ("channel_max", "connection_timeout", "heartbeat")
-# These options need a login, because a broker does not show queues, exchanges and alarms without one.
+# These options need a login, because a broker does not show queues, exchanges and alarms without
+# one.
 _NEED_LOGIN = ("queue", "exchange", "alarms")
 
 

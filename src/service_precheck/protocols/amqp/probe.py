@@ -1,20 +1,22 @@
 """AMQP 0-9-1 (RabbitMQ): does the broker accept the login, open the vhost, and have the queues?
 
-See sections 2.2.4 (handshake) and 2.3.5 (frames) of the AMQP 0-9-1 specification, and its reference of
-methods. The probe also uses RabbitMQ's extensions `authentication_failure_close` and `connection.blocked`.
+See sections 2.2.4 (handshake) and 2.3.5 (frames) of the AMQP 0-9-1 specification, and its reference
+of methods. The probe also uses RabbitMQ's extensions `authentication_failure_close` and
+`connection.blocked`.
 
-Without a login, the probe reads Connection.Start and disconnects. With a login, it logs in, opens the
-vhost, sends a passive Declare for each queue and exchange, and ends the connection with Connection.Close.
+Without a login, the probe reads Connection.Start and disconnects. With a login, it logs in, opens
+the vhost, sends a passive Declare for each queue and exchange, and ends the connection with
+Connection.Close.
 
-**Alarms.** When memory or disk space runs low, RabbitMQ stops reading from publishers, and reports the
-alarm only to them. So the probe starts to publish a message just before it closes the connection. It never
-sends the content of that message, so nothing is published. If there is an alarm, the broker sends
-Connection.Blocked instead of the reply to Connection.Close.
+**Alarms.** When memory or disk space runs low, RabbitMQ stops reading from publishers, and reports
+the alarm only to them. So the probe starts to publish a message just before it closes the
+connection. It never sends the content of that message, so nothing is published. If there is an
+alarm, the broker sends Connection.Blocked instead of the reply to Connection.Close.
 
-RabbitMQ reads nothing from a blocked connection, so it does not notice when the client closes it. It
-notices only when it fails to send a heartbeat. That is why the probe requests a short heartbeat interval. A
-gate that waits for the end of an alarm keeps using the blocked connection. When the alarm ends, the reply
-to Connection.Close arrives there.
+RabbitMQ reads nothing from a blocked connection, so it does not notice when the client closes it.
+It notices only when it fails to send a heartbeat. That is why the probe requests a short heartbeat
+interval. A gate that waits for the end of an alarm keeps using the blocked connection. When the
+alarm ends, the reply to Connection.Close arrives there.
 """
 
 from __future__ import annotations
@@ -43,14 +45,14 @@ CONNECTION_CLOSE = messages.method(
 )
 # If the verdict is already known, wait this many seconds for the reply to CONNECTION_CLOSE.
 CLOSE_TIMEOUT_SECONDS = 0.2
-# Keep the connection open for this many seconds after the broker's reply to CONNECTION_CLOSE. RabbitMQ logs an error
-# if a connection ends while it closes the channel. That happened once in 2,000 attempts without a pause,
-# and never in 4,000 attempts with a pause of a millisecond.
+# Keep the connection open for this many seconds after the broker's reply to CONNECTION_CLOSE.
+# RabbitMQ logs an error if a connection ends while it closes the channel. That happened once in
+# 2,000 attempts without a pause, and never in 4,000 attempts with a pause of a millisecond.
 LINGER_SECONDS = 0.002
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Return ready if the broker accepts the login, opens the vhost, and has the queues and exchanges."""
+    """Return ready if the broker accepts the login and has the vhost, queues and exchanges."""
     try_tls_files(target, attempt)
     spec = Spec.from_target(target)
     login = read_login(target, spec)
@@ -81,14 +83,20 @@ def _wait_for_alarm(connection: Stream, attempt: Attempt) -> None:
 
 
 def _start(client: Client, target: Target) -> Broker:
-    """Return the broker's description of itself. If an unusual port is silent, the error has a hint."""
+    """Return the broker's description of itself.
+
+    If an unusual port is silent, the error has a hint.
+    """
     try:
         return client.start()
     except NotReady as error:
         scheme = target.scheme
         if error.verdict.cause != Cause.NO_REPLY or target.port == scheme.port:
             raise
-        hint = f"check the port: {scheme.name}:// usually uses {scheme.port}; if the port is right, the broker may be stuck"
+        hint = (
+            f"check the port: {scheme.name}:// usually uses {scheme.port}; if the port is right, "
+            "the broker may be stuck"
+        )
         raise NotReady(error.verdict.replace(hint=hint)) from error
 
 
@@ -145,7 +153,8 @@ def _find(client: Client, kind: str, name: str, opened: str) -> str:
 def _check_alarm(client: Client, broker: Broker, spec: Spec, opened: str) -> tuple[str, ...]:
     """Close the AMQP connection, and return the part of the ready verdict that concerns alarms.
 
-    If the target has #alarms, raise NotReady if there is an alarm, or if the broker does not report alarms.
+    If the target has #alarms, raise NotReady if there is an alarm, or if the broker does not report
+    alarms.
     """
     alarm = _leave(client, broker)
     if not spec.alarms:
@@ -197,8 +206,10 @@ _AMQP = Scheme(
     "amqp",
     "url",
     probe,
-    proves="a broker answers; with a user, it accepts the login, opens the vhost, and has the queues and "
-    "exchanges that you name",
+    proves=(
+        "a broker answers; with a user, it accepts the login, opens the vhost, "
+        "and has the queues and exchanges that you name"
+    ),
     not_proves="that the user may publish or consume",
     example="amqp://shop@rabbitmq/orders#password-file=/run/secrets/rabbitmq#queue=new",
     cost="one connection, one channel, and three lines in the broker's log",
@@ -227,7 +238,8 @@ SCHEMES = (
     _AMQP,
     _AMQP.over_tls(
         "amqps",
-        "amqps://rabbitmq.shop.svc#ca=/tls/ca.crt#mechanism=external#cert=/tls/tls.crt#key=/tls/tls.key",
+        "amqps://rabbitmq.shop.svc#ca=/tls/ca.crt#mechanism=external#cert=/tls/tls.crt"
+        "#key=/tls/tls.key",
         TLS_ONLY,
         logins=("PLAIN", "EXTERNAL"),
         port=5671,

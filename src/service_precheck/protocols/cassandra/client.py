@@ -1,8 +1,8 @@
 """Send requests in Cassandra's native protocol, and read the replies.
 
-See `native_protocol_v4.spec` in Cassandra's documentation. Versions 3 and 5 differ from version 4 only in a
-few details, and version 5 also has frames around its messages. To end the exchange, the client just closes
-the connection.
+See `native_protocol_v4.spec` in Cassandra's documentation. Versions 3 and 5 differ from version 4
+only in a few details, and version 5 also has frames around its messages. To end the exchange, the
+client just closes the connection.
 """
 
 from __future__ import annotations
@@ -21,8 +21,8 @@ from service_precheck.net.stream import Stream
 
 from .frames import Frames
 
-# The supported versions of the protocol. Every server in use supports version 4, unless its operator has
-# disabled all old versions.
+# The supported versions of the protocol. Every server in use supports version 4, unless its
+# operator has disabled all old versions.
 MIN_VERSION, DEFAULT_VERSION, MAX_VERSION = 3, 4, 5
 # The most bytes that a reply may have. This is enough for a table with thousands of columns.
 MAX_REPLY_BYTES = 1 << 18
@@ -84,9 +84,9 @@ LEVELS = {
 class ServerError(Exception):
     """Raised when the server returns an error.
 
-    `version` is the version of the protocol in which it replied. For an error that concerns replicas, `replicas`
-    is the number of replicas that are up or have replied, and `required` the number that the read needs.
-    Otherwise, both are 0.
+    `version` is the version of the protocol in which it replied. For an error that concerns
+    replicas, `replicas` is the number of replicas that are up or have replied, and `required` the
+    number that the read needs. Otherwise, both are 0.
     """
 
     def __init__(self, peer: str, version: int, body: Reader) -> None:
@@ -110,8 +110,8 @@ class ServerError(Exception):
 class Client:
     """A connection to one node. Use it in a `with` block.
 
-    All methods that read from the server raise ServerError if the server returns an error, and NotReady for
-    other problems.
+    All methods that read from the server raise ServerError if the server returns an error, and
+    NotReady for other problems.
     """
 
     def __init__(self, connection: Stream, version: int) -> None:
@@ -131,7 +131,10 @@ class Client:
         return self._stream.peer
 
     def start(self) -> str:
-        """Open the session. Return the class that checks logins, or "" if the node requires no login."""
+        """Open the session.
+
+        Return the class that checks logins, or "" if the node requires no login.
+        """
         options = {"CQL_VERSION": "3.0.0", "DRIVER_NAME": "service-precheck"}
         pairs = b"".join(text(name) + text(value) for name, value in options.items())
         self._send(Opcode.STARTUP, integer(len(options), 2) + pairs)
@@ -148,7 +151,10 @@ class Client:
             raise self._invalid(error) from error
 
     def log_in(self, user: str, password: str) -> bool:
-        """Log in with the mechanism PLAIN (RFC 4616). Return False if the node requires another one."""
+        """Log in with the mechanism PLAIN (RFC 4616).
+
+        Return False if the node requires another one.
+        """
         self._send(Opcode.AUTH_RESPONSE, blob(f"\0{user}\0{password}".encode()))
         kind, _ = self._receive({0})
         if kind not in (Opcode.AUTH_SUCCESS, Opcode.AUTH_CHALLENGE):
@@ -156,7 +162,7 @@ class Client:
         return kind == Opcode.AUTH_SUCCESS
 
     def query(self, statement: str, columns: int = 0) -> list[list[bytes]]:
-        """Run a statement, and return the encoded values of each row, which must have so many columns."""
+        """Run a statement with this number of columns, and return its encoded rows."""
         self._send(Opcode.QUERY, self._statement(statement, LEVELS["one"]))
         kind, body = self._receive({0})
         if kind != Opcode.RESULT:

@@ -31,19 +31,21 @@ _CAUSES: dict[int, Cause] = {
 def explain(error: ServerError, spec: Spec, doing: str = "") -> NotReady:
     """Return the exception for an error of the server.
 
-    If the error concerns a read from the target's table, `doing` completes the sentence "The node cannot ...".
-    Otherwise, the error itself is the sentence.
+    If the error concerns a read from the target's table, `doing` completes the sentence "The node
+    cannot ...". Otherwise, the error itself is the sentence.
     """
     cause, hint = _CAUSES.get(error.code, Cause.NOT_READY), ""
     seen = f"{error.peer} cannot {doing}: {error}" if doing else f"{error.peer} returned {error}"
     if error.required:
         state = "up" if error.code == ErrorCode.UNAVAILABLE else "replied"
         seen = f"{seen} ({error.required} replicas required, {error.replicas} {state})"
-    # Besides the target's table, only the accounts and the permissions need replicas on other nodes.
+    # Besides the target's table, only the accounts and the permissions need replicas on other
+    # nodes.
     if "Unable to perform auth" in error.message or (
         error.code == ErrorCode.UNAVAILABLE and not doing
     ):
-        # The node could not read the accounts or the permissions. They are in the keyspace system_auth.
+        # The node could not read the accounts or the permissions. They are in the keyspace
+        # system_auth.
         cause = Cause.NO_QUORUM
         hint = "start the missing nodes: `nodetool status system_auth` lists them"
     elif cause == Cause.NO_QUORUM and doing:

@@ -1,7 +1,7 @@
-"""The frames of version 5 of Cassandra's native protocol, which protect its messages with checksums.
+"""The frames with checksums in version 5 of Cassandra's native protocol.
 
-See section 2 of `native_protocol_v5.spec`. The client and the server use frames after the reply to STARTUP. A
-message may fill several frames, and a frame may contain several messages.
+See section 2 of `native_protocol_v5.spec`. The client and the server use frames after the reply to
+STARTUP. A message may fill several frames, and a frame may contain several messages.
 """
 
 from __future__ import annotations
@@ -12,7 +12,8 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.net.stream import Stream
 
-# The longest payload of a frame. The bit after the 17 bits of the length marks a frame with whole messages.
+# The longest payload of a frame. The bit after the 17 bits of the length marks a frame with whole
+# messages.
 _MAX_PAYLOAD_BYTES = (1 << 17) - 1
 _SELF_CONTAINED = 1 << 17
 _CRC24_START, _CRC24_POLYNOMIAL = 0x875060, 0x1974F0B

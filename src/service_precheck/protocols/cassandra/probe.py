@@ -1,12 +1,14 @@
-"""Cassandra: does a node accept the login and answer queries, and are enough replicas of a table up?
+"""Cassandra: does a node answer queries, and are enough replicas of a table up?
 
-See `native_protocol_v4.spec` in Cassandra's documentation. The probe opens a session (STARTUP), logs in, and
-reads the node's own state from `system.local`. With a keyspace in the target, it also selects the keyspace
-(USE). With `#table=`, it then reads from the table at the required consistency level. It writes nothing.
+See `native_protocol_v4.spec` in Cassandra's documentation. The probe opens a session (STARTUP),
+logs in, and reads the node's own state from `system.local`. With a keyspace in the target, it also
+selects the keyspace (USE). With `#table=`, it then reads from the table at the required consistency
+level. It writes nothing.
 
-Each node is responsible for some parts of a table. The token of a part identifies its replicas. So the probe
-sends one read for each token of the cluster, all at the same time. These reads ask for rows whose key has exactly
-this token. There is rarely such a row, so the reads are cheap, but each of them needs enough replicas.
+Each node is responsible for some parts of a table. The token of a part identifies its replicas. So
+the probe sends one read for each token of the cluster, all at the same time. These reads ask for
+rows whose key has exactly this token. There is rarely such a row, so the reads are cheap, but each
+of them needs enough replicas.
 """
 
 from __future__ import annotations
@@ -32,11 +34,12 @@ from .client import (
 from .errors import explain
 from .options import OPTIONS, Spec, check
 
-# The most parts of a table that one attempt reads. A cluster of three nodes with Cassandra's default settings has
-# this many parts.
+# The most parts of a table that one attempt reads. A cluster of three nodes with Cassandra's
+# default settings has this many parts.
 MAX_PARTS = 48
 _MAX_PEERS = 20
-# Every node would report these causes. So after the first such reply, the probe does not try the other hosts.
+# Every node would report these causes. So after the first such reply, the probe does not try the
+# other hosts.
 _CLUSTER_WIDE_CAUSES = (
     Cause.AUTH_REQUIRED,
     Cause.AUTH_REFUSED,
@@ -86,7 +89,8 @@ def _check_host(
                 or error.version == version
             ):
                 raise explain(error, spec) from error
-            # The node has refused this version of the protocol, and replied in one that it supports.
+            # The node has refused this version of the protocol, and replied in one that it
+            # supports.
             other = error.version
         except NotReady as error:
             if error.verdict.cause != Cause.CLOSED_EARLY or wants_tls(target):
@@ -121,7 +125,10 @@ def _log_in(target: Target, spec: Spec, client: Client, authenticator: str) -> s
     if not authenticator:
         return "requires no login"
     if not client.log_in(spec.user, password):
-        seen = f"{client.peer} does not accept a password alone: {printable(authenticator, 100)} checks the logins"
+        seen = (
+            f"{client.peer} does not accept a password alone: {printable(authenticator, 100)} "
+            "checks the logins"
+        )
         raise blocked(Cause.UNSUPPORTED, seen)
     return f"accepts the login of {printable(spec.user, 60)}"
 
@@ -207,10 +214,15 @@ SCHEMES = (
         "cassandra",
         "hosts",
         probe,
-        proves="a node answers queries, or requires a login; with a user, it accepts the login; with `table`, enough "
-        "replicas are up to read the table at the level in `consistency`",
+        proves=(
+            "a node answers queries, or requires a login; with a user, it accepts the login; with "
+            "`table`, enough replicas are up to read the table at the level in `consistency`"
+        ),
         not_proves="that the user may write",
-        example="cassandra://app@db.shop.svc/shop#password-file=/run/secrets/db#table=orders#consistency=local_quorum",
+        example=(
+            "cassandra://app@db.shop.svc/shop#password-file=/run/secrets/db#table=orders"
+            "#consistency=local_quorum"
+        ),
         cost="a few small reads; with `table`, up to 48 more; a login adds a bcrypt check",
         logins=("PLAIN",),
         causes=(

@@ -1,7 +1,8 @@
 """Send requests to a Kafka broker and read the replies, one at a time.
 
-See "Network", "Protocol Requests" and "Retrieving Supported API versions" in the Kafka protocol guide. Each
-message starts with its length. To end the exchange, the client just closes the connection.
+See "Network", "Protocol Requests" and "Retrieving Supported API versions" in the Kafka protocol
+guide. Each message starts with its length. To end the exchange, the client just closes the
+connection.
 """
 
 from __future__ import annotations
@@ -58,10 +59,10 @@ class ServerError(Exception):
 class Client:
     """A connection to one Kafka broker. Use it in a `with` block.
 
-    `versions` contains the oldest and the newest version of each API that the broker supports. If the
-    broker requires a login and the target has none, `required_login` lists the login mechanisms that the
-    broker accepts. Otherwise, `cluster` contains the broker's metadata once it is loaded. All methods that
-    send a request raise NotReady.
+    `versions` contains the oldest and the newest version of each API that the broker supports. If
+    the broker requires a login and the target has none, `required_login` lists the login mechanisms
+    that the broker accepts. Otherwise, `cluster` contains the broker's metadata once it is loaded.
+    All methods that send a request raise NotReady.
     """
 
     def __init__(self, connection: Stream) -> None:
@@ -135,8 +136,8 @@ class Client:
     def supports(self, api: Api) -> bool:
         """Return whether the broker supports an API.
 
-        Raises NotReady (`unsupported`) if the broker supports only versions of the API that the probe does
-        not know.
+        Raises NotReady (`unsupported`) if the broker supports only versions of the API that the
+        probe does not know.
         """
         oldest, newest = self.versions.get(api, (0, -1))
         version = messages.VERSIONS[api]
@@ -149,7 +150,7 @@ class Client:
         )
 
     def load_metadata(self, topics: Iterable[str]) -> None:
-        """Request the metadata of all brokers and of the given topics, and store it in `cluster`."""
+        """Load the metadata of all brokers and of the given topics into `cluster`."""
         self.supports(Api.METADATA)
         self.cluster = self.request(
             Api.METADATA, messages.metadata_request(topics), messages.read_metadata
@@ -158,7 +159,8 @@ class Client:
     def is_broker(self, cluster_id: str, node: int) -> bool:
         """Return whether the connected broker is the broker `node` of the cluster `cluster_id`.
 
-        Brokers before Kafka 4.4 do not support this check (KIP-1242). For such a broker, return True.
+        Brokers before Kafka 4.4 do not support this check (KIP-1242). For such a broker, return
+        True.
         """
         newest = self.versions.get(Api.API_VERSIONS, (0, 0))[1]
         if not cluster_id or newest < messages.VERSION_WITH_BROKER:

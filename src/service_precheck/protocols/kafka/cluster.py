@@ -1,4 +1,4 @@
-"""Check whether a cluster and its topics meet the target's options, according to a broker's metadata."""
+"""Check a broker's metadata about its cluster and topics against the target's options."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ LedPartitions = dict[str, list[int]]
 def check_cluster(peer: str, cluster: Cluster, spec: Spec) -> None:
     """Check that the cluster lists a controller and enough brokers.
 
-    Only a cluster that uses ZooKeeper lists its real controller. In KRaft mode, a broker lists any broker.
-    Raises NotReady (`no-leader`, `too-few`).
+    Only a cluster that uses ZooKeeper lists its real controller. In KRaft mode, a broker lists any
+    broker. Raises NotReady (`no-leader`, `too-few`).
     """
     brokers = count(len(cluster.brokers), "broker")
     if cluster.controller < 0:
@@ -30,7 +30,10 @@ def check_cluster(peer: str, cluster: Cluster, spec: Spec) -> None:
 
 
 def find_leaders(peer: str, cluster: Cluster, spec: Spec) -> dict[int, LedPartitions]:
-    """Check the target's topics, and return the brokers that lead their partitions. Raises NotReady."""
+    """Check the target's topics, and return the brokers that lead their partitions.
+
+    Raises NotReady.
+    """
     leaders: dict[int, LedPartitions] = {}
     topics = {topic.name: topic for topic in cluster.topics}
     for name in spec.topics:
@@ -83,7 +86,9 @@ def find_followers(cluster: Cluster, answered: set[int], spec: Spec) -> set[int]
 def check_in_sync(
     cluster: Cluster, answered: set[int], failed: dict[int, Verdict], spec: Spec
 ) -> None:
-    """Check that enough in-sync replicas of each partition have answered. Raises NotReady (`too-few`).
+    """Check that enough in-sync replicas of each partition have answered.
+
+    Raises NotReady (`too-few`).
 
     The metadata alone do not prove this. They list a broker until a controller removes it.
     """

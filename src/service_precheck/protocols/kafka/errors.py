@@ -60,7 +60,10 @@ def explain_advertised(advertised: str, host: str, first_host: str, error: NotRe
         hint = f"{_ADVERTISE}: {printable(host)} is the client's own machine"
     elif verdict.cause == Cause.TLS_NAME:
         # #server-name= does not apply to this broker.
-        hint = f"issue a certificate with the SAN {printable(host)}, or advertise a name from the certificate"
+        hint = (
+            f"issue a certificate with the SAN {printable(host)}, or advertise a name from the "
+            "certificate"
+        )
     elif verdict.cause == Cause.NO_REPLY:
         hint = f"check whether this broker is frozen or overloaded; if it is not, {_ADVERTISE}"
     elif verdict.cause == Cause.TLS_PLAINTEXT:

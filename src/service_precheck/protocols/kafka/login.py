@@ -1,7 +1,8 @@
 """Connect to the brokers of a target and log in (SASL).
 
-See "SASL Authentication Sequence" in the Kafka protocol guide. The request SaslHandshake names the login
-mechanism. Each message of the login then travels in a SaslAuthenticate request. PLAIN is defined in RFC
+See "SASL Authentication Sequence" in the Kafka protocol guide. The request SaslHandshake names the
+login mechanism. Each message of the login then travels in a SaslAuthenticate request. PLAIN is
+defined in RFC
 4616. The module `net.scram` implements SCRAM.
 """
 
@@ -28,9 +29,9 @@ from .options import MECHANISMS, Spec
 class Connector:
     """Connects to the brokers of a target and logs in.
 
-    `address` is the host and port of the broker that `connect_first` found. `mechanism` is the login
-    mechanism, or an empty text until it is known. The constructor raises NotReady (`local`) if it cannot
-    read the password.
+    `address` is the host and port of the broker that `connect_first` found. `mechanism` is the
+    login mechanism, or an empty text until it is known. The constructor raises NotReady (`local`)
+    if it cannot read the password.
     """
 
     def __init__(self, target: Target, spec: Spec) -> None:
@@ -52,8 +53,8 @@ class Connector:
             self.address = host, port
             return self.connect(host, port, share, first=True)
 
-        # All brokers have the same accounts, and may lock an account after several failed logins. So do not
-        # try another broker after a refused login.
+        # All brokers have the same accounts, and may lock an account after several failed logins.
+        # So do not try another broker after a refused login.
         client = hosts.first(self._target, attempt, connect_to, final=(Cause.AUTH_REFUSED,))
         client.set_deadline(attempt.deadline)
         return client
@@ -76,8 +77,8 @@ class Connector:
     def _open(self, host: str, port: int, attempt: Attempt, first: bool) -> Client:
         target = self._target
         if not first:
-            # #server-name= applies only to the target's own hosts. The certificate of any other broker must
-            # contain the name that this broker advertises.
+            # #server-name= applies only to the target's own hosts. The certificate of any other
+            # broker must contain the name that this broker advertises.
             options = tuple(option for option in target.given if option[0] != "server-name")
             target = Target(target.scheme, host=target.host, port=target.port, given=options)
         listed_by = "" if first else f"broker {host_port(*self.address)}"
@@ -86,8 +87,8 @@ class Connector:
     def _prepare(self, client: Client, first: bool) -> bool:
         """Log in to a broker. If it is the first one, also load its metadata.
 
-        Return False if the broker refused the login mechanism. The broker then closes the connection, and
-        the next connection uses another mechanism.
+        Return False if the broker refused the login mechanism. The broker then closes the
+        connection, and the next connection uses another mechanism.
         """
         client.load_versions()
         if self._spec.user:
@@ -100,9 +101,10 @@ class Connector:
         return True
 
     def _required_login(self, client: Client) -> tuple[str, ...]:
-        """Return the login mechanisms that the broker accepts, or none if it does not require a login.
+        """Return the broker's login mechanisms, or none if it does not require a login.
 
-        To find out, send a SaslHandshake request. Any other request could cause an error in the broker's log.
+        To find out, send a SaslHandshake request. Any other request could cause an error in the
+        broker's log.
         """
         error, mechanisms = self._handshake(client)
         if error == ErrorCode.ILLEGAL_SASL_STATE:
@@ -114,8 +116,8 @@ class Connector:
     def _handshake(self, client: Client) -> tuple[int, tuple[str, ...]]:
         """Send the login mechanism in a SaslHandshake request.
 
-        Return an error code and the mechanisms that the broker accepts. A broker that does not support
-        SaslHandshake is treated like a broker that does not accept logins.
+        Return an error code and the mechanisms that the broker accepts. A broker that does not
+        support SaslHandshake is treated like a broker that does not accept logins.
         """
         if not client.supports(Api.SASL_HANDSHAKE):
             return ErrorCode.ILLEGAL_SASL_STATE, ()
@@ -171,8 +173,8 @@ class Connector:
     def _authenticate(self, client: Client, token: bytes, others: tuple[str, ...]) -> bytes:
         """Send one message of the login, and return the broker's reply.
 
-        If the broker refuses the login, raise a ServerError that lists `others`, the other login mechanisms
-        that the broker accepts.
+        If the broker refuses the login, raise a ServerError that lists `others`, the other login
+        mechanisms that the broker accepts.
         """
         client.supports(Api.SASL_AUTHENTICATE)
         error, message, reply = client.request(

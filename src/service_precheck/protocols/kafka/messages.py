@@ -10,8 +10,8 @@ The probe uses one fixed version of each API:
 | Metadata (3)         | 5       | 1.0 and later      |
 | ListOffsets (2)      | 1       | 0.10.1 and later   |
 
-These versions do not use the flexible encoding (KIP-482). To newer brokers, the probe also sends version 5
-of ApiVersions, which does use it. The probe reads only the error code of that reply.
+These versions do not use the flexible encoding (KIP-482). To newer brokers, the probe also sends
+version 5 of ApiVersions, which does use it. The probe reads only the error code of that reply.
 
 Every function that reads a reply raises ValueError if the reply is invalid.
 """
@@ -115,8 +115,8 @@ class Broker:
 class Partition:
     """A partition of a topic.
 
-    `leader` is the ID of a broker, or -1 if the partition has no leader. `in_sync` contains the IDs of the
-    brokers whose replicas are in sync.
+    `leader` is the ID of a broker, or -1 if the partition has no leader. `in_sync` contains the IDs
+    of the brokers whose replicas are in sync.
     """
 
     error: int
@@ -254,5 +254,8 @@ def _partition(reader: Reader) -> Partition:
 
 
 def _nodes(reader: Reader) -> tuple[int, ...]:
-    """Read an array of broker IDs, and drop duplicates. A tuple needs much less memory than a set."""
+    """Read an array of broker IDs, and drop duplicates.
+
+    A tuple needs much less memory than a set.
+    """
     return tuple({reader.integer(4) for _ in reader.each()})

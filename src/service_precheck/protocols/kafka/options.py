@@ -51,8 +51,8 @@ OPTIONS = (
 class Spec:
     """The requirements of a `kafka:` target.
 
-    The numbers are minimums, or 0 where the target sets none. `mechanism` is empty if the gate may choose
-    the login mechanism.
+    The numbers are minimums, or 0 where the target sets none. `mechanism` is empty if the gate may
+    choose the login mechanism.
     """
 
     topics: tuple[str, ...]
@@ -81,7 +81,8 @@ def check(target: Target) -> tuple[str, ...]:
     errors = [*security.check_login(target)]
     if target.query:
         errors.append(
-            "a kafka: target has no parameters; remove the ? and the text after it, and write #tls for TLS"
+            "a kafka: target has no parameters; remove the ? and the text after it, "
+            "and write #tls for TLS"
         )
     if spec.mechanism and not spec.user:
         errors.append("#mechanism= needs a user; add #user=NAME")

@@ -1,14 +1,15 @@
-"""Kafka: do brokers answer at the addresses that they advertise, and does each partition have a leader?
+"""Kafka: do brokers answer at their advertised addresses, and do all partitions have leaders?
 
-See the Kafka protocol guide, for Kafka 1.0 to 4.4. The probe takes the same first steps as every Kafka
-client:
+See the Kafka protocol guide, for Kafka 1.0 to 4.4. The probe takes the same first steps as every
+Kafka client:
 
-1. It connects to one of the target's hosts, requests the supported API versions (ApiVersions), and logs in
-   (SaslHandshake, SaslAuthenticate).
+1. It connects to one of the target's hosts, requests the supported API versions (ApiVersions), and
+   logs in (SaslHandshake, SaslAuthenticate).
 2. It requests the brokers and topics that this broker knows (Metadata). This never creates a topic.
-3. It connects to other brokers at the addresses that they advertise. Each broker that leads a partition of
-   a required topic must return the end of that partition (ListOffsets). If fewer brokers have answered than
-   `brokers` or `min-isr` requires, the probe connects to more of them. At least one broker must answer.
+3. It connects to other brokers at the addresses that they advertise. Each broker that leads a
+   partition of a required topic must return the end of that partition (ListOffsets). If fewer
+   brokers have answered than `brokers` or `min-isr` requires, the probe connects to more of them.
+   At least one broker must answer.
 
 An attempt costs each of these brokers a connection and a few small requests. It writes nothing.
 """
@@ -43,8 +44,8 @@ from .options import MECHANISMS, OPTIONS, Spec, check
 
 # If other brokers could be checked instead, a broker gets at most a third of the remaining time.
 _MAX_TIME_SHARES = 3
-# Give up when this many brokers have failed to answer. If the target requires more brokers, that number is
-# the limit instead.
+# Give up when this many brokers have failed to answer. If the target requires more brokers, that
+# number is the limit instead.
 MAX_FAILED_BROKERS = 8
 
 
@@ -80,10 +81,10 @@ def _check_brokers(
     leaders: dict[int, LedPartitions],
     spec: Spec,
 ) -> set[int]:
-    """Check all brokers that lead a partition, then others until enough brokers and in-sync replicas have answered.
+    """Check all leaders, then other brokers until enough brokers and replicas have answered.
 
-    Return the IDs of the brokers that answered. Brokers that share an address count as one for `brokers`,
-    because the same broker may answer for all of them.
+    Return the IDs of the brokers that answered. Brokers that share an address count as one for
+    `brokers`, because the same broker may answer for all of them.
     """
     required = spec.brokers or (0 if leaders else 1)
     answered: set[int] = set()
@@ -136,8 +137,14 @@ def _check_brokers(
             followers = find_followers(first.cluster, answered, spec)
     check_in_sync(first.cluster, answered, failed, spec)
     if len(nodes) < required:
-        seen = f"{first.peer} advertises both {shared}, so the gate counts only {count(len(nodes), 'broker')}"
-        hint = "give each broker its own address in advertised.listeners; if a proxy serves them all, remove #brokers="
+        seen = (
+            f"{first.peer} advertises both {shared}, so the gate counts only "
+            f"{count(len(nodes), 'broker')}"
+        )
+        hint = (
+            "give each broker its own address in advertised.listeners; if a proxy serves them all, "
+            "remove #brokers="
+        )
         raise blocked(Cause.TOO_FEW, f"{seen}; {required} are required", hint)
     return answered
 
@@ -145,7 +152,7 @@ def _check_brokers(
 def _check_broker(
     connector: Connector, attempt: Attempt, first: Client, broker: Broker, led: LedPartitions
 ) -> None:
-    """Check that a broker answers at its advertised address, and that it leads the partitions in `led`.
+    """Check that a broker answers at its advertised address and leads these partitions.
 
     Raises NotReady.
     """
@@ -169,7 +176,10 @@ def _check_broker(
 
 def _check_identity(client: Client, cluster_id: str, broker: Broker, advertised: str) -> None:
     if not client.is_broker(cluster_id, broker.node):
-        hint = "give each broker its own address: brokers cannot share the address of a proxy or a Service"
+        hint = (
+            "give each broker its own address: brokers cannot share the address of a proxy or a "
+            "Service"
+        )
         raise blocked(Cause.NOT_READY, f"{advertised}, but another broker answers there", hint)
 
 
@@ -181,7 +191,10 @@ def _check_leader(client: Client, broker: Broker, led: LedPartitions) -> None:
     if not led:
         return
     if not client.supports(Api.LIST_OFFSETS):
-        seen = f"{client.peer} does not support ListOffsets, so the gate cannot check which partitions it leads"
+        seen = (
+            f"{client.peer} does not support ListOffsets, so the gate cannot check which "
+            "partitions it leads"
+        )
         raise blocked(Cause.UNSUPPORTED, seen)
     reply = client.request(
         Api.LIST_OFFSETS, messages.offsets_request(led.items()), messages.read_offsets
@@ -204,7 +217,10 @@ def _proof(client: Client, answered: set[int], spec: Spec) -> str:
     replicas = f" and at least {answering(spec.min_isr)}" if spec.min_isr else ""
     for topic in client.cluster.topics:
         partitions = count(len(topic.partitions), "partition")
-        proof += f"; topic {printable(topic.name)} has {partitions}, each with a leader that answers{replicas}"
+        proof += (
+            f"; topic {printable(topic.name)} has {partitions}, each with a leader that "
+            f"answers{replicas}"
+        )
     return f"{proof} (controllers not checked)"
 
 
@@ -213,8 +229,10 @@ SCHEMES = (
         "kafka",
         "hosts",
         probe,
-        proves="at least one broker answers at the address that it advertises to clients; with `topic`, so does "
-        "the leader of each partition",
+        proves=(
+            "at least one broker answers at the address that it advertises to clients; "
+            "with `topic`, so does the leader of each partition"
+        ),
         not_proves="that the user may write or read, or that the controllers have a quorum",
         example="kafka://kafka-0.kafka.shop.svc,kafka-1.kafka.shop.svc#topic=orders#min-isr=2",
         cost="a connection to each checked broker, and a few small requests",

@@ -43,8 +43,8 @@ def compare_fields(
 ) -> Verdict:
     """Return ready if the given conditions and fields of an object have the expected values.
 
-    With `hidden`, the verdict does not show the values of fields. This is necessary for all fields of a
-    Secret, because its annotations may contain a copy of its data.
+    With `hidden`, the verdict does not show the values of fields. This is necessary for all fields
+    of a Secret, because its annotations may contain a copy of its data.
     """
     found = []
     for expected in conditions:
@@ -68,7 +68,8 @@ def compare_fields(
         if field is None:
             return Verdict(Cause.NOT_READY, f"exists, but has no field {rule.path}")
         seen = "***" if hidden else printable(shown(field), 80) or "empty"
-        # Like kubectl, accept any value if the target names none. Even false may be what the user expects.
+        # Like kubectl, accept any value if the target names none. Even false may be what the user
+        # expects.
         if rule.sign and not rule.accepts(field):
             difference = "has another value" if hidden else f"is {seen}, expected {rule.expected()}"
             return Verdict(Cause.NOT_READY, f"exists, but {rule.path} {difference}")
@@ -77,7 +78,10 @@ def compare_fields(
 
 
 def compare_keys(resource: Json, keys: tuple[str, ...]) -> Verdict:
-    """Return whether a configmap or secret has all the given keys. A key may have an empty value."""
+    """Return whether a configmap or secret has all the given keys.
+
+    A key may have an empty value.
+    """
     known = {*part(resource, "data"), *part(resource, "binaryData")}
     missing = [key for key in keys if key not in known]
     if missing:

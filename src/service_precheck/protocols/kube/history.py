@@ -1,7 +1,8 @@
 """Decide how long the result of a job or pod counts after its end.
 
-A failure counts until a newer object replaces it. The result of a job and the failure of a job's pod also
-count after their deletion. Other pods do not, because their controller may no longer need them.
+A failure counts until a newer object replaces it. The result of a job and the failure of a job's
+pod also count after their deletion. Other pods do not, because their controller may no longer need
+them.
 """
 
 from __future__ import annotations
@@ -75,7 +76,8 @@ class History:
                 record.owner, record.slot = _slot(pod, owner)
                 record.failed = record.created if is_dead else None
             if kind == "Job" and is_dead:
-                # A job may start several pods one after the other. Only those after the failure are new attempts.
+                # A job may start several pods one after the other. Only those after the failure are
+                # new attempts.
                 ended = parts(pod, "status", "containerStatuses")
                 times = (
                     text(container, "state", "terminated", "finishedAt") for container in ended
@@ -91,7 +93,8 @@ class History:
     def drop_replaced(self, existing: Container[str]) -> list[str]:
         """Forget the failed objects that a newer object has replaced, and return their names.
 
-        After a deletion, the new object may also have another owner, because a job's name often contains a version.
+        After a deletion, the new object may also have another owner, because a job's name often
+        contains a version.
         """
         if all(record.failed is None for record in self._records.values()):
             return []
@@ -115,7 +118,7 @@ class History:
         return replaced
 
     def results(self) -> Iterator[tuple[str, Verdict]]:
-        """Yield the name of each object whose result outlasts it, and the verdict after its deletion."""
+        """Yield the name and the result of each object whose result outlasts it."""
         return (
             (name, record.result)
             for name, record in self._records.items()
@@ -124,7 +127,7 @@ class History:
 
 
 def _slot(pod: Json, owner: Json) -> tuple[str, str]:
-    """Return two texts that are the same for a pod and its replacements: the owner, and the node or index."""
+    """Return the owner and the node or index, which a pod shares with its replacements."""
     if version := text(pod, "metadata", "labels", "pod-template-hash"):
         # Each version of a Deployment has its own ReplicaSet. A dead pod outlasts a rollout.
         deployment = text(owner, "name").removesuffix(version)

@@ -24,7 +24,8 @@ def _read_selector(text: str) -> str:
     except ValueError as error:
         message = f"{text!r} is not a label selector: {error}; write it like app=web,tier!=db"
         if text.count("(") > text.count(")"):
-            # The target is probably in a group. There, a comma or a closing parenthesis ends the target.
+            # The target is probably in a group. There, a comma or a closing parenthesis ends the
+            # target.
             message += "; in a group, write %2C for a comma and %29 for a )"
         raise Wrong(message) from error
     return text
@@ -53,8 +54,8 @@ OPTIONS = (
     Option(
         "jsonpath",
         values.Kind(JSON.shape, read_path),
-        "a field and its value, such as .status.phase:Running or .status.replicas:>1; without a value, the field "
-        "only has to exist",
+        "a field and its value, such as .status.phase:Running or .status.replicas:>1; "
+        "without a value, the field only has to exist",
         many=True,
     ),
     Option("exists", FLAG, "ready as soon as the object exists", False),
@@ -69,8 +70,8 @@ OPTIONS = (
     Option(
         "failed",
         choice("fail", "wait"),
-        "fail: a failed job, or a deployment past its progress deadline, ends the gate; wait: keep waiting "
-        "(default: fail for jobs, wait for deployments)",
+        "fail: a failed job, or a deployment past its progress deadline, ends the gate; wait: "
+        "keep waiting (default: fail for jobs, wait for deployments)",
     ),
     Option("kubeconfig", PATH, "the kubeconfig file to use instead of the files that kubectl uses"),
     Option(
@@ -100,10 +101,11 @@ _PODS = Kind("pod", "pods", "", "v1")
 class Spec:
     """The requirements of a `kube:` target.
 
-    `kind` is the kind as the target writes it. `namespace` is empty if the target names none. Without a
-    `name`, the target is about all objects that match `selector`, or about all objects of its kind if
-    `selector` is empty, too. `min_ready` is the number of objects or endpoints that must be ready, or 0 if the
-    target does not set one. With `needs_all`, all of them must be ready, even if `min_ready` is smaller.
+    `kind` is the kind as the target writes it. `namespace` is empty if the target names none.
+    Without a `name`, the target is about all objects that match `selector`, or about all objects of
+    its kind if `selector` is empty, too. `min_ready` is the number of objects or endpoints that
+    must be ready, or 0 if the target does not set one. With `needs_all`, all of them must be ready,
+    even if `min_ready` is smaller.
     """
 
     namespace: str
@@ -160,8 +162,8 @@ class Spec:
     def query(self, kind: Kind, namespace: str, node: str = "") -> Query:
         """Return the query for the objects that decide whether the target is ready.
 
-        For a service, these are its endpoints. With `same-node`, they are the pods on `node`, the node of
-        this pod. `namespace` is the default namespace.
+        For a service, these are its endpoints. With `same-node`, they are the pods on `node`, the
+        node of this pod. `namespace` is the default namespace.
         """
         namespace = "" if self.all_namespaces else self.namespace or namespace
         rule = self.judged_by(kind)
@@ -180,7 +182,7 @@ class Spec:
 
 
 def check(target: Target) -> tuple[str, ...]:
-    """Return the mistakes in a target, such as a wrong name, or an option that does not fit the kind."""
+    """Return the mistakes in a target, such as an option that does not fit the kind."""
     try:
         spec = Spec.from_target(target)
     except Wrong as error:

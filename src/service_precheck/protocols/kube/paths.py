@@ -15,9 +15,11 @@ _FORM = "kube://[NAMESPACE/]KIND"
 
 
 def read_names(target: Target) -> tuple[str, str, str]:
-    """Return the namespace, the kind and the name in the path `[NAMESPACE/]KIND/NAME`. Raises Wrong.
+    """Return the namespace, the kind and the name in the path `[NAMESPACE/]KIND/NAME`. Raises
+    Wrong.
 
-    If the target is about several objects, its path is only `[NAMESPACE/]KIND`, and the name is empty.
+    If the target is about several objects, its path is only `[NAMESPACE/]KIND`, and the name is
+    empty.
     """
     parts = target.path.split("/")
     several = bool(target.text("selector") or target.flag("all") or target.flag("all-namespaces"))
@@ -78,7 +80,10 @@ def _explain_path(target: Target, *, several: bool) -> str:
         right = f"kube://{where}{options}"
         return f"the target names both {names[-1]!r} and several objects; write {right}"
     if not several and not names:
-        ways = f"kube://{where}/NAME, kube://{where}#selector=...{options} or kube://{where}#all{options}"
+        ways = (
+            f"kube://{where}/NAME, kube://{where}#selector=...{options} or "
+            f"kube://{where}#all{options}"
+        )
         return f"the name of the {kind} is missing; write {ways}"
     if len(names) == 2:
         right = f"kube://{names[0]}/{kind}/{names[1]}{options}"

@@ -1,13 +1,13 @@
 """Kubernetes: does the API server report that an object exists and is ready?
 
-The gate first requests a list, and then a watch on the same connection (see "Kubernetes API Concepts"). The
-list selects the object by its name (`fieldSelector=metadata.name=`). So the gate needs no permission for
-other objects, and the list works even before the object exists. The server ends each watch after 5 to 10
-minutes, and the next watch continues from the same point. This costs the API server one open connection,
-and one message for each change of the object.
+The gate first requests a list, and then a watch on the same connection (see "Kubernetes API
+Concepts"). The list selects the object by its name (`fieldSelector=metadata.name=`). So the gate
+needs no permission for other objects, and the list works even before the object exists. The server
+ends each watch after 5 to 10 minutes, and the next watch continues from the same point. This costs
+the API server one open connection, and one message for each change of the object.
 
-If the server disappears, the gate notices it within 25 s, by TCP keepalive. Two callers request only the
-list: the command `precheck check`, and a gate that has no thread left for a watch.
+If the server disappears, the gate notices it within 25 s, by TCP keepalive. Two callers request
+only the list: the command `precheck check`, and a gate that has no thread left for a watch.
 """
 
 from __future__ import annotations
@@ -35,7 +35,8 @@ from .history import History
 from .options import NODE_NAME_HINT, OPTIONS, Spec, check
 from .view import View
 
-# The shortest time between the starts of two watches, in seconds. A server may end each watch immediately.
+# The shortest time between the starts of two watches, in seconds. A server may end each watch
+# immediately.
 MIN_WATCH_INTERVAL_SECONDS = 1.0
 
 
@@ -75,8 +76,8 @@ def watch(target: Target, attempt: Attempt) -> Iterator[Verdict]:
                         objects.version == version
                         and clock.monotonic() - began < MIN_WATCH_INTERVAL_SECONDS
                     ):
-                        # The watch ended before it sent anything, and the next one might do the same. So
-                        # list the objects again.
+                        # The watch ended before it sent anything, and the next one might do the
+                        # same. So list the objects again.
                         objects.version = ""
             except Gone:
                 objects.version = ""
@@ -91,7 +92,8 @@ def _locate(target: Target, attempt: Attempt) -> Access:
 class _Objects:
     """The objects of a target, as the API server reports them.
 
-    `version` is the newest version that the server has sent, or an empty text before the first list.
+    `version` is the newest version that the server has sent, or an empty text before the first
+    list.
     """
 
     def __init__(self, target: Target, namespace: str, attempt: Attempt) -> None:
@@ -136,7 +138,7 @@ class _Objects:
         self._last_contact = clock.monotonic()
 
     def watch(self, client: Client) -> Iterator[None]:
-        """Apply the changes that the server reports, one after the other, until it ends the watch."""
+        """Apply each change that the server reports, until it ends the watch."""
         query, view = self._prepare(client)
         for event in client.watch(query, self.version):
             self._last_contact = clock.monotonic()
@@ -169,8 +171,8 @@ class _Objects:
         """Return the exception for a list to which the server replied with the status 404."""
         kind = query.kind
         if is_always_served(kind):
-            # Every API server has this kind. So this is not an API server, and its reply proves nothing
-            # about the object.
+            # Every API server has this kind. So this is not an API server, and its reply proves
+            # nothing about the object.
             hint = "check the path of the server in the kubeconfig file"
             return NotReady(error.verdict.replace(cause=Cause.UNEXPECTED_STATUS, hint=hint))
         forget(self._spec.kind, client)
@@ -179,14 +181,15 @@ class _Objects:
     def explain(self, error: NotReady) -> NotReady:
         """Return the error with more details.
 
-        If the user lacks a permission, add the commands that grant it. For most other errors, add the last
-        known state of the objects.
+        If the user lacks a permission, add the commands that grant it. For most other errors, add
+        the last known state of the objects.
         """
         verdict = error.verdict
         if verdict.cause == Cause.FORBIDDEN:
             return NotReady(verdict.replace(hint=self._grant(verdict.seen)))
         if verdict.cause == Cause.MISSING_OBJECT:
-            # Only a list proves that an object is gone. It may exist under another spelling of its kind.
+            # Only a list proves that an object is gone. It may exist under another spelling of its
+            # kind.
             return NotReady(verdict.replace(inconclusive=True))
         if verdict.cause in (Cause.LOCAL, Cause.UNSUPPORTED):
             return error
@@ -225,8 +228,10 @@ SCHEMES = (
         "kube",
         "object",
         probe,
-        proves="the object exists, and is ready if its kind has a rule for that; for a service, enough "
-        "endpoints are ready",
+        proves=(
+            "the object exists, and is ready if its kind has a rule for that; for a service, "
+            "enough endpoints are ready"
+        ),
         not_proves="anything that the application's readiness probe does not check",
         example="kube://shop/job/migrate",
         cost="one request for a list, then one watch that stays open",
@@ -244,7 +249,8 @@ SCHEMES = (
             Cause.UNSUPPORTED,
         ),
         gone=(Cause.MISSING_OBJECT,),
-        # Without it, the probe may check something other than the object, such as the endpoints of a service.
+        # Without it, the probe may check something other than the object, such as the endpoints of
+        # a service.
         not_implies="exists",
         options=OPTIONS,
         floor=1.0,

@@ -19,10 +19,12 @@ from .fields import compare_fields, compare_keys
 from .history import History
 from .options import Criterion, Spec
 
-# Somebody may have deleted a missing job while it ran, or Kubernetes may have deleted it after its time to live.
+# Somebody may have deleted a missing job while it ran, or Kubernetes may have deleted it after its
+# time to live.
 _MISSING_JOB = (
-    "if the job was deleted, create it again; if it expired after its end, also remove ttlSecondsAfterFinished "
-    "from the job, or wait for what it creates, such as a table: mysql://USER@HOST/DATABASE#table=NAME"
+    "if the job was deleted, create it again; if it expired after its end, also remove "
+    "ttlSecondsAfterFinished from the job, or wait for what it creates, such as a table: "
+    "mysql://USER@HOST/DATABASE#table=NAME"
 )
 # A verdict names at most this many objects that are not ready, and only counts the others.
 MAX_NAMED_OBJECTS = 5
@@ -36,16 +38,17 @@ class View:
         self._kind = kind
         self._query = query
         self._criterion = spec.judged_by(kind)
-        # The verdict on each object, by the object's name. For a service, there is a set of ready endpoints
-        # for each EndpointSlice instead.
+        # The verdict on each object, by the object's name. For a service, there is a set of ready
+        # endpoints for each EndpointSlice instead.
         self._seen: dict[str, Verdict | frozenset[str]] = {}
-        # The names of the selected objects that Kubernetes is deleting. They do not count, but they still exist.
+        # The names of the selected objects that Kubernetes is deleting. They do not count, but they
+        # still exist.
         self._ending: set[str] = set()
         self._history = history
 
     @property
     def what(self) -> str:
-        """A name for the target's objects, as messages show it, such as `deployment web in shop`."""
+        """The objects' name in messages, such as `deployment web in shop`."""
         words = [self._kind.name, self._spec.name]
         if self._spec.same_node and self._spec.name:
             words = ["pods of daemonset", self._spec.name]
@@ -63,7 +66,7 @@ class View:
 
     @property
     def _goal(self) -> str:
-        """The end of a sentence about the objects that pass, such as `are ready` or `match Ready=false`."""
+        """The goal for the objects, such as `are ready` or `match Ready=false`."""
         spec = self._spec
         if self._criterion is Criterion.KEYS:
             return (
@@ -76,13 +79,16 @@ class View:
         return f"match {printable(' and '.join((*spec.conditions, *spec.paths)), 200)}"
 
     def clear(self) -> None:
-        """Forget all objects, except for the results that outlast them. Call this before reading a new list."""
+        """Forget all objects, except for the results that outlast them.
+
+        Call this before reading a new list.
+        """
         self._seen.clear()
         self._ending.clear()
         self._history.clear()
 
     def take(self, resource: Json, gone: bool = False) -> None:
-        """Store the verdict on the current state of an object, or forget the object if it is gone."""
+        """Store the verdict on an object, or forget the object if it is gone."""
         name = text(resource, "metadata", "name")
         if self._spec.all_namespaces:
             name = f"{text(resource, 'metadata', 'namespace')}/{name}"
@@ -111,7 +117,10 @@ class View:
                 self._history.note_pod(name, resource, verdict)
 
     def drop_replaced(self) -> None:
-        """Stop counting the objects that newer ones have replaced. Call this after a list and after each change."""
+        """Stop counting the objects that newer ones have replaced.
+
+        Call this after a list and after each change.
+        """
         for name in self._history.drop_replaced(self._seen):
             self._seen.pop(name, None)
 
@@ -173,8 +182,8 @@ class View:
     def _several(self, seen: dict[str, Verdict]) -> Verdict:
         """Return ready if all selected objects are ready, as `kubectl wait` does.
 
-        With `min`, return ready if at least that many objects are ready. With `min` and `all`, all objects must
-        be ready, too.
+        With `min`, return ready if at least that many objects are ready. With `min` and `all`, all
+        objects must be ready, too.
         """
         good = [name for name, verdict in seen.items() if verdict.ready]
         min_ready = self._spec.min_ready
@@ -218,7 +227,10 @@ class View:
         return self.what if self._spec.name else printable(f"{self._kind.name} {name}", 200)
 
     def _endpoints(self) -> Verdict:
-        """Return whether enough endpoints of a service are ready. A pod with two addresses counts once."""
+        """Return whether enough endpoints of a service are ready.
+
+        A pod with two addresses counts once.
+        """
         slices = [state for state in self._seen.values() if isinstance(state, frozenset)]
         if not slices:
             hint = (
@@ -238,7 +250,8 @@ def _ready_endpoints(resource: Json) -> frozenset[str]:
     """Return the ready endpoints of an EndpointSlice.
 
     In the Kubernetes API, an endpoint whose condition is unknown counts as ready. If a service sets
-    `publishNotReadyAddresses`, the condition `ready` is always true, and only `serving` is reliable.
+    `publishNotReadyAddresses`, the condition `ready` is always true, and only `serving` is
+    reliable.
     """
     found = set()
     for endpoint in parts(resource, "endpoints"):

@@ -1,7 +1,7 @@
 """Encode and decode BSON documents, as far as MongoDB's commands and replies need it.
 
-See bsonspec.org, version 1.1. The decoder limits the depth of documents, and checks every length against
-the number of bytes that arrived. It rejects types that no reply contains.
+See bsonspec.org, version 1.1. The decoder limits the depth of documents, and checks every length
+against the number of bytes that arrived. It rejects types that no reply contains.
 """
 
 from __future__ import annotations
@@ -53,7 +53,10 @@ def _number(value: int) -> bytes:
 
 
 def decode(raw: bytes) -> dict[str, object]:
-    """Decode the document in `raw`. Arrays become lists. Raises ValueError if the document is invalid."""
+    """Decode the document in `raw`.
+
+    Arrays become lists. Raises ValueError if the document is invalid.
+    """
     document, end = _document(raw, 0, MAX_DEPTH)
     if end != len(raw):
         raise ValueError("bytes after the document")

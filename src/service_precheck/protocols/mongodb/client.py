@@ -1,7 +1,7 @@
 """Send commands to a MongoDB server, and read its replies.
 
-See "MongoDB Wire Protocol" in MongoDB's documentation. Commands and replies are messages of the type
-OP_MSG, which all servers since MongoDB 3.6 support.
+See "MongoDB Wire Protocol" in MongoDB's documentation. Commands and replies are messages of the
+type OP_MSG, which all servers since MongoDB 3.6 support.
 """
 
 from __future__ import annotations
@@ -21,7 +21,8 @@ from . import bson
 MAX_REPLY_BYTES = 65_536
 _OP_MSG = 2013
 _CHECKSUM = 1
-# The length, the ID, the ID of the request, the opcode, the flags, and the kind of the only section.
+# The length, the ID, the ID of the request, the opcode, the flags, and the kind of the only
+# section.
 _HEADER = struct.Struct("<IIIIIB")
 # An empty document has five bytes.
 _MIN_REPLY_BYTES = _HEADER.size + 5
@@ -31,8 +32,8 @@ _REQUEST_ID = 1
 class ServerError(Exception):
     """Raised when a server replies with an error.
 
-    `code` is the number of the error, or 0 if it has none. `command` is the name of the command that
-    failed.
+    `code` is the number of the error, or 0 if it has none. `command` is the name of the command
+    that failed.
     """
 
     def __init__(self, command: str, reply: Mapping[str, object]) -> None:

@@ -1,8 +1,9 @@
 """Log in to MongoDB with the commands saslStart and saslContinue.
 
-See "Authentication" in the specifications for MongoDB drivers. The supported mechanisms are SCRAM-SHA-256,
-SCRAM-SHA-1 and PLAIN. SCRAM-SHA-1 uses an MD5 digest of the user and the password in place of the password.
-PLAIN (RFC 4616) is for LDAP, and requires TLS. Each login costs the server about 15,000 rounds of hashing.
+See "Authentication" in the specifications for MongoDB drivers. The supported mechanisms are
+SCRAM-SHA-256, SCRAM-SHA-1 and PLAIN. SCRAM-SHA-1 uses an MD5 digest of the user and the password in
+place of the password. PLAIN (RFC 4616) is for LDAP, and requires TLS. Each login costs the server
+about 15,000 rounds of hashing.
 """
 
 from __future__ import annotations

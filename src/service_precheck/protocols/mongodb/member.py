@@ -1,7 +1,7 @@
 """Find out the kind of a MongoDB server from its reply to the command `hello`.
 
-See the reference of `hello` in MongoDB's documentation, and "Server Discovery And Monitoring" in the
-specifications for MongoDB drivers.
+See the reference of `hello` in MongoDB's documentation, and "Server Discovery And Monitoring" in
+the specifications for MongoDB drivers.
 """
 
 from __future__ import annotations
@@ -42,12 +42,13 @@ HostPort = tuple[str, int]
 class Member:
     """A MongoDB server, as it describes itself in its reply to `hello`.
 
-    `peer` is the server's address, as messages show it. `address` is
-    the host and port that the probe used. If the server is in a replica set, `set_name` is the name of the
-    set. `listed` contains the members that the set's configuration lists, without arbiters and hidden
-    members. `primary` is the set's primary, or None if the server knows none that takes writes. `writable` is
-    true if the server takes writes. `info` is a message from the server about its state. `mechanisms` contains the
-    login mechanisms that the server offers the user, or is None if the server does not report them.
+    `peer` is the server's address, as messages show it. `address` is the host and port that the
+    probe used. If the server is in a replica set, `set_name` is the name of the set. `listed`
+    contains the members that the set's configuration lists, without arbiters and hidden members.
+    `primary` is the set's primary, or None if the server knows none that takes writes. `writable`
+    is true if the server takes writes. `info` is a message from the server about its state.
+    `mechanisms` contains the login mechanisms that the server offers the user, or is None if the
+    server does not report them.
     """
 
     kind: Role
@@ -67,7 +68,8 @@ class Member:
         listed = (_parse(name) for name in names)
         mechanisms = reply.get("saslSupportedMechs")
         writable = (reply.get("isWritablePrimary") or reply.get("ismaster")) is True
-        # For a moment after its election, a primary reports itself as the primary, but takes no writes yet.
+        # For a moment after its election, a primary reports itself as the primary, but takes no
+        # writes yet.
         is_ready = writable or reply.get("primary") != reply.get("me")
         return cls(
             kind=_kind(reply, writable),
@@ -90,7 +92,7 @@ class Member:
         return not self.set_name or self.address in self.listed
 
     def __str__(self) -> str:
-        """Return a description of the server, such as "the primary of rs0" or "a standalone server"."""
+        """Return a description of the server, such as "the primary of rs0"."""
         of = f" of {self.set_name}" if self.set_name else ""
         return {
             Role.STANDALONE: "a standalone server",
@@ -99,7 +101,9 @@ class Member:
             Role.SECONDARY: f"a secondary{of}",
             Role.ARBITER: f"an arbiter{of}",
             Role.HIDDEN: f"a hidden member{of}",
-            Role.STARTING: f"a member{of} that is starting, recovering, rolling back or stepping down",
+            Role.STARTING: (
+                f"a member{of} that is starting, recovering, rolling back or stepping down"
+            ),
             Role.UNCONFIGURED: "a server that is not part of a configured replica set",
         }[self.kind]
 
@@ -127,12 +131,12 @@ def _texts(value: object) -> tuple[str, ...]:
 
 
 def comparable(host: str, port: int) -> HostPort:
-    """Return an address with its host in lower case, because replica sets ignore the case of host names."""
+    """Return an address in lower case, because replica sets ignore the case of host names."""
     return host.lower(), port
 
 
 def _parse(text: str) -> HostPort | None:
-    """Return an address from a set's configuration, such as `mongo-0:27017`, or None if it is not valid."""
+    """Parse an address such as `mongo-0:27017`. Return None if it is not valid."""
     head, colon, tail = text.rpartition(":")
     host, port = (head, read_port(tail)) if colon and not tail.endswith("]") else (text, PORT)
     host = host.removeprefix("[").removesuffix("]")

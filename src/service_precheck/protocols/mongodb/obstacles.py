@@ -29,11 +29,14 @@ _MAX_SHOWN_SERVERS = 4
 _NOT_LISTED = (
     "use a name from the set's configuration (rs.conf()): drivers connect only to the names in it"
 )
-_OUT_OF_REACH = "make the names in the set's configuration (rs.conf()) reachable from here: drivers connect to them"
+_OUT_OF_REACH = (
+    "make the names in the set's configuration (rs.conf()) reachable from here: "
+    "drivers connect to them"
+)
 _NO_TLS = "add #tls if the server requires TLS; if this is a proxy, check the server behind it"
 _NO_CERTIFICATE = "if the server requires a client certificate, set one that it trusts with #cert="
-# If servers have different causes, the error has the one that comes first in this list. Failed connections
-# usually come last, because a member's own report explains more.
+# If servers have different causes, the error has the one that comes first in this list. Failed
+# connections usually come last, because a member's own report explains more.
 _RANKS = (Cause.NO_LEADER, Cause.STARTING, Cause.NOT_READY, Cause.READ_ONLY)
 _FIRST, _LATER, _LAST = -1, len(_RANKS), len(_RANKS) + 1
 _CONNECTING = (
@@ -63,7 +66,8 @@ def explain(spec: Spec, members: Sequence[Member], failures: Sequence[Failure]) 
     """Return the exception for a target without a suitable member."""
     obstacles = [_unsuitable(member, spec) for member in members]
     obstacles += [_failed(address, error, members, spec) for address, error in failures]
-    # Refused connections and missing names come last, because the target is gone only if all hosts are.
+    # Refused connections and missing names come last, because the target is gone only if all hosts
+    # are.
     obstacles.sort(key=lambda obstacle: (obstacle.rank, obstacle.cause in NOBODY))
     seen = list(dict.fromkeys(obstacle.seen for obstacle in obstacles))
     text = "; ".join(seen[:_MAX_SHOWN_SERVERS])
@@ -75,7 +79,7 @@ def explain(spec: Spec, members: Sequence[Member], failures: Sequence[Failure]) 
 
 
 def too_few(spec: Spec, members: Sequence[Member], failures: Sequence[Failure]) -> NotReady:
-    """Return the exception for a target that has a suitable member, but fewer members than it requires."""
+    """Return the exception for a target with a suitable member, but too few members."""
     seen = [f"{printable(host_port(*member.address))} is {member}" for member in members]
     seen += [error.verdict.seen for _, error in failures]
     count = f"{len(serving(members, spec.uses_discovery))} of {spec.min_members}"
@@ -114,7 +118,10 @@ def _unsuitable(member: Member, spec: Spec) -> _Obstacle:
         names = ", ".join(
             printable(host_port(*address)) for address in member.listed[:_MAX_SHOWN_SERVERS]
         )
-        detail = f", whose configuration lists {names or 'no members'}, but not {printable(host_port(*member.address))}"
+        detail = (
+            f", whose configuration lists {names or 'no members'}, "
+            f"but not {printable(host_port(*member.address))}"
+        )
         hint = _NOT_LISTED
     return _Obstacle(_RANKS.index(cause), cause, f"{member.peer} is {member}{detail}", hint)
 

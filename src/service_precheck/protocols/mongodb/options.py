@@ -1,8 +1,8 @@
-"""The requirements of a `mongodb:` target, from its options and the parameters of its connection string.
+"""The requirements of a `mongodb:` target, from its options and its connection string.
 
-See "Connection String URI Format" in MongoDB's documentation, and "URI Options" and "Authentication" in the
-specifications for MongoDB drivers. The gate ignores parameters that do not decide whether a driver can
-connect, such as `w`.
+See "Connection String URI Format" in MongoDB's documentation, and "URI Options" and
+"Authentication" in the specifications for MongoDB drivers. The gate ignores parameters that do not
+decide whether a driver can connect, such as `w`.
 """
 
 from __future__ import annotations
@@ -73,14 +73,16 @@ _PREFERENCES = {
 
 @dataclass(frozen=True)
 class Spec:
-    """The requirements of a `mongodb:` target. Texts are empty and numbers are 0 where the target sets none.
+    """The requirements of a `mongodb:` target.
 
-    `hosts` contains the hosts in the target. If `direct` is true, the probe connects only to the target's
-    one host, and not to other members of its replica set. `source` is the database that contains the user.
-    `mechanism` is empty if the server may choose the login mechanism.
+    Texts are empty and numbers are 0 where the target sets none.
 
-    `role` is the role that a member of a replica set must have. Unless `has_role_option` is true, it comes
-    from the read preference, and does not apply to other servers.
+    `hosts` contains the hosts in the target. If `direct` is true, the probe connects only to the
+    target's one host, and not to other members of its replica set. `source` is the database that
+    contains the user. `mechanism` is empty if the server may choose the login mechanism.
+
+    `role` is the role that a member of a replica set must have. Unless `has_role_option` is true,
+    it comes from the read preference, and does not apply to other servers.
     """
 
     hosts: tuple[HostPort, ...]
@@ -105,7 +107,8 @@ class Spec:
         source = query.get("authsource", "") or database
         user = target.text("user") or target.user
         direct = query.get("directconnection") == "true" or bool(target.text("unix-socket"))
-        # With a login, the target requires the same as a driver. A direct connection has no preference.
+        # With a login, the target requires the same as a driver. A direct connection has no
+        # preference.
         preference = query.get("readpreference", "primary") if user and not direct else ""
         return cls(
             hosts=tuple(comparable(*host) for host in target.hosts),
@@ -130,7 +133,10 @@ class Spec:
 
     @property
     def accepts_standalone(self) -> bool:
-        """False if the target has a login and several hosts. Drivers then ignore a standalone server."""
+        """False if the target has a login and several hosts.
+
+        Drivers then ignore a standalone server.
+        """
         return not self.user or len(self.hosts) == 1
 
 

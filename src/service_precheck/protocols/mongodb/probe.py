@@ -1,13 +1,13 @@
 """MongoDB: does a server, or a replica set, serve reads and writes?
 
-See "MongoDB Wire Protocol" (OP_MSG) in MongoDB's documentation, and "Server Discovery And Monitoring" in
-the specifications for MongoDB drivers. The probe sends `hello` to each server. On the first suitable
-server, it also logs in if the target has a user, and sends `ping`. The protocol has no message that ends a
-session, so the probe just closes its connections.
+See "MongoDB Wire Protocol" (OP_MSG) in MongoDB's documentation, and "Server Discovery And
+Monitoring" in the specifications for MongoDB drivers. The probe sends `hello` to each server. On
+the first suitable server, it also logs in if the target has a user, and sends `ping`. The protocol
+has no message that ends a session, so the probe just closes its connections.
 
-If the target has a login, or requires a role, a replica set or a number of members, the probe finds members
-as drivers do. It also connects to the members that the set's configuration lists. A member counts only if
-the probe reached it by its name in that configuration.
+If the target has a login, or requires a role, a replica set or a number of members, the probe finds
+members as drivers do. It also connects to the members that the set's configuration lists. A member
+counts only if the probe reached it by its name in that configuration.
 """
 
 from __future__ import annotations
@@ -34,19 +34,19 @@ from .member import (
 from .options import OPTIONS, QUERY, Spec, check, notes
 from .seedlist import resolved
 
-# If the target already seems ready, wait at most this many seconds for each remaining host. Such a host
-# could still belong to another replica set.
+# If the target already seems ready, wait at most this many seconds for each remaining host. Such a
+# host could still belong to another replica set.
 EXTRA_HOST_TIMEOUT_SECONDS = 0.25
 # The most servers that one attempt connects to.
 MAX_SERVERS = 100
-# Every other member would report these causes, too, so the probe does not try the others. In particular, it
-# must not repeat a refused login on each member.
+# Every other member would report these causes, too, so the probe does not try the others. In
+# particular, it must not repeat a refused login on each member.
 _FINAL = (Cause.AUTH_REFUSED, Cause.UNSUPPORTED, Cause.MISSING_OBJECT)
 _COMMAND_NOT_FOUND = 59
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Return ready if a server meets the target's requirements, and accepts the login if there is one."""
+    """Return ready if a server meets the target's requirements and accepts its login."""
     try_tls_files(target, attempt)
     source = ""
     if target.flag("srv"):
@@ -184,9 +184,10 @@ SCHEMES = (
         "mongodb",
         "hosts",
         probe,
-        proves="a server answers commands and accepts the login; its replica set, if any, is initiated; "
-        "with `role`, it is the primary or a "
-        "secondary",
+        proves=(
+            "a server answers commands and accepts the login; its replica set, if any, "
+            "is initiated; with `role`, it is the primary or a secondary"
+        ),
         not_proves="that a database or collection exists, or that the user may read it",
         example="mongodb://mongo-0.mongo,mongo-1.mongo/?replicaSet=rs0#role=primary",
         cost="a connection to each member that the probe needs, and a login on one of them",

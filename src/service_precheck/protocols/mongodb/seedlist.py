@@ -1,7 +1,7 @@
 """Find the hosts of a `mongodb:` target in DNS, as MongoDB's drivers do.
 
-See "Initial DNS Seedlist Discovery" in the specifications for MongoDB drivers. An SRV record lists the hosts, and
-a TXT record contains parameters for the connection string.
+See "Initial DNS Seedlist Discovery" in the specifications for MongoDB drivers. An SRV record lists
+the hosts, and a TXT record contains parameters for the connection string.
 """
 
 from __future__ import annotations
@@ -22,13 +22,15 @@ _IN_TXT = ("authsource", "replicaset", "loadbalanced")
 def refuse_ambiguous(host: str, config: Config) -> None:
     """Raise `ambiguous-name` if a Service could have this name.
 
-    The look-up does not use the search list. So it would never find the Service, but maybe a stranger's record.
+    The look-up does not use the search list. So it would never find the Service, but maybe a
+    stranger's record.
     """
     for candidate in plan(host, config):
         if candidate.service:
             raise blocked(
                 Cause.AMBIGUOUS_NAME,
-                f"{host} could be a Service, but the gate would look for its SRV record outside the cluster",
+                f"{host} could be a Service, but the gate would look for its SRV record outside "
+                "the cluster",
                 f"write {candidate.service}.{config.zone} for the one in the cluster, "
                 f"or {host}. with a final dot for the one outside",
             )
@@ -100,5 +102,8 @@ def _parameters(name: str, attempt: Attempt) -> str:
 
 
 def _invalid(seen: str, hint: str) -> NotReady:
-    """Return the exception for a record that drivers refuse. It does not prove that the servers are gone."""
+    """Return the exception for a record that drivers refuse.
+
+    It does not prove that the servers are gone.
+    """
     return NotReady(Verdict(Cause.MISSING_OBJECT, seen, hint, inconclusive=True))

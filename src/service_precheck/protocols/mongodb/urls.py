@@ -1,4 +1,5 @@
-"""Read a URL that starts with `mongodb+srv://`. The gate finds its hosts in DNS (see `seedlist`)."""
+"""Read a URL that starts with `mongodb+srv://`. The gate finds its hosts in DNS (see
+`seedlist`)."""
 
 from __future__ import annotations
 

@@ -2,8 +2,8 @@
 
 See "Client/Server Protocol" in MySQL's source documentation (dev.mysql.com/doc/dev/mysql-server,
 PAGE_PROTOCOL) and "Clients & Servers Protocol" in MariaDB's. A packet starts with the length of its
-payload, in three bytes. A sequence number of one byte follows, which restarts at 0 with each command. Then
-comes the payload. Numbers are little-endian.
+payload, in three bytes. A sequence number of one byte follows, which restarts at 0 with each
+command. Then comes the payload. Numbers are little-endian.
 """
 
 from __future__ import annotations
@@ -50,13 +50,14 @@ OK, MORE_DATA, NULL, LOCAL_INFILE, EOF, ERR = 0x00, 0x01, 0xFB, 0xFB, 0xFE, 0xFF
 CHARSET = 45
 # The most bytes that a greeting may have. Usually, it has a few hundred.
 MAX_GREETING_BYTES = 1 << 16
-# In a result of `query`, the most bytes, the most columns, and the most rows to keep. The status of a
-# replica has about 60 columns and a few KiB, but its list of transactions (GTIDs) may be long.
+# In a result of `query`, the most bytes, the most columns, and the most rows to keep. The status of
+# a replica has about 60 columns and a few KiB, but its list of transactions (GTIDs) may be long.
 MAX_RESULT_BYTES = 1 << 18
 MAX_COLUMNS = 256
 MAX_ROWS = 64
-# `first_row` allows as many columns as a table can have, and keeps one row. It skips a row with more than
-# MAX_ROW_BYTES bytes without reading it into memory, and gives up after MAX_ROWS_COUNTED rows.
+# `first_row` allows as many columns as a table can have, and keeps one row. It skips a row with
+# more than MAX_ROW_BYTES bytes without reading it into memory, and gives up after MAX_ROWS_COUNTED
+# rows.
 MAX_TABLE_COLUMNS = 4096
 MAX_ROW_BYTES = 1 << 16
 MAX_ROWS_COUNTED = 1_000_000
@@ -74,8 +75,8 @@ Row = dict[str, str | None]
 class ServerError(Exception):
     """Raised when the server returns an error (an ERR packet).
 
-    As text, it has the form "1045: Access denied ...". `state` is the SQLSTATE, or an empty text if the
-    server did not send one.
+    As text, it has the form "1045: Access denied ...". `state` is the SQLSTATE, or an empty text if
+    the server did not send one.
     """
 
     def __init__(self, peer: str, code: int, state: str, message: str) -> None:
@@ -90,7 +91,8 @@ class ServerError(Exception):
 class Greeting:
     """The server's first message.
 
-    `plugin` is the server's default login method. `nonce` is the random data that a login must include.
+    `plugin` is the server's default login method. `nonce` is the random data that a login must
+    include.
     """
 
     version: str
@@ -111,8 +113,8 @@ class Greeting:
     @property
     def product(self) -> str:
         """The product and its version, such as "MariaDB 10.11.19"."""
-        # MariaDB 10 and later may put "5.5.5-" before the version, because old replicas cannot read a version
-        # that starts with two digits.
+        # MariaDB 10 and later may put "5.5.5-" before the version, because old replicas cannot read
+        # a version that starts with two digits.
         number = self.version.removeprefix("5.5.5-").partition("-")[0]
         return f"{'MariaDB' if self.mariadb else 'MySQL'} {printable(number, 40)}"
 
@@ -163,9 +165,9 @@ class Fields:
     def value(self) -> str | None:
         """Return a length-encoded text, or None for NULL.
 
-        `init_connect` can make the server send UTF-16 or UTF-32, even for numbers, whose columns claim to be
-        binary. Without its zero bytes, ASCII text is the same in all these encodings. A BIT value of 0 has
-        only zero bytes, and keeps them.
+        `init_connect` can make the server send UTF-16 or UTF-32, even for numbers, whose columns
+        claim to be binary. Without its zero bytes, ASCII text is the same in all these encodings. A
+        BIT value of 0 has only zero bytes, and keeps them.
         """
         if self._data[self._position : self._position + 1] == bytes((NULL,)):
             self._position += 1
@@ -177,8 +179,8 @@ class Fields:
 class Client:
     """A connection to a MySQL or MariaDB server. The constructor reads the server's greeting.
 
-    Use the client in a `with` block, which sends COM_QUIT at its end. All methods that read from the server
-    raise ServerError if the server returns an error, and NotReady for other problems.
+    Use the client in a `with` block, which sends COM_QUIT at its end. All methods that read from
+    the server raise ServerError if the server returns an error, and NotReady for other problems.
     """
 
     def __init__(self, stream: Stream) -> None:
@@ -280,7 +282,7 @@ class Client:
         self.send(bytes((command,)) + text.encode("utf-8", "replace"))
 
     def _start_query(self, sql: str, max_columns: int) -> list[str]:
-        """Send a statement and return the names of its columns, or no names if it returns no rows."""
+        """Send a statement and return the names of its columns, if it has any."""
         self._command(Command.COM_QUERY, sql)
         left = MAX_RESULT_BYTES
         head = self.receive(left)
@@ -295,7 +297,8 @@ class Client:
                 definition = self.receive(left)
                 left -= len(definition)
                 fields = Fields(definition)
-                # The name of the column follows the catalog, the schema, the table and the original table.
+                # The name of the column follows the catalog, the schema, the table and the original
+                # table.
                 names.append([fields.value() for _ in range(5)][4] or "")
         except ValueError as error:
             raise self._invalid(_CUT_OFF) from error

@@ -13,7 +13,8 @@ from service_precheck.targets.security import USER_ALONE
 from .client import ServerError
 
 NEEDS_TLS = 3159
-# MySQL picks a login method at random for an unknown user. In version 8.4, this can be one that is turned off.
+# MySQL picks a login method at random for an unknown user. In version 8.4, this can be one that is
+# turned off.
 PLUGIN_NOT_LOADED = 1524
 _CAUSES = {
     # The server has run out of connections, threads or memory, or the account has reached a limit.
@@ -28,7 +29,8 @@ _CAUSES = {
     1129: Cause.FORBIDDEN,
     1130: Cause.FORBIDDEN,
     NEEDS_TLS: Cause.FORBIDDEN,
-    # The server refuses the login, for example because the password has expired or the account is locked.
+    # The server refuses the login, for example because the password has expired or the account is
+    # locked.
     1045: Cause.AUTH_REFUSED,
     1251: Cause.UNSUPPORTED,
     1698: Cause.AUTH_REFUSED,
@@ -54,7 +56,8 @@ _CAUSES = {
     1305: Cause.MISSING_OBJECT,
     1630: Cause.MISSING_OBJECT,
     4091: Cause.MISSING_OBJECT,
-    # The file or the storage engine of a table is missing, or a view uses a table that does not exist.
+    # The file or the storage engine of a table is missing, or a view uses a table that does not
+    # exist.
     1017: Cause.NOT_READY,
     1030: Cause.NOT_READY,
     1194: Cause.NOT_READY,
@@ -79,8 +82,8 @@ _CAUSES = {
     1205: Cause.NO_REPLY,
     1969: Cause.NO_REPLY,
     3024: Cause.NO_REPLY,
-    # The query tries to write, or it is invalid. For example, its syntax is wrong, no database is selected,
-    # a column is ambiguous, or a GROUP BY or JOIN is not allowed.
+    # The query tries to write, or it is invalid. For example, its syntax is wrong, no database is
+    # selected, a column is ambiguous, or a GROUP BY or JOIN is not allowed.
     1792: Cause.FAILED,
     1046: Cause.FAILED,
     1052: Cause.FAILED,
@@ -88,24 +91,35 @@ _CAUSES = {
     1111: Cause.FAILED,
     1221: Cause.FAILED,
 }
-# If the code of an error is not in _CAUSES, one of these classes of SQLSTATE shows that the query is
-# invalid. Other errors of a query may be temporary.
+# If the code of an error is not in _CAUSES, one of these classes of SQLSTATE shows that the query
+# is invalid. Other errors of a query may be temporary.
 _INVALID_QUERY = {"21": Cause.FAILED, "3D": Cause.FAILED, "42": Cause.FAILED}
 _HINTS = {
     1040: "raise max_connections, or close connections that nobody uses",
-    1044: "run GRANT SELECT ON DATABASE.* TO USER; the error is the same if the database does not exist",
+    1044: (
+        "run GRANT SELECT ON DATABASE.* TO USER; the error is the same if the database does not "
+        "exist"
+    ),
     1046: "add the database to the target: mysql://HOST/DATABASE",
     1047: "add #galera to see the node's state in its cluster",
-    1129: "run FLUSH HOSTS (MariaDB) or TRUNCATE TABLE performance_schema.host_cache (MySQL), and find the "
-    "client that keeps connecting without a login, such as a TCP check",
+    1129: (
+        "run FLUSH HOSTS (MariaDB) or TRUNCATE TABLE performance_schema.host_cache (MySQL), "
+        "and find the client that keeps connecting without a login, such as a TCP check"
+    ),
     1130: "create an account for this address, such as CREATE USER 'app'@'10.%'",
-    1142: "run GRANT SELECT ON DATABASE.TABLE TO USER; the error is the same if the table does not exist",
+    1142: (
+        "run GRANT SELECT ON DATABASE.TABLE TO USER; the error is the same if the table does not "
+        "exist"
+    ),
     1184: "check the statements in init_connect; the server's log contains their error",
     1203: "raise max_user_connections, or close other connections of this account",
     1226: "raise the limits of this account, such as MAX_USER_CONNECTIONS",
     1227: "run GRANT REPLICA MONITOR (MariaDB) or GRANT REPLICATION CLIENT (MySQL) ON *.* TO USER",
     # MariaDB also returns this error for some unknown names.
-    1698: "the account may not exist, or may accept only its Unix user (auth_socket); check the name and the password",
+    1698: (
+        "the account may not exist, or may accept only its Unix user (auth_socket); "
+        "check the name and the password"
+    ),
     1792: "remove the part of #query= that writes",
     1820: "set a new password: ALTER USER ... IDENTIFIED BY ...",
     1862: "set a new password: ALTER USER ... IDENTIFIED BY ...",
@@ -131,9 +145,9 @@ def explain(
 ) -> NotReady:
     """Return the verdict on a server's error, as an exception to raise.
 
-    `tls_off` means that the target turns TLS off, although some accounts require TLS. `of_query` means that
-    the error comes from the user's own query, not from a statement of the probe. `of_table` means that it
-    comes from reading a table or a view.
+    `tls_off` means that the target turns TLS off, although some accounts require TLS. `of_query`
+    means that the error comes from the user's own query, not from a statement of the probe.
+    `of_table` means that it comes from reading a table or a view.
     """
     cause = _CAUSES.get(error.code) or (
         _INVALID_QUERY.get(error.state[:2], Cause.NOT_READY) if of_query else _cause_by_state(error)
@@ -150,7 +164,8 @@ def explain(
     seen = f"{error.peer} returned error {error}"
     harmless = error.code in _CAUSES or error.state[:2] in _INVALID_QUERY
     if (of_query or of_table) and not harmless:
-        # Many errors quote a value from a row, and most of them have only the general SQLSTATE HY000.
+        # Many errors quote a value from a row, and most of them have only the general SQLSTATE
+        # HY000.
         of_data = error.state.startswith("22")
         description = "a value is invalid or out of range" if of_data else "the query failed"
         seen = f"{error.peer} returned error {error.code}: {description}"

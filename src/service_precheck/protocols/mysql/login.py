@@ -1,17 +1,17 @@
 """Log in to MySQL and MariaDB with the login method that the server requires.
 
-See Protocol::HandshakeResponse41, AuthSwitchRequest and AuthMoreData in MySQL's protocol documentation. The
-supported methods are `mysql_native_password`, `caching_sha2_password`, `sha256_password` and
-`mysql_clear_password`.
+See Protocol::HandshakeResponse41, AuthSwitchRequest and AuthMoreData in MySQL's protocol
+documentation. The supported methods are `mysql_native_password`, `caching_sha2_password`,
+`sha256_password` and `mysql_clear_password`.
 
-Some methods need the password itself, not a proof of it. The probe sends the password in clear text only
-over TLS or a Unix socket. On any other connection, the server can send an RSA key with which the client
-encrypts the password. An impostor could send a key, too. So the probe uses such a key only if the target
-sets `tls=off`.
+Some methods need the password itself, not a proof of it. The probe sends the password in clear text
+only over TLS or a Unix socket. On any other connection, the server can send an RSA key with which
+the client encrypts the password. An impostor could send a key, too. So the probe uses such a key
+only if the target sets `tls=off`.
 
-The server may require a reply that the probe cannot or must not send. In this case, the probe sends an
-empty proof, and the server refuses the login. If the probe closed the connection instead, the server would
-count that as an error of the client's address (`max_connect_errors`).
+The server may require a reply that the probe cannot or must not send. In this case, the probe sends
+an empty proof, and the server refuses the login. If the probe closed the connection instead, the
+server would count that as an error of the client's address (`max_connect_errors`).
 """
 
 from __future__ import annotations
@@ -41,16 +41,16 @@ LOGINS = (NATIVE, CACHING, SHA256, CLEAR)
 UNKNOWN_USER = "service-precheck"
 # The program's name in `performance_schema.session_connect_attrs`.
 _ATTRIBUTES = b"\x1e\x0cprogram_name\x10service-precheck"
-# The server's replies to the proof of caching_sha2_password. _FAST accepts the proof. _FULL requests the
-# password itself.
+# The server's replies to the proof of caching_sha2_password. _FAST accepts the proof. _FULL
+# requests the password itself.
 _FAST, _FULL = b"\x03", b"\x04"
 _KEY_REQUEST = {CACHING: b"\x02", SHA256: b"\x01"}
-# The probe sends these proofs if it cannot log in with a method. The server refuses them like a wrong
-# password. Each proof has a length that the method accepts, because the server would count an empty packet
-# as a connection that ended early.
+# The probe sends these proofs if it cannot log in with a method. The server refuses them like a
+# wrong password. Each proof has a length that the method accepts, because the server would count an
+# empty packet as a connection that ended early.
 _EMPTY_PROOFS = {"client_ed25519": bytes(64), CLEAR: b"\0", CACHING: b"\0", SHA256: b"\0"}
-# After an unsupported login, wait this many seconds before the next attempt. The server refuses a login in
-# each attempt.
+# After an unsupported login, wait this many seconds before the next attempt. The server refuses a
+# login in each attempt.
 _UNSUPPORTED_RETRY_SECONDS = 30.0
 # A login takes at most five messages.
 _MAX_MESSAGES = 8
@@ -59,7 +59,9 @@ _HINTS = {
     "client_ed25519": f"let the account log in with {NATIVE} as well: "
     "ALTER USER ... IDENTIFIED VIA ed25519 USING PASSWORD('...') "
     "OR mysql_native_password USING PASSWORD('...')",
-    "mysql_old_password": "set the account's password again: the stored one is from before MySQL 4.1",
+    "mysql_old_password": (
+        "set the account's password again: the stored one is from before MySQL 4.1"
+    ),
 }
 
 
@@ -88,8 +90,9 @@ class Login:
     """A login to a MySQL or MariaDB server.
 
     `private` means that nobody else can read the connection, because it uses TLS or a Unix socket.
-    `trusted` means that the server has also proven its identity, by a trusted certificate or a Unix socket.
-    `any_key` allows the client to encrypt the password with any RSA key that the server sends.
+    `trusted` means that the server has also proven its identity, by a trusted certificate or a Unix
+    socket. `any_key` allows the client to encrypt the password with any RSA key that the server
+    sends.
     """
 
     def __init__(
@@ -112,12 +115,15 @@ class Login:
         self._plugin = server.greeting.plugin
         if self._plugin not in (NATIVE, CACHING):
             self._plugin = CACHING
-        # The reason why the client sent an empty proof, if it did. The server may still offer another
-        # method.
+        # The reason why the client sent an empty proof, if it did. The server may still offer
+        # another method.
         self._obstacle: NotReady | None = None
 
     def run(self) -> None:
-        """Log in. Raises ServerError if the server refuses the login, and NotReady for other problems."""
+        """Log in.
+
+        Raises ServerError if the server refuses the login, and NotReady for other problems.
+        """
         offered = self._server.greeting.capabilities
         if not offered & Capability.PLUGIN_AUTH:
             self._plugin = NATIVE
@@ -184,7 +190,7 @@ class Login:
         if self._plugin == CACHING and data == _FULL:
             return self._password_or_key_request()
         if self._plugin in _KEY_REQUEST and self._any_key and not self._private:
-            from . import rsa
+            from . import rsa  # noqa: PLC0415 it loads cryptography
 
             masked = _xor(self._password + b"\0", self._nonce * (len(self._password) // 20 + 1))
             try:
@@ -206,12 +212,16 @@ class Login:
         if self._any_key or not self._password:
             return _KEY_REQUEST[self._plugin]
         return self._give_up(
-            f"requires the password to be encrypted with a key that the gate cannot verify ({self._name})",
+            "requires the password to be encrypted with a key that the gate cannot verify "
+            f"({self._name})",
             "enable TLS on the server and use #tls=require, or trust any key with #tls=off",
         )
 
     def _proof(self) -> bytes:
-        """Return a proof that the client knows the password. The proof does not reveal the password."""
+        """Return a proof that the client knows the password.
+
+        The proof does not reveal the password.
+        """
         if not self._password:
             return b""
         if self._plugin == CACHING:

@@ -66,8 +66,8 @@ NEED_LOGIN = ("role", "max-lag", "table", "query", "galera")
 class Spec:
     """The requirements of a `mysql:` target.
 
-    `user` and `database` are empty if the target does not name them. `max_lag` is in seconds. `tls` is
-    the value of `#tls=`, which is "off" by default on a Unix socket.
+    `user` and `database` are empty if the target does not name them. `max_lag` is in seconds. `tls`
+    is the value of `#tls=`, which is "off" by default on a Unix socket.
     """
 
     user: str

@@ -1,21 +1,22 @@
 """MySQL and MariaDB: does the server accept the login, and pass the checks that the options add?
 
-The probe reads the greeting, starts TLS if the server offers it or the target requires it, and logs in. It
-sends one or two statements for each of `galera`, `role`, `table` and `query`, and ends with COM_QUIT. This
-costs the server one connection and one login.
+The probe reads the greeting, starts TLS if the server offers it or the target requires it, and logs
+in. It sends one or two statements for each of `galera`, `role`, `table` and `query`, and ends with
+COM_QUIT. This costs the server one connection and one login.
 
-MySQL counts each connection that ends before its login succeeds or is refused. After `max_connect_errors`
-of them, it blocks the client's address. The probe avoids such connections:
+MySQL counts each connection that ends before its login succeeds or is refused. After
+`max_connect_errors` of them, it blocks the client's address. The probe avoids such connections:
 
-- Without a user, it logs in as `service-precheck` without a password. The server refuses this login, which
-  proves that it handles logins.
-- If the server does not send its greeting in time, the next attempt keeps waiting on the same connection.
-- If the server stops replying during a login, the probe cannot finish that login. It then waits for a
-  second before the next attempt, and doubles this delay each time.
+- Without a user, it logs in as `service-precheck` without a password. The server refuses this
+  login, which proves that it handles logins.
+- If the server does not send its greeting in time, the next attempt keeps waiting on the same
+  connection.
+- If the server stops replying during a login, the probe cannot finish that login. It then waits for
+  a second before the next attempt, and doubles this delay each time.
 
-MySQL's connection control delays the replies to a user after a few refused logins. Each delayed login takes
-one of the server's connections, even if the client has left. So the probe waits for the late reply before
-it logs in again.
+MySQL's connection control delays the replies to a user after a few refused logins. Each delayed
+login takes one of the server's connections, even if the client has left. So the probe waits for the
+late reply before it logs in again.
 """
 
 from __future__ import annotations
@@ -43,14 +44,14 @@ from .options import OPTIONS, Spec, check
 _unfinished_logins: dict[tuple[str, int | None], int] = {}
 # Makes the user names of this process differ from those of earlier processes at the same address.
 _PROCESS_SUFFIX = secrets.token_hex(3)
-# The longest delay after a login without a result, in seconds. With this delay, a hundred such logins take
-# an hour and a half.
+# The longest delay after a login without a result, in seconds. With this delay, a hundred such
+# logins take an hour and a half.
 MAX_DELAY_SECONDS = 60.0
-# The longest delay in seconds if the target requires TLS, but the server does not offer it or has an
-# untrusted certificate. The server does not count these attempts, but it may log each one.
+# The longest delay in seconds if the target requires TLS, but the server does not offer it or has
+# an untrusted certificate. The server does not count these attempts, but it may log each one.
 MAX_TLS_DELAY_SECONDS = 30.0
-# The server should end a statement this many seconds before the deadline, so that its error still arrives
-# in time.
+# The server should end a statement this many seconds before the deadline, so that its error still
+# arrives in time.
 REPLY_MARGIN_SECONDS = 0.25
 # The longest wait for the late reply to a login, in seconds. A proxy may have lost the reply.
 MAX_KEPT_SECONDS = 300.0
@@ -124,7 +125,10 @@ def _with_growing_delay(target: Target, error: NotReady, max_seconds: float) -> 
 
 
 def _check_without_login(target: Target, spec: Spec, server: Client) -> Verdict:
-    """Check that the server handles logins. To find out, send a login that the server should refuse."""
+    """Check that the server handles logins.
+
+    To find out, send a login that the server should refuse.
+    """
     # There is no password to protect, so "prefer" does not use TLS here.
     if spec.tls == "require":
         _start_tls(target, spec, server)
@@ -141,8 +145,9 @@ def _check_without_login(target: Target, spec: Spec, server: Client) -> Verdict:
 def _unknown_user(target: Target) -> str:
     """Return the user name for a login that the server should refuse.
 
-    Connection control never forgets the refusals of a name, so only a new name gets a quick reply again. But
-    each name costs the server memory. So the name changes only after 1, 2, 4, 8, ... unfinished logins.
+    Connection control never forgets the refusals of a name, so only a new name gets a quick reply
+    again. But each name costs the server memory. So the name changes only after 1, 2, 4, 8, ...
+    unfinished logins.
     """
     count = _unfinished_logins.get((target.host, target.port), 0)
     return f"{UNKNOWN_USER}-{_PROCESS_SUFFIX}-{count.bit_length()}" if count else UNKNOWN_USER
@@ -162,7 +167,7 @@ def _log_in(target: Target, spec: Spec, server: Client, password: str) -> None:
 
 
 def _start_tls(target: Target, spec: Spec, server: Client) -> bool:
-    """Start TLS, unless the target turns it off, or only prefers it and the server does not offer it.
+    """Start TLS if the target requires it, or prefers it and the server offers it.
 
     Return True if the connection uses TLS now.
     """
@@ -195,8 +200,8 @@ def _check(spec: Spec, server: Client, attempt: Attempt) -> str:
     if spec.query:
         _check_query(server, spec.query, limit)
         proven.append("returns a row for the query")
-    # A server may accept a login and then refuse every statement, for example if the password has expired. A
-    # proxy may accept the login and the name of the database without asking a server.
+    # A server may accept a login and then refuse every statement, for example if the password has
+    # expired. A proxy may accept the login and the name of the database without asking a server.
     if not proven and [[*row.values()] for row in server.query("SELECT 1")] != [["1"]]:
         raise blocked(Cause.PROTOCOL, f"{server.peer} does not return 1 for SELECT 1")
     if spec.database:
@@ -217,8 +222,8 @@ def _check_query(server: Client, query: str, limit: float) -> None:
         row = server.first_row(query)
     except ServerError as error:
         raise errors.explain(error, of_query=True) from error
-    # If the limit interrupts SLEEP() or GET_LOCK(), the server may return a value instead of an error. The
-    # server's clock may run slightly faster than this one.
+    # If the limit interrupts SLEEP() or GET_LOCK(), the server may return a value instead of an
+    # error. The server's clock may run slightly faster than this one.
     if clock.monotonic() - started >= 0.99 * limit:
         raise blocked(
             Cause.NO_REPLY, f"{server.peer} did not finish the query within the time limit"
@@ -237,8 +242,8 @@ def _limit_statements(server: Client, attempt: Attempt) -> float:
         limits = f"tx_read_only=1, max_statement_time={left:.3f}"
     else:
         limits = f"transaction_read_only=1, max_execution_time={left * 1000:.0f}"
-    # The limit for locks is in whole seconds. It also ends waits that the limit for statements does not
-    # end.
+    # The limit for locks is in whole seconds. It also ends waits that the limit for statements does
+    # not end.
     lock_wait = max(1, int(left))
     server.query(f"SET SESSION {limits}, lock_wait_timeout={lock_wait}, sql_select_limit=1")
     return left
@@ -254,7 +259,10 @@ SCHEMES = (
         "mysql",
         "url",
         probe,
-        proves="the server handles logins; with a user, it also accepts the login and passes the checks that the options add",
+        proves=(
+            "the server handles logins; with a user, it also accepts the login and passes the "
+            "checks that the options add"
+        ),
         not_proves="that the server takes writes, unless you set `role=primary`",
         example="mysql://app@db.shop.svc/orders#password-file=/run/secrets/db#role=primary",
         cost="one connection and one login",

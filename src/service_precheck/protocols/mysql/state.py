@@ -1,7 +1,7 @@
-"""Check the state of a server: does it take writes, replicate, or belong to a working Galera cluster?
+"""Check whether a server takes writes, replicates, or belongs to a working Galera cluster.
 
-Each check is one statement, or two on a Galera node. Only the check of replication needs a privilege:
-`REPLICATION CLIENT` on MySQL, `REPLICA MONITOR` (formerly `SLAVE MONITOR`) on MariaDB.
+Each check is one statement, or two on a Galera node. Only the check of replication needs a
+privilege: `REPLICATION CLIENT` on MySQL, `REPLICA MONITOR` (formerly `SLAVE MONITOR`) on MariaDB.
 """
 
 from __future__ import annotations
@@ -30,8 +30,8 @@ _GALERA = (
 def read_variables(server: Client) -> dict[str, str]:
     """Return the variables that `check_writable` and `check_galera` need.
 
-    SHOW omits the variables that a server does not have, whereas SELECT would fail. It returns the global
-    value of a variable that has no value in the session.
+    SHOW omits the variables that a server does not have, whereas SELECT would fail. It returns the
+    global value of a variable that has no value in the session.
     """
     return _show(server, "SESSION VARIABLES", _VARIABLES)
 
@@ -39,10 +39,11 @@ def read_variables(server: Client) -> dict[str, str]:
 def check_writable(server: Client, variables: dict[str, str]) -> str:
     """Check that the server takes writes, and return a description for the verdict.
 
-    Raises NotReady (`read-only`, `protocol`). Apart from `read_only`, four variables can prevent writes.
-    `super_read_only` (only in MySQL) also stops administrators. `innodb_read_only` is on in the replicas of
-    Aurora. `transaction_read_only` is read from the session, because `init_connect` can set it there.
-    `innodb_force_recovery` prevents writes from level 1 in MySQL, and from level 5 in MariaDB.
+    Raises NotReady (`read-only`, `protocol`). Apart from `read_only`, four variables can prevent
+    writes. `super_read_only` (only in MySQL) also stops administrators. `innodb_read_only` is on in
+    the replicas of Aurora. `transaction_read_only` is read from the session, because `init_connect`
+    can set it there. `innodb_force_recovery` prevents writes from level 1 in MySQL, and from level
+    5 in MariaDB.
     """
     old = server.greeting.mariadb or server.greeting.version.startswith("5.")
     names = ["read_only", "innodb_read_only", "tx_read_only" if old else "transaction_read_only"]
@@ -72,9 +73,10 @@ def check_writable(server: Client, variables: dict[str, str]) -> str:
 
 
 def check_replication(server: Client, max_lag: float | None) -> str:
-    """Check that the server replicates from all its sources, and return a description for the verdict.
+    """Check that the server replicates from all its sources, and return a description.
 
-    The server may be at most `max_lag` seconds behind. Raises NotReady (`not-ready`, `replica-lag`).
+    The server may be at most `max_lag` seconds behind. Raises NotReady (`not-ready`,
+    `replica-lag`).
     """
     rows = _replication_status(server)
     if not rows:
@@ -112,10 +114,10 @@ def uses_galera(variables: dict[str, str]) -> bool:
 
 
 def check_galera(server: Client, variables: dict[str, str], *, synced: bool) -> str:
-    """Check that the server is a working node of a Galera cluster, and return a description for the verdict.
+    """Check that the server is a working Galera node, and return a description.
 
-    Without `synced`, it is enough that the node accepts queries, as a donor usually does. Raises NotReady
-    (`no-quorum`, `starting`, `not-ready`).
+    Without `synced`, it is enough that the node accepts queries, as a donor usually does. Raises
+    NotReady (`no-quorum`, `starting`, `not-ready`).
     """
     if _has_provider(variables) and variables.get("wsrep_on") in _OFF:
         seen = f"{server.peer} does not replicate with Galera: wsrep_on is off"
@@ -191,8 +193,9 @@ def _field(row: Row, name: str) -> str | None:
 def _nothing_read(row: Row) -> bool:
     """Return True if the SQL thread is still at the start of the first relay log.
 
-    MariaDB discards its relay logs at CHANGE MASTER and, with GTIDs, at START REPLICA. It then reports a lag
-    of 0 until the first event arrives. Even an idle source sends a few events to each new connection.
+    MariaDB discards its relay logs at CHANGE MASTER and, with GTIDs, at START REPLICA. It then
+    reports a lag of 0 until the first event arrives. Even an idle source sends a few events to each
+    new connection.
     """
     first_file = (row.get("Relay_Log_File") or "").endswith(".000001")
     return first_file and row.get("Relay_Log_Pos") == "4"
@@ -209,7 +212,8 @@ def _stopped(server: Client, row: Row, source: str, thread: str, state: str) -> 
     error = f"error {number or 'without a number'}"
     if thread == "IO":
         return blocked(Cause.NOT_READY, f"{seen} ({error}: {printable(message, 300)})")
-    # The rest of the message quotes the statement and values of its rows, which do not belong in a log.
+    # The rest of the message quotes the statement and values of its rows, which do not belong in a
+    # log.
     start = message.partition("'")[0].partition(";")[0].strip()
     seen += (
         f" ({error} in a statement)"

@@ -2,12 +2,12 @@
 
 If a client aborts a TLS handshake, MySQL counts a connection error for the client's address. After
 `max_connect_errors` errors, it rejects all connections from this address. So the probe finishes the
-handshake without checking the certificate, and verifies the certificate before it sends anything else. If
-the certificate is not trusted, the probe ends the connection with a login that the server refuses. MySQL
-does not count a refused login as a connection error.
+handshake without checking the certificate, and verifies the certificate before it sends anything
+else. If the certificate is not trusted, the probe ends the connection with a login that the server
+refuses. MySQL does not count a refused login as a connection error.
 
-OpenSSL verifies the certificate. For this, a second TLS client, which has no connection, receives the
-certificate chain as if a server had sent it (RFC 5246 sections 7.4.1.3 and 7.4.2).
+OpenSSL verifies the certificate. For this, a second TLS client, which has no connection, receives
+the certificate chain as if a server had sent it (RFC 5246 sections 7.4.1.3 and 7.4.2).
 """
 
 from __future__ import annotations
@@ -28,8 +28,8 @@ if TYPE_CHECKING:
     from service_precheck.net.tls import TlsClient
 
 
-# These bytes occur in every certificate with an RSA key (RFC 3279 section 2.3.1). All others have an
-# elliptic-curve key.
+# These bytes occur in every certificate with an RSA key (RFC 3279 section 2.3.1). All others have
+# an elliptic-curve key.
 _RSA = b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01\x01"
 # TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256 and TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256.
 _CIPHERS = {True: b"\xc0\x2f", False: b"\xc0\x2b"}
@@ -41,7 +41,8 @@ _EXTENSIONS = b"\x00\x05\xff\x01\x00\x01\x00"
 def start_tls(target: Target, server: Client, *, checked: bool) -> None:
     """Start TLS. With `checked`, also verify the server's certificate.
 
-    Raises NotReady if the server does not offer TLS (`tls-plaintext`), or if its certificate is not valid.
+    Raises NotReady if the server does not offer TLS (`tls-plaintext`), or if its certificate is not
+    valid.
     """
     if not server.greeting.tls:
         log_in_as_unknown_user(server)

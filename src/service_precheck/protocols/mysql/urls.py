@@ -1,7 +1,8 @@
 """Read the URLs and connection strings of the drivers for MySQL and MariaDB.
 
-See "Connection URL Syntax" in Connector/J's documentation, "About MariaDB Connector/J" in MariaDB's, and "DSN (Data
-Source Name)" in the README of go-sql-driver/mysql. The other drivers use plain URLs.
+See "Connection URL Syntax" in Connector/J's documentation, "About MariaDB Connector/J" in
+MariaDB's, and "DSN (Data Source Name)" in the README of go-sql-driver/mysql. The other drivers use
+plain URLs.
 """
 
 from __future__ import annotations
@@ -61,7 +62,10 @@ HARMLESS = frozenset(
 
 
 def _plain(name: str) -> str:
-    """Return a name as the drivers compare it. `ssl_mode`, `ssl-mode` and `sslMode` are the same."""
+    """Return a name as the drivers compare it.
+
+    `ssl_mode`, `ssl-mode` and `sslMode` are the same.
+    """
     return name.lower().replace("-", "").replace("_", "")
 
 
@@ -115,7 +119,8 @@ def read(_scheme: str, driver: str, url: str) -> Address:
 
 
 def _read_go(text: str) -> tuple[Address, str]:
-    """Read `USER:PASSWORD@tcp(HOST:PORT)/DATABASE?NAME=VALUE`. Return the address, and the part after the host.
+    """Read `USER:PASSWORD@tcp(HOST:PORT)/DATABASE?NAME=VALUE`. Return the address, and the part
+    after the host.
 
     The password may contain any character.
     """
@@ -132,7 +137,7 @@ def _read_go(text: str) -> tuple[Address, str]:
 
 
 def _hosts(text: str) -> list[str]:
-    """Return the hosts in `a:3306,b`, and in Java's long form `address=(host=a)(port=3306),address=(host=b)`.
+    """Return the hosts in `a:3306,b`, or in Java's `address=(host=a)(port=3306),...`.
 
     Replicas come last. Raises Wrong if a host has settings of its own.
     """
@@ -156,7 +161,7 @@ def _hosts(text: str) -> list[str]:
 
 
 def _need_source(driver: str, given: dict[str, str], address: Address) -> None:
-    """Require the servers without which Java's drivers do not connect to a source and its replicas."""
+    """Require the servers that Java's drivers need for a `replication:` URL."""
     without_replicas = given.pop("allowreplicadownconnections", "") == "true"
     if given.pop("allowsourcedownconnections", "") == "true":
         return
@@ -192,8 +197,8 @@ def _read_tls(driver: str, given: dict[str, str], address: Address) -> list[str]
         option = "tls=require" if files["ca"] else "insecure"
         if not files["ca"]:
             address.notes.append(
-                "?tls= names settings that only the application knows; unless an option "
-                "such as #ca=PATH replaces them, the gate requires TLS but does not verify the certificate"
+                "?tls= names settings that only the application knows; unless an option such as "
+                "#ca=PATH replaces them, the gate requires TLS but does not verify the certificate"
             )
     if option == "tls=off":
         return [option]
@@ -210,7 +215,7 @@ def _read_tls(driver: str, given: dict[str, str], address: Address) -> list[str]
 
 
 def _older_mode(driver: str, given: dict[str, str]) -> str:
-    """Remove the parameters that some drivers have instead of `sslMode`, and return its value, or ""."""
+    """Remove the older alternatives to `sslMode`, and return the equivalent mode, or ""."""
     on = {
         name
         for name in (

@@ -1,7 +1,8 @@
 """PostgreSQL's protocol, version 3.0: messages, errors and query results.
 
-See "Frontend/Backend Protocol" in PostgreSQL's documentation, with its sections "Message Flow", "Message
-Formats" and "Error and Notice Message Fields". A server may send notices and its settings at any time.
+See "Frontend/Backend Protocol" in PostgreSQL's documentation, with its sections "Message Flow",
+"Message Formats" and "Error and Notice Message Fields". A server may send notices and its settings
+at any time.
 """
 
 from __future__ import annotations
@@ -18,14 +19,14 @@ from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import Settings
 
 PROTOCOL, SSL_REQUEST = 196_608, 80_877_103
-# The longest message that the client keeps, and the longest row or notice that it skips, in bytes. A session
-# may have at most MAX_MESSAGES messages besides notices. A query may raise any number of those, so only the
-# deadline limits them.
+# The longest message that the client keeps, and the longest row or notice that it skips, in bytes.
+# A session may have at most MAX_MESSAGES messages besides notices. A query may raise any number of
+# those, so only the deadline limits them.
 MAX_MESSAGE_BYTES = 65_536
 MAX_ROW_BYTES = 1 << 24
 MAX_MESSAGES = 1000
-# An error that seems longer than this is in the format of protocol 2, which is plain text. Servers use this
-# old format when they cannot start a process.
+# An error that seems longer than this is in the format of protocol 2, which is plain text. Servers
+# use this old format when they cannot start a process.
 _MAX_ERROR_BYTES = 30_000
 # The types of the replies to our requests, and of the messages that a server may send at any time.
 _KINDS = b"RKZTDCI12snv" + b"NSA"
@@ -38,8 +39,8 @@ Row = tuple[str | None, ...]
 class ServerError(Exception):
     """Raised when the server returns an error (ErrorResponse).
 
-    As text, it has the form "FATAL 57P03: the database system ...". `fields` contains the fields of the
-    error by their one-letter names. `encrypted` is true if the error came over TLS.
+    As text, it has the form "FATAL 57P03: the database system ...". `fields` contains the fields of
+    the error by their one-letter names. `encrypted` is true if the error came over TLS.
     """
 
     # True if the server had already accepted the text of the statement.
@@ -63,7 +64,10 @@ class ServerError(Exception):
 
     @property
     def from_pooler(self) -> bool:
-        """True if a pooler made this error. Only PostgreSQL itself names the routine that reports it."""
+        """True if a pooler made this error.
+
+        Only PostgreSQL itself names the routine that reports it.
+        """
         return "R" not in self.fields
 
     @property
@@ -89,9 +93,10 @@ class ServerError(Exception):
 class Client:
     """A connection to a PostgreSQL server.
 
-    `version` is the version of the server, or an empty text until the login is finished. `tls` is the
-    version of TLS, or an empty text if the connection does not use TLS. All methods that read from the
-    server raise ServerError if the server returns an error, and NotReady for other problems.
+    `version` is the version of the server, or an empty text until the login is finished. `tls` is
+    the version of TLS, or an empty text if the connection does not use TLS. All methods that read
+    from the server raise ServerError if the server returns an error, and NotReady for other
+    problems.
     """
 
     def __init__(self, stream: Stream) -> None:
@@ -106,7 +111,10 @@ class Client:
         return self._stream.peer
 
     def offers_tls(self) -> bool:
-        """Request TLS (SSLRequest). Return True if the server agrees. It then waits for the handshake."""
+        """Request TLS (SSLRequest).
+
+        Return True if the server agrees. It then waits for the handshake.
+        """
         self._stream.write(_with_length(SSL_REQUEST.to_bytes(4, "big")))
         reply = self._stream.read_exactly(1, "its reply to SSLRequest")
         if reply == b"E":
@@ -161,7 +169,7 @@ class Client:
         raise self.invalid(f"more than {MAX_MESSAGES} messages")
 
     def rows(self) -> list[Row]:
-        """Read replies until the server is ready for the next query, and return the first two rows."""
+        """Read replies until ReadyForQuery, and return the first two rows."""
         rows: list[Row] = []
         first_error, parsed = None, False
         while True:
@@ -192,8 +200,9 @@ class Client:
     def first_row(self, text: str, timeout: float) -> Row | None:
         """Return the first row of a statement, or None. A very long row has no columns.
 
-        The statement runs in a read-only transaction, for at most `timeout` seconds. In the extended query
-        protocol, the server accepts only one statement, and stops it after its first row.
+        The statement runs in a read-only transaction, for at most `timeout` seconds. In the
+        extended query protocol, the server accepts only one statement, and stops it after its first
+        row.
         """
         milliseconds = max(1, int(timeout * 1000))
         self.query(f"BEGIN READ ONLY; SET LOCAL statement_timeout = {milliseconds}")
@@ -204,7 +213,8 @@ class Client:
             (b"B", bytes(8)),
             (b"E", b"\0" + max_rows),
             (b"S", b""),
-            # End the transaction, because a pooler reuses its connection to the server for other clients.
+            # End the transaction, because a pooler reuses its connection to the server for other
+            # clients.
             (b"Q", b"ROLLBACK\0"),
         )
         self._stream.write(b"".join(kind + _with_length(body) for kind, body in messages))

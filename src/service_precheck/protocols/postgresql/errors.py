@@ -1,8 +1,9 @@
 """Explain the errors of PostgreSQL and its poolers, each with a cause and, if possible, a hint.
 
-The SQLSTATE of an error determines its cause. See the appendix "PostgreSQL Error Codes" in PostgreSQL's
-documentation. The text of an error matters only for four codes: 28000 and 42501 have several meanings,
-pgbouncer before 1.20 uses 08P01 for all its errors, and Pgpool-II uses XX000 for most of its own.
+The SQLSTATE of an error determines its cause. See the appendix "PostgreSQL Error Codes" in
+PostgreSQL's documentation. The text of an error matters only for four codes: 28000 and 42501 have
+several meanings, pgbouncer before 1.20 uses 08P01 for all its errors, and Pgpool-II uses XX000 for
+most of its own.
 """
 
 from __future__ import annotations
@@ -48,8 +49,8 @@ _POOLER_MESSAGES = (
     ("too many", Cause.OVERLOADED),
     ("no more connections", Cause.OVERLOADED),
 )
-# The whole messages with which Pgpool-II refuses a client. Similar ones, such as "backend authentication
-# failed", describe its own connection to a server, which may only be starting.
+# The whole messages with which Pgpool-II refuses a client. Similar ones, such as "backend
+# authentication failed", describe its own connection to a server, which may only be starting.
 _PGPOOL_REFUSALS = (
     "authentication failed",
     "clear text authentication failed",
@@ -57,7 +58,8 @@ _PGPOOL_REFUSALS = (
     "md5 authentication failed",
     "SCRAM authentication failed",
 )
-# The messages of these codes and classes describe the server or the statement. Others may quote a row.
+# The messages of these codes and classes describe the server or the statement. Others may quote a
+# row.
 _WITHOUT_VALUES = ("08", "21", "25", "40", "42501", "53", "55", "57")
 # What the verdict shows instead of such a message.
 _DESCRIPTIONS = {
@@ -77,8 +79,8 @@ _DESCRIPTIONS = {
 def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> NotReady:
     """Return the verdict on a server's error, as an exception to raise.
 
-    `tls_off` means that the target turns TLS off, although pg_hba.conf may require TLS. `of_query` means that
-    the error comes from the user's own query.
+    `tls_off` means that the target turns TLS off, although pg_hba.conf may require TLS. `of_query`
+    means that the error comes from the user's own query.
     """
     code, message = error.code, error.fields.get("M", "")
     # Only a server that cannot start a process sends an error without a code.
@@ -94,7 +96,8 @@ def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> Not
     elif _is_about_a_file(error):
         cause = Cause.NOT_READY
     elif cause == Cause.FAILED and code.startswith("42") and error.after_parse:
-        # The query is valid. The server rejects a value, as in `to_tsquery(column)`, and rows can change.
+        # The query is valid. The server rejects a value, as in `to_tsquery(column)`, and rows can
+        # change.
         cause = Cause.NOT_READY
     hint = ""
     if code == "28000" and "valid client certificate" in message:
@@ -133,8 +136,8 @@ def _is_about_a_file(error: ServerError) -> bool:
 
 def _may_quote_a_row(error: ServerError) -> bool:
     """Return True if the message of a query's error may contain a value from a table."""
-    # The server finds these errors in the text of the query, before it reads a row. A later error can also
-    # have a position (P), but in a value that the server parses, as in a cast to regtype.
+    # The server finds these errors in the text of the query, before it reads a row. A later error
+    # can also have a position (P), but in a value that the server parses, as in a cast to regtype.
     in_text = not error.after_parse and (
         "P" in error.fields or error.fields.get("R") == "exec_parse_message"
     )

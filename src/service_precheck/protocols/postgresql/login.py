@@ -1,9 +1,9 @@
 """Log in to PostgreSQL with the login method that the server chooses.
 
-See "Start-up" and "SASL Authentication" under "Frontend/Backend Protocol" in PostgreSQL's documentation.
-The supported methods are `scram-sha-256` (without channel binding), `md5` and `password`. Servers also use
-the messages of `password` for `ldap`, `pam` and `radius`. For `trust`, `cert`, `peer` and `ident`, the
-probe sends nothing.
+See "Start-up" and "SASL Authentication" under "Frontend/Backend Protocol" in PostgreSQL's
+documentation. The supported methods are `scram-sha-256` (without channel binding), `md5` and
+`password`. Servers also use the messages of `password` for `ldap`, `pam` and `radius`. For `trust`,
+`cert`, `peer` and `ident`, the probe sends nothing.
 """
 
 from __future__ import annotations
@@ -61,8 +61,8 @@ def receive_request(server: Client) -> tuple[int, bytes]:
 def log_in(server: Client, target: Target, user: str, *, private: bool) -> None:
     """Log in, and wait until the server is ready for a query.
 
-    If `private` is true, the probe may send the password in clear text. Raises ServerError if the server
-    refuses the login, and NotReady for other problems.
+    If `private` is true, the probe may send the password in clear text. Raises ServerError if the
+    server refuses the login, and NotReady for other problems.
     """
     method, data = receive_request(server)
     if method != Authentication.OK:
@@ -125,7 +125,10 @@ def _md5(server: Client, password: str, user: str, salt: bytes) -> str:
 
 
 def _expect(server: Client, number: int) -> bytes:
-    """Return the data of the next authentication message. Raises NotReady if its number is not `number`."""
+    """Return the data of the next authentication message.
+
+    Raises NotReady if its number is not `number`.
+    """
     received, data = receive_request(server)
     if received != number:
         raise server.invalid(f"authentication message {received} instead of {number}")

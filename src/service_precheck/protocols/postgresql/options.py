@@ -69,8 +69,8 @@ NEED_LOGIN = ("role", "max-lag", "table", "query")
 class Spec:
     """The requirements of a `postgresql:` target.
 
-    `user` is empty if the target does not name one. `max_lag` is in seconds. `tls` is the value of `#tls=`.
-    `session` contains further parameters for the start of the session.
+    `user` is empty if the target does not name one. `max_lag` is in seconds. `tls` is the value of
+    `#tls=`. `session` contains further parameters for the start of the session.
     """
 
     user: str
@@ -104,8 +104,8 @@ class Spec:
 def _socket(target: Target) -> str:
     """Return the path of the Unix socket.
 
-    If the target names only the directory of the socket, add the name of the socket, which contains the
-    port.
+    If the target names only the directory of the socket, add the name of the socket, which contains
+    the port.
     """
     path = target.text("unix-socket")
     if not path or ".s.PGSQL." in path:

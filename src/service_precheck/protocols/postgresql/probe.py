@@ -1,18 +1,19 @@
 """PostgreSQL: does the server accept the login, and pass the checks that the options add?
 
 See "Frontend/Backend Protocol" in PostgreSQL's documentation. The probe speaks version 3.0 of this
-protocol, which PostgreSQL 10 and later and their poolers support. It requests TLS (SSLRequest), opens a
-session (StartupMessage), logs in, sends one query, and ends the session (Terminate). With `tls=off` or on a
-Unix socket, it does not request TLS. The options `table` and `query` each add a read-only transaction. An
-attempt costs the server one backend process.
+protocol, which PostgreSQL 10 and later and their poolers support. It requests TLS (SSLRequest),
+opens a session (StartupMessage), logs in, sends one query, and ends the session (Terminate). With
+`tls=off` or on a Unix socket, it does not request TLS. The options `table` and `query` each add a
+read-only transaction. An attempt costs the server one backend process.
 
-A backend that waits for a lock does not notice that its client has left. So if a session gets no reply in
-time, the probe keeps the connection, and the next attempts wait on it. The probe cannot tell whether the
-server has accepted the login, because the server sends AuthenticationOk only with ReadyForQuery.
+A backend that waits for a lock does not notice that its client has left. So if a session gets no
+reply in time, the probe keeps the connection, and the next attempts wait on it. The probe cannot
+tell whether the server has accepted the login, because the server sends AuthenticationOk only with
+ReadyForQuery.
 
-Without a user, the probe opens a session for the user `service-precheck`. The server replies with its state
-or with a request for a password, and the probe closes the connection. The server does not log this (see
-`recv_password_packet` in its `auth.c`), but it would log a wrong password.
+Without a user, the probe opens a session for the user `service-precheck`. The server replies with
+its state or with a request for a password, and the probe closes the connection. The server does not
+log this (see `recv_password_packet` in its `auth.c`), but it would log a wrong password.
 """
 
 from __future__ import annotations
@@ -42,16 +43,16 @@ from .login import Authentication
 from .options import OPTIONS, Spec, check
 
 NAME = "service-precheck"
-# The user's query may take this share of the remaining time. If the query takes longer, the server ends it,
-# and the error still arrives before the deadline.
+# The user's query may take this share of the remaining time. If the query takes longer, the server
+# ends it, and the error still arrives before the deadline.
 QUERY_SHARE = 0.8
 # Give up a kept connection at this age, in seconds, because another server may have taken over.
 MAX_KEPT_SECONDS = 60.0
 # A working server may reply with one of these causes to a user that it does not know.
 UNKNOWN_USER = (Cause.AUTH_REFUSED, Cause.FORBIDDEN, Cause.NO_SUCH_DATABASE, Cause.TLS_CLIENT_CERT)
 NO_REPLY_HINT = (
-    "the server may be frozen or overloaded, may wait for a lock, or may not be PostgreSQL; "
-    "with a pooler such as pgbouncer, check the server behind it, and whether the pool is full or paused"
+    "the server may be frozen or overloaded, may wait for a lock, or may not be PostgreSQL; with a "
+    "pooler such as pgbouncer, check the server behind it, and whether the pool is full or paused"
 )
 
 
@@ -68,7 +69,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             raise _explain(spec, error) from error
         first = error
     try:
-        # Like libpq, try again without TLS, because pg_hba.conf may allow this client only without TLS.
+        # Like libpq, try again without TLS, because pg_hba.conf may allow this client only without
+        # TLS.
         return _probe_once(target, spec, attempt, "off")
     except ServerError as second:
         raise _explain(spec, first if second.no_matching_rule else second) from second
@@ -183,8 +185,13 @@ SCHEMES = (
         "postgresql",
         "url",
         probe,
-        proves="the server handles logins; with a user, it also accepts the login, answers queries in the database, and passes the checks that the options add",
-        not_proves="that commits succeed: the disk may be full, or the primary may wait for a standby",
+        proves=(
+            "the server handles logins; with a user, it also accepts the login, "
+            "answers queries in the database, and passes the checks that the options add"
+        ),
+        not_proves=(
+            "that commits succeed: the disk may be full, or the primary may wait for a standby"
+        ),
         example="postgresql://app@db.shop.svc/orders#password-file=/run/secrets/db#role=primary",
         cost="one backend process and one query; `table` and `query` each add a query",
         logins=(

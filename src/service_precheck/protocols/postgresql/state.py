@@ -1,11 +1,14 @@
-"""Check a server's role, its lag and a table with a single query. If the table exists, try to read it.
+"""Check a server's role, its lag and a table with a single query.
 
-See "Recovery Control Functions" and `pg_stat_wal_receiver` in PostgreSQL's documentation. These functions
-take no locks, and any user may call them. But only members of `pg_read_all_stats` see the receiver's status.
+If the table exists, try to read it.
 
-Every function, relation and operator is qualified with `pg_catalog`. Otherwise, another user could replace it
-with an object in the search path. `IN` and `LIKE` use unqualified operators, so avoid them. The search path
-itself must stay as it is, because it applies to the target's table and query.
+See "Recovery Control Functions" and `pg_stat_wal_receiver` in PostgreSQL's documentation. These
+functions take no locks, and any user may call them. But only members of `pg_read_all_stats` see the
+receiver's status.
+
+Every function, relation and operator is qualified with `pg_catalog`. Otherwise, another user could
+replace it with an object in the search path. `IN` and `LIKE` use unqualified operators, so avoid
+them. The search path itself must stay as it is, because it applies to the target's table and query.
 """
 
 from __future__ import annotations
@@ -20,18 +23,19 @@ from .options import Spec
 
 # A century in seconds. No real lag is longer.
 _CENTURY_SECONDS = 3.2e9
-# These settings end with the query that follows them. They need no BEGIN, which some poolers refuse.
+# These settings end with the query that follows them. They need no BEGIN, which some poolers
+# refuse.
 _READ_SETTINGS = "SET TRANSACTION READ ONLY; SET LOCAL lock_timeout = '100ms'"
 _EQUALS = "OPERATOR(pg_catalog.=)"
 _IN_RECOVERY = "pg_catalog.pg_is_in_recovery()"
-# This is NULL if a receiver runs, but the user may not see its status. A running receiver proves nothing: it
-# also stays connected to a primary whose timeline it cannot follow.
+# This is NULL if a receiver runs, but the user may not see its status. A running receiver proves
+# nothing: it also stays connected to a primary whose timeline it cannot follow.
 _RECEIVES = f"'streaming' {_EQUALS} ANY (SELECT status FROM pg_catalog.pg_stat_wal_receiver)"  # noqa: S608
 # The lag is 0 if the standby streams from its primary and has replayed everything that it received.
-# Otherwise, the lag is the age of the last replayed transaction. The age alone would be wrong, because it
-# grows while nobody writes. The state must last for 0.2 s, because a receiver reports `streaming` before
-# the primary has sent any data or refused the request. Until new data arrives, it may also seem to have
-# received less than it has replayed (see `WalReceiverMain`).
+# Otherwise, the lag is the age of the last replayed transaction. The age alone would be wrong,
+# because it grows while nobody writes. The state must last for 0.2 s, because a receiver reports
+# `streaming` before the primary has sent any data or refused the request. Until new data arrives,
+# it may also seem to have received less than it has replayed (see `WalReceiverMain`).
 _CAUGHT_UP = (
     f"{_RECEIVES} AND pg_catalog.pg_last_wal_receive_lsn() "
     "OPERATOR(pg_catalog.<=) pg_catalog.pg_last_wal_replay_lsn()"
@@ -43,8 +47,8 @@ _LAG = (
 )
 
 
-# The schemas in the search path, as they are written there. `current_schemas` leaves out those that the user
-# may not use.
+# The schemas in the search path, as they are written there. `current_schemas` leaves out those that
+# the user may not use.
 _SEARCH_PATH = (
     "pg_catalog.regexp_matches(pg_catalog.current_setting('search_path'), "
     """'(?:"[^"]*")+|[^,[:space:]]+', 'g') AS m"""
@@ -62,11 +66,12 @@ def query(spec: Spec) -> str:
     if spec.max_lag is not None:
         columns += [_LAG, _RECEIVES]
     if spec.table:
-        # Unlike a SELECT from the table, this waits for no lock, and logs no error while the table is
-        # missing.
+        # Unlike a SELECT from the table, this waits for no lock, and logs no error while the table
+        # is missing.
         table = f"pg_catalog.to_regclass({_literal(spec.table)})"
         entry = f"FROM pg_catalog.pg_class WHERE oid {_EQUALS} {table}"
-        # No privilege makes an index or a type readable. Let them pass, so that `read_table` reports them.
+        # No privilege makes an index or a type readable. Let them pass, so that `read_table`
+        # reports them.
         other = f"(SELECT relkind {_EQUALS} ANY ('{{i,I,c}}') {entry})"
         readable = f"pg_catalog.has_any_column_privilege({table}, 'SELECT') OR {other}"
         columns += [readable, _hiding_schema(spec.table)]
@@ -127,12 +132,18 @@ def check(spec: Spec, peer: str, row: Row) -> str:
 
 
 def _check_table(spec: Spec, peer: str, columns: list[str | None]) -> str:
-    """Check the table's entry in the catalog, and return a description for the verdict. Raises NotReady."""
+    """Check the table's entry in the catalog, and return a description for the verdict.
+
+    Raises NotReady.
+    """
     readable, hiding_schema, populated, unlogged, name, *_ = columns
     table, user = printable(spec.table, 100), printable(spec.user)
     if not name and hiding_schema:
         schema = printable(hiding_schema, 100)
-        seen = f"{peer} has the table {table} in the schema {schema}, but {user} may not use the schema"
+        seen = (
+            f"{peer} has the table {table} in the schema {schema}, but {user} may not use the "
+            "schema"
+        )
         hint = f"run GRANT USAGE ON SCHEMA {_identifier(schema)} TO {_identifier(user)}"
         raise blocked(Cause.FORBIDDEN, seen, hint)
     unquoted = "".join(spec.table.split('"')[::2])
@@ -160,11 +171,14 @@ def _check_table(spec: Spec, peer: str, columns: list[str | None]) -> str:
 
 
 def read_table(spec: Spec, server: Client, row: Row) -> None:
-    """Let the server run a read of the table that returns no rows. `row` has passed `check`. Raises NotReady.
+    """Let the server run a read of the table that returns no rows.
 
-    A read without columns needs a privilege on any one column. The server checks all privileges of the
-    subquery, but `OFFSET 0` and `WHERE false` keep it from planning the subquery. Planning would open every
-    partition, and evaluate row security policies, which may need settings that only the application has.
+    `row` has passed `check`. Raises NotReady.
+
+    A read without columns needs a privilege on any one column. The server checks all privileges of
+    the subquery, but `OFFSET 0` and `WHERE false` keep it from planning the subquery. Planning
+    would open every partition, and evaluate row security policies, which may need settings that
+    only the application has.
     """
     read = f"SELECT FROM (SELECT FROM {row[-1]!s} OFFSET 0) AS t WHERE false"  # noqa: S608
     try:
@@ -204,8 +218,8 @@ def _check_lag(max_lag: float, user: str, peer: str, text: str | None, receives:
         seen = f"{peer} is {seconds(lag)} behind, and #max-lag= allows {seconds(max_lag)}"
         raise blocked(Cause.REPLICA_LAG, seen + receiver, hint)
     if receives == "t" and lag == 0:
-        # The standby cannot know what it has not received. `last_msg_receipt_time` does not help: an
-        # idle primary may be silent for half of `wal_receiver_timeout`.
+        # The standby cannot know what it has not received. `last_msg_receipt_time` does not help:
+        # an idle primary may be silent for half of `wal_receiver_timeout`.
         return "has replayed everything that it received"
     # If the primary's clock is ahead, the lag can be negative.
     return f"{seconds(max(0.0, lag))} behind"
@@ -218,5 +232,5 @@ def _identifier(name: str) -> str:
 
 
 def _literal(text: str) -> str:
-    """Return an SQL string that means the same with every `standard_conforming_strings` and `backslash_quote`."""
+    """Return an SQL string whose meaning does not depend on the server's settings."""
     return "E'" + text.replace("\\", "\\\\").replace("'", "''") + "'"

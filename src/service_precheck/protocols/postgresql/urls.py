@@ -1,7 +1,7 @@
 """Read the URLs and connection strings of PostgreSQL's drivers.
 
-See "Connection Strings" in libpq's documentation, and "Initializing the Driver" in pgJDBC's. The other drivers
-follow one of the two, except where this module says so.
+See "Connection Strings" in libpq's documentation, and "Initializing the Driver" in pgJDBC's. The
+other drivers follow one of the two, except where this module says so.
 """
 
 from __future__ import annotations
@@ -28,8 +28,8 @@ _ROLES = {
 # A value in a connection string, with or without quotes. A backslash escapes the next character.
 _VALUE = re.compile(r"'(?P<quoted>(?:\\.|[^\\'])*)'|(?!')(?P<bare>(?:\\.?|[^\\ ])*)", re.DOTALL)
 _MODES = ("disable", "allow", "prefer", "require", "no-verify", "verify-ca", "verify-full")
-# These parameters do not change whether a server is ready, so the gate ignores them. If an entry contains a
-# value, this applies only to that value. The case of the names does not matter.
+# These parameters do not change whether a server is ready, so the gate ignores them. If an entry
+# contains a value, this applies only to that value. The case of the names does not matter.
 HARMLESS = frozenset(
     (
         # libpq and psycopg
@@ -87,7 +87,8 @@ def read(_scheme: str, driver: str, url: str) -> Address:
         address.hosts = ["localhost"]
     tls = _read_tls(driver, settings, address)
     if not _has_socket(address):
-        # PostgreSQL does not offer TLS on Unix sockets, and its drivers ignore these parameters there.
+        # PostgreSQL does not offer TLS on Unix sockets, and its drivers ignore these parameters
+        # there.
         address.options += tls
         if server_name and "tls=require" in tls:
             address.options.append(f"server-name={quoted(server_name)}")
@@ -146,7 +147,10 @@ def _words(text: str) -> list[tuple[str, str]]:
 
 
 def _is_name(text: str) -> bool:
-    """Return True if a text can name a setting. Go's drivers accept more names than libpq, such as `app.tenant`."""
+    """Return True if a text can name a setting.
+
+    Go's drivers accept more names than libpq, such as `app.tenant`.
+    """
     return text.replace(".", "_").replace("-", "_").isidentifier() and text[0] != "-"
 
 
@@ -180,7 +184,7 @@ def _read_hosts(address: Address, hosts: str, given: dict[str, str]) -> str:
 
 
 def _read_session(address: Address, given: dict[str, str]) -> None:
-    """Remove the parameters with settings for the session, and add the options that replace them."""
+    """Replace the parameters for the session with options."""
     settings = given.pop("options", "")
     if settings:
         address.options.append(f"options={quoted(settings)}")

@@ -1,9 +1,9 @@
 """Send commands to a Redis server and read its replies, in version 2 of RESP.
 
-See "Redis serialization protocol specification" in the Redis documentation. A command is an array of bulk
-strings. The client reads only the types of replies that the gate's commands can get. These are simple
-strings, errors, integers, bulk strings and flat arrays of bulk strings. Any other reply causes the error
-`protocol`.
+See "Redis serialization protocol specification" in the Redis documentation. A command is an array
+of bulk strings. The client reads only the types of replies that the gate's commands can get. These
+are simple strings, errors, integers, bulk strings and flat arrays of bulk strings. Any other reply
+causes the error `protocol`.
 """
 
 from __future__ import annotations
@@ -16,9 +16,9 @@ from service_precheck.core.secrets import printable
 from service_precheck.net import unexpected
 from service_precheck.net.stream import Stream
 
-# The most bytes of a line, the most bytes of a bulk string, and the most members of an array. The longest
-# error fills a page. INFO returns about 5 KiB, and 50 bytes more for each database in use. A sentinel
-# describes a primary with about twenty names and values.
+# The most bytes of a line, the most bytes of a bulk string, and the most members of an array. The
+# longest error fills a page. INFO returns about 5 KiB, and 50 bytes more for each database in use.
+# A sentinel describes a primary with about twenty names and values.
 MAX_LINE_BYTES = 4096
 MAX_BULK_BYTES = 1 << 19
 MAX_ARRAY_LENGTH = 256
@@ -32,8 +32,8 @@ Value = str | int | tuple[str | None, ...] | None
 class ServerError(Exception):
     """Raised when the server replies with an error.
 
-    `code` is the first word of the error, such as `WRONGPASS`. `command` is the command that failed,
-    including its arguments.
+    `code` is the first word of the error, such as `WRONGPASS`. `command` is the command that
+    failed, including its arguments.
     """
 
     def __init__(self, message: str, command: tuple[str, ...]) -> None:
@@ -87,7 +87,10 @@ def encode(command: tuple[str, ...]) -> bytes:
 
 
 def read_reply(stream: Stream, command: tuple[str, ...]) -> Value:
-    """Read the next reply from the stream, which answers `command`. Raises ServerError, NotReady."""
+    """Read the next reply from the stream, which answers `command`.
+
+    Raises ServerError, NotReady.
+    """
     what = f"its reply to {command[0]}"
     kind = stream.read_exactly(1, what)
     if kind not in _KINDS:

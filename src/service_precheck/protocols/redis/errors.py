@@ -46,8 +46,8 @@ _CODES = {
     "BUSY": (Cause.OVERLOADED, "end the script with SCRIPT KILL; this works until its first write"),
     "NOQUORUM": (Cause.NO_QUORUM, "start more sentinels"),
 }
-# Errors that begin with ERR may contain one of these phrases, in upper or lower case. Each phrase has a
-# cause and a hint.
+# Errors that begin with ERR may contain one of these phrases, in upper or lower case. Each phrase
+# has a cause and a hint.
 _PHRASES = (
     (
         "max number of clients",
@@ -68,11 +68,11 @@ _PHRASES = (
         "compare the name with `sentinel monitor NAME ...` in the sentinel's configuration",
     ),
 )
-# Show at most this many characters of an error. Most errors have a sentence or two, but DENIED fills a
-# page.
+# Show at most this many characters of an error. Most errors have a sentence or two, but DENIED
+# fills a page.
 _MAX_ERROR_CHARACTERS = 160
-# Wait at most this many seconds for the progress of a server that loads its data. Such a server rarely
-# replies.
+# Wait at most this many seconds for the progress of a server that loads its data. Such a server
+# rarely replies.
 _PROGRESS_TIMEOUT_SECONDS = 0.5
 
 
@@ -101,7 +101,10 @@ def explain(error: ServerError, client: Client, user: str) -> NotReady:
         rule = f"+{name.replace(' ', '|').lower()}"
         if command[0] == "EXISTS" and "to access" in message:
             rule = f"~{command[1]}"
-        hint = f"run ACL SETUSER {for_shell(printable(user or 'default'))} {for_shell(printable(rule))}"
+        hint = (
+            f"run ACL SETUSER {for_shell(printable(user or 'default'))} "
+            f"{for_shell(printable(rule))}"
+        )
     return blocked(cause, seen, hint)
 
 

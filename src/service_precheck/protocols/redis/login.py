@@ -22,8 +22,8 @@ def log_in(target: Target, user: str, client: Client) -> str:
     try:
         reply = client.call(*command)
     except ServerError as error:
-        # The server requires no password, so it accepts all commands. Continue, as drivers do. Redis before
-        # version 6 uses another text for this error than later versions.
+        # The server requires no password, so it accepts all commands. Continue, as drivers do.
+        # Redis before version 6 uses another text for this error than later versions.
         if "any password" in error.message or "no password" in error.message:
             return "requires no password (the target has one)"
         raise

@@ -1,4 +1,4 @@
-"""The requirements of a `redis:` or `rediss:` target, from its options and the database in its URL."""
+"""The options and requirements of a `redis:` or `rediss:` target."""
 
 from __future__ import annotations
 
@@ -27,7 +27,8 @@ OPTIONS = (
     Option(
         "link",
         FLAG,
-        "the server is a replica with a complete copy of the data and a working link to its primary",
+        "the server is a replica with a complete copy of the data and a working link to its "
+        "primary",
         False,
     ),
     Option("cluster", FLAG, "the server is in a cluster that works and serves every slot", False),
@@ -45,8 +46,8 @@ OPTIONS = (
 class Spec:
     """The requirements of a `redis:` target. Fields are empty or false where the target sets none.
 
-    `database` is None if the URL contains an invalid database number. With `sentinel`, the other fields apply
-    to the primary that the sentinel watches under this name.
+    `database` is None if the URL contains an invalid database number. With `sentinel`, the other
+    fields apply to the primary that the sentinel watches under this name.
     """
 
     cluster: bool
@@ -83,7 +84,8 @@ def check(target: Target) -> tuple[str, ...]:
     spec = Spec.from_target(target)
     if spec.database is None:
         mistakes.append(
-            "the database is not a number; use a number, as in redis://cache/3, or remove the path if it is a prefix for keys"
+            "the database is not a number; use a number, as in redis://cache/3, "
+            "or remove the path if it is a prefix for keys"
         )
     if spec.link and target.text("role") == "primary":
         mistakes.append("#link does not work with #role=primary; use #role=replica")

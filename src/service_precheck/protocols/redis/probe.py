@@ -1,14 +1,14 @@
 """Redis and Valkey: does the server answer commands, and meet the target's options?
 
-The probe speaks RESP2 (see "Redis serialization protocol specification"). It always sends PING. If the
-target needs them, it also sends AUTH, SELECT, INFO (for `role`, `link` and a missing key), CLUSTER INFO
-(for `cluster`) and EXISTS (for `key`). A sentinel receives SENTINEL MASTER and SENTINEL CKQUORUM.
-None of these commands can write anything.
+The probe speaks RESP2 (see "Redis serialization protocol specification"). It always sends PING. If
+the target needs them, it also sends AUTH, SELECT, INFO (for `role`, `link` and a missing key),
+CLUSTER INFO (for `cluster`) and EXISTS (for `key`). A sentinel receives SENTINEL MASTER and
+SENTINEL CKQUORUM. None of these commands can write anything.
 
-A server refuses PING in four cases: while it loads its data, while a script blocks it, after a failed save
-(MISCONF), and if it is a replica that must not serve old data. A failed save prevents only writes, so the
-probe ignores it unless the target requires a primary. The probe closes the connection without sending QUIT,
-because this command is deprecated.
+A server refuses PING in four cases: while it loads its data, while a script blocks it, after a
+failed save (MISCONF), and if it is a replica that must not serve old data. A failed save prevents
+only writes, so the probe ignores it unless the target requires a primary. The probe closes the
+connection without sending QUIT, because this command is deprecated.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ MAX_REDIRECTIONS = 3
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Return ready if the server, or the primary that a sentinel names, meets the target's options."""
+    """Return ready if the server, or a sentinel's primary, meets the target's options."""
     try_tls_files(target, attempt)
     spec = Spec.from_target(target)
     if not spec.sentinel:
@@ -54,7 +54,10 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         with connect(target, attempt, host, port, listed_by=listed_by) as connection:
             proof = _check_server(target, spec, Client(connection), host)
     except NotReady as error:
-        source = f"sentinel {sentinel.peer} names {printable(host_port(host, port))} as the primary of {name}"
+        source = (
+            f"sentinel {sentinel.peer} names {printable(host_port(host, port))} as the primary of "
+            f"{name}"
+        )
         raise NotReady(error.verdict.replace(seen=f"{error.verdict.seen}; {source}")) from error
     source = f"sentinel {sentinel.peer} has a quorum and names it as the primary of {name}"
     return ready(f"{proof}; {source}")
@@ -73,8 +76,8 @@ def _find_primary(target: Target, spec: Spec, client: Client) -> tuple[str, int]
     try:
         return find_primary(client, spec.sentinel)
     except ServerError as error:
-        # The login is for the primary. Most sentinels need no login, so send it only if the sentinel requires
-        # one.
+        # The login is for the primary. Most sentinels need no login, so send it only if the
+        # sentinel requires one.
         if error.code != "NOAUTH" or not spec.has_login:
             raise
     log_in(target, spec.user, client)

@@ -16,11 +16,11 @@ from .client import Client
 def find_primary(client: Client, name: str) -> tuple[str, int]:
     """Return the host and port of the primary that a sentinel watches under this name.
 
-    Raises ServerError. Raises NotReady if the sentinel reports that the primary is down (`no-leader`), or
-    if the reply is invalid (`protocol`).
+    Raises ServerError. Raises NotReady if the sentinel reports that the primary is down
+    (`no-leader`), or if the reply is invalid (`protocol`).
     """
-    # GET-MASTER-ADDR-BY-NAME returns only the address. MASTER also reports whether the primary is down, so
-    # the gate does not need to wait for a connection that fails.
+    # GET-MASTER-ADDR-BY-NAME returns only the address. MASTER also reports whether the primary is
+    # down, so the gate does not need to wait for a connection that fails.
     reply = client.call("SENTINEL", "MASTER", name)
     if not isinstance(reply, tuple):
         raise client.unexpected("SENTINEL MASTER", repr(reply))

@@ -1,7 +1,7 @@
 """Check the state of a server: does a primary take writes, and does a replica follow its primary?
 
-The gate never writes to a server. From the reply to INFO, it concludes whether the server would accept a
-write.
+The gate never writes to a server. From the reply to INFO, it concludes whether the server would
+accept a write.
 """
 
 from __future__ import annotations
@@ -33,7 +33,8 @@ def check_primary(client: Client) -> str:
     handover = info.text("master_failover_state")
     if handover not in ("", "no-failover"):
         raise blocked(Cause.READ_ONLY, f"{client.peer} is handing over to a replica ({handover})")
-    # INFO contains this field only while a shutdown waits for replicas. Writes are paused until the exit.
+    # INFO contains this field only while a shutdown waits for replicas. Writes are paused until the
+    # exit.
     if info.text("shutdown_in_milliseconds"):
         raise blocked(Cause.READ_ONLY, f"{client.peer} is shutting down, so it takes no writes")
     # Only Valkey reports other pauses, such as that of CLIENT PAUSE.
@@ -83,16 +84,17 @@ def _check_replicas(client: Client, in_sync: int) -> None:
     if not in_sync or (known and in_sync < int(required)):
         raise blocked(
             Cause.READ_ONLY,
-            f"{client.peer} rejects writes: {in_sync} {'replica is' if in_sync == 1 else 'replicas are'} "
-            "in sync, fewer than min-replicas-to-write requires",
+            f"{client.peer} rejects writes: {in_sync} "
+            f"{'replica is' if in_sync == 1 else 'replicas are'} in sync, "
+            "fewer than min-replicas-to-write requires",
         )
 
 
 def check_replica(client: Client, *, link: bool) -> str:
     """Check that the server follows a primary, and return a description for the verdict.
 
-    With `link`, the server must be connected to its primary, and must have a complete copy of the primary's
-    data. Raises NotReady, ServerError.
+    With `link`, the server must be connected to its primary, and must have a complete copy of the
+    primary's data. Raises NotReady, ServerError.
     """
     info = Info(client.text("INFO"))
     if info.role != "replica":

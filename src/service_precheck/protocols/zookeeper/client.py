@@ -1,9 +1,9 @@
 """Send requests to a ZooKeeper server in its client protocol, and read the replies.
 
-The protocol is that of versions 3.4 to 3.9. `zookeeper.jute` defines the messages (`ConnectRequest`,
-`ConnectResponse`, `RequestHeader`, `ReplyHeader`, `AuthPacket`), `ZooDefs.OpCode` the operations, and
-`KeeperException.Code` the errors. A packet starts with its length in four bytes. Numbers are big-endian.
-The length of a text comes before the text.
+The protocol is that of versions 3.4 to 3.9. `zookeeper.jute` defines the messages
+(`ConnectRequest`, `ConnectResponse`, `RequestHeader`, `ReplyHeader`, `AuthPacket`),
+`ZooDefs.OpCode` the operations, and `KeeperException.Code` the errors. A packet starts with its
+length in four bytes. Numbers are big-endian. The length of a text comes before the text.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ from service_precheck.net.fields import blob
 from service_precheck.net.stream import Stream
 
 _EXISTS, _GET_DATA, _AUTH, _CLOSE = 3, 4, 100, -11
-# Each request has a number. The protocol defines the number of a login request. Clients may choose the
-# others.
+# Each request has a number. The protocol defines the number of a login request. Clients may choose
+# the others.
 _AUTH_XID, _ZNODE_XID, _CLOSE_XID = -4, 1, 2
 
 
@@ -43,8 +43,8 @@ class ErrorCode(IntEnum):
     ThrottledOp = -127
 
 
-# The most bytes that a packet may have, and how many of them the client keeps. By default, servers send at
-# most 1 MiB (`jute.maxbuffer`).
+# The most bytes that a packet may have, and how many of them the client keeps. By default, servers
+# send at most 1 MiB (`jute.maxbuffer`).
 MAX_PACKET_BYTES = 1 << 24
 _KEPT_BYTES = 64
 # ReplyHeader: the number of the request, and the error code.
@@ -58,7 +58,8 @@ _CONNECT_RESPONSE = struct.Struct(">8x q i 16s ?")
 class ServerError(Exception):
     """Raised when a reply contains an error code.
 
-    The text is the name of the error in ZooKeeper's own clients, with the code, such as `NoNode (-101)`.
+    The text is the name of the error in ZooKeeper's own clients, with the code, such as
+    `NoNode (-101)`.
     """
 
     def __init__(self, code: int) -> None:
@@ -80,7 +81,10 @@ class Session:
 
     @property
     def server_id(self) -> int:
-        """The ID (`myid`) of the server that opened the session. It is the first byte of the number."""
+        """The ID (`myid`) of the server that opened the session.
+
+        It is the first byte of the number.
+        """
         return self.number >> 56 & 0xFF
 
 
@@ -101,10 +105,10 @@ class Client:
     def open_session(self, timeout: float, known: Session) -> Session:
         """Open a new session, or take over the session `known`, and return it.
 
-        If the ensemble no longer has the known session, the returned session has the number 0. The ensemble
-        drops a session after `timeout` seconds without a message. By default, it limits `timeout` to between
-        2 and 20 ticks. The request also accepts a read-only session, because a server in read-only mode
-        reports this mode only to such a request.
+        If the ensemble no longer has the known session, the returned session has the number 0. The
+        ensemble drops a session after `timeout` seconds without a message. By default, it limits
+        `timeout` to between 2 and 20 ticks. The request also accepts a read-only session, because a
+        server in read-only mode reports this mode only to such a request.
         """
         request = _CONNECT_REQUEST.pack(int(timeout * 1000), known.number) + blob(known.password)
         self.stream.write(blob(request + b"\1"))  # readOnly

@@ -1,4 +1,4 @@
-"""Treat several ZooKeeper servers as one ensemble: find their addresses, and let them share a session."""
+"""Find the servers of a ZooKeeper ensemble, and let them share a session."""
 
 from __future__ import annotations
 
@@ -20,16 +20,18 @@ from service_precheck.targets.target import Target
 from . import four_letter
 from .client import Client, ErrorCode, ServerError, Session
 
-# Wait at most this many seconds for the end of the session and its connections. By then, the verdict is
-# known.
+# Wait at most this many seconds for the end of the session and its connections. By then, the
+# verdict is known.
 CLOSE_TIMEOUT_SECONDS = 0.5
-# If the gate cannot end a session, the ensemble drops it after this many seconds. If the time limit of the
-# attempt is shorter, that limit applies.
+# If the gate cannot end a session, the ensemble drops it after this many seconds. If the time limit
+# of the attempt is shorter, that limit applies.
 MAX_SESSION_SECONDS = 60.0
 # Hints for a server that does not report its mode.
 _HINTS: dict[Cause | None, str] = {
-    Cause.CLOSED_EARLY: "raise maxClientCnxns if many clients connect from one address; if this is a proxy, "
-    "check the server behind it",
+    Cause.CLOSED_EARLY: (
+        "raise maxClientCnxns if many clients connect from one address; if this is a proxy, "
+        "check the server behind it"
+    ),
     Cause.NO_REPLY: "add #tls if the port requires TLS; otherwise, check whether the server hangs",
 }
 
@@ -38,7 +40,8 @@ _HINTS: dict[Cause | None, str] = {
 class Server:
     """A ZooKeeper server at one address of a host.
 
-    `peer` is the server's address, as messages show it. `mode` is empty until the server reports its mode.
+    `peer` is the server's address, as messages show it. `mode` is empty until the server reports
+    its mode.
     """
 
     host: str
@@ -111,8 +114,8 @@ def find_servers(
 class SharedSession:
     """One session that several servers take over from each other.
 
-    The connections stay open until the session has ended and the servers close them. If the gate closed
-    them first, each server would log a warning with a stack trace.
+    The connections stay open until the session has ended and the servers close them. If the gate
+    closed them first, each server would log a warning with a stack trace.
     """
 
     def __init__(self, target: Target, attempt: Attempt) -> None:
@@ -144,8 +147,8 @@ class SharedSession:
     def add(self, server: Server, attempt: Attempt) -> None:
         """Let one more server take over the session. Raises NotReady if this fails.
 
-        Two addresses may lead to one server. Only a new session shows the ID of a server, so each further
-        server first opens a session of its own.
+        Two addresses may lead to one server. Only a new session shows the ID of a server, so each
+        further server first opens a session of its own.
         """
         if self.servers:
             with SharedSession(self._target, attempt) as own:
@@ -200,7 +203,9 @@ class SharedSession:
         return self._clients[-1]
 
     def end(self) -> bool:
-        """End the session. That needs a quorum. Return False if the server requires a login to end it.
+        """End the session.
+
+        That needs a quorum. Return False if the server requires a login to end it.
 
         Raises NotReady.
         """

@@ -12,7 +12,8 @@ from .client import ErrorCode, ServerError
 def explain(error: ServerError, peer: str, path: str, user: str) -> NotReady:
     """Return the exception for a request that failed.
 
-    `path` is the znode that the target names, and `user` is the name in the login. Both may be empty.
+    `path` is the znode that the target names, and `user` is the name in the login. Both may be
+    empty.
     """
     path, user = printable(path), printable(user)
     if error.code == ErrorCode.NoNode:
@@ -23,7 +24,8 @@ def explain(error: ServerError, peer: str, path: str, user: str) -> NotReady:
         return blocked(
             Cause.AUTH_REFUSED,
             f"{peer} does not allow {user} to read {path}: {error}",
-            f"check the password, and that the ACL of the znode grants {user} the permission r (read)",
+            f"check the password, and that the ACL of the znode grants {user} the permission r "
+            "(read)",
         )
     if error.code == ErrorCode.SessionClosedRequireSaslAuth and user:
         return blocked(

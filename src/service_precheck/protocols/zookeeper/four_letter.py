@@ -1,9 +1,9 @@
 """Find out the mode of a ZooKeeper server with the four-letter command `srvr`.
 
-See "The Four Letter Words" in the ZooKeeper Administrator's Guide. The server replies in text and closes
-the connection. Since version 3.5.3, it executes only the commands in `4lw.commands.whitelist`, which by
-default contains `srvr`. The command `ruok` would prove nothing, because the server replies `imok` as long
-as its process runs.
+See "The Four Letter Words" in the ZooKeeper Administrator's Guide. The server replies in text and
+closes the connection. Since version 3.5.3, it executes only the commands in
+`4lw.commands.whitelist`, which by default contains `srvr`. The command `ruok` would prove nothing,
+because the server replies `imok` as long as its process runs.
 """
 
 from __future__ import annotations
@@ -47,13 +47,14 @@ def mode(connection: Stream) -> str:
         raise blocked(
             Cause.NO_QUORUM,
             f'{connection.peer} is up but does not serve: "{first}"',
-            "check that more than half of the ensemble is up, and that the servers reach each other",
+            "check that more than half of the ensemble is up, and that the servers reach each "
+            "other",
         )
     raise unexpected.explain(connection, reply, "ZooKeeper", "add #tls")
 
 
 def read_only(peer: str) -> NotReady:
-    """Return the exception for a server that has no quorum but serves reads (`readonlymode.enabled`)."""
+    """Return the exception for a server in read-only mode (`readonlymode.enabled`)."""
     return blocked(Cause.READ_ONLY, f"{peer} has no quorum and serves only reads")
 
 
@@ -64,13 +65,16 @@ def _send(connection: Stream, command: bytes) -> bytes:
     while not _is_enough(reply) and (more := connection.read_some()):
         reply += more
         if len(reply) > MAX_REPLY_BYTES:
-            seen = f"{connection.peer} sent more than {MAX_REPLY_BYTES} bytes in reply to {command.decode()}"
+            seen = (
+                f"{connection.peer} sent more than {MAX_REPLY_BYTES} bytes in reply to "
+                f"{command.decode()}"
+            )
             raise blocked(Cause.PROTOCOL, seen)
     if not reply:
         seen = f"{connection.peer} accepted the connection, then closed it without a reply"
         raise blocked(Cause.CLOSED_EARLY, seen)
-    # Wait until the server closes the connection. During its start, a server of version 3.8 may leave the
-    # connection open.
+    # Wait until the server closes the connection. During its start, a server of version 3.8 may
+    # leave the connection open.
     connection.deadline = min(connection.deadline, clock.monotonic() + CLOSE_TIMEOUT_SECONDS)
     with suppress(NotReady):
         while connection.read_some():

@@ -36,7 +36,10 @@ OPTIONS = (
 
 @dataclass(frozen=True)
 class Spec:
-    """The requirements of a `zookeeper:` target. `path` and `user` may be empty, and `voters` may be 0."""
+    """The requirements of a `zookeeper:` target.
+
+    `path` and `user` may be empty, and `voters` may be 0.
+    """
 
     mode: str
     path: str
@@ -69,10 +72,11 @@ def check(target: Target) -> tuple[str, ...]:
         mistakes.append("a ZooKeeper target has no query; remove the part after ?")
     if spec.voters and spec.mode != "any":
         mistakes.append(
-            "#voters= counts all leaders and followers, so it cannot be combined with #mode=; remove one of them"
+            "#voters= counts all leaders and followers, so it cannot be combined with #mode=; "
+            "remove one of them"
         )
-    # A host name may have the addresses of several servers, so check the number only if all hosts are
-    # addresses.
+    # A host name may have the addresses of several servers, so check the number only if all hosts
+    # are addresses.
     names = len(target.hosts)
     if spec.voters > names and all(is_address(host) for host, _ in target.hosts):
         few = f"#voters={spec.voters} needs {spec.voters} servers, but the target has {names}"

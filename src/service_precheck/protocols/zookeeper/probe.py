@@ -1,14 +1,14 @@
 """ZooKeeper: does the ensemble have a quorum, and does a znode exist?
 
-See "The Four Letter Words" in the ZooKeeper Administrator's Guide, and the client protocol of versions 3.4
-to 3.9. The probe first sends the command `srvr` to a server. The reply shows whether the server has a
-quorum. If it does, the probe opens a session, checks the znode in `path`, and ends the session. With
-`voters`, several servers take over this session, one after the other. Each of them needs the leader's
-consent, which proves that they are all in one ensemble.
+See "The Four Letter Words" in the ZooKeeper Administrator's Guide, and the client protocol of
+versions 3.4 to 3.9. The probe first sends the command `srvr` to a server. The reply shows whether
+the server has a quorum. If it does, the probe opens a session, checks the znode in `path`, and ends
+the session. With `voters`, several servers take over this session, one after the other. Each of
+them needs the leader's consent, which proves that they are all in one ensemble.
 
-An attempt without a quorum costs each server one log line. With a quorum, an attempt costs the ensemble two
-writes, one to start the session and one to end it. Each further voter costs two more, because it opens a
-session of its own to show its ID.
+An attempt without a quorum costs each server one log line. With a quorum, an attempt costs the
+ensemble two writes, one to start the session and one to end it. Each further voter costs two more,
+because it opens a session of its own to show its ID.
 """
 
 from __future__ import annotations
@@ -50,8 +50,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     obstacles: list[Verdict] = []
     refusals: list[Verdict] = []
     serving: list[Server] = []
-    # Read the password before opening a session. If the password is missing, a session would cost the
-    # ensemble two writes for nothing.
+    # Read the password before opening a session. If the password is missing, a session would cost
+    # the ensemble two writes for nothing.
     password = credentials.password(target) if spec.user else ""
     untried = find_servers(target, spec.voters, attempt, obstacles)
     need = spec.voters or 1
@@ -98,11 +98,14 @@ def _check_mode(target: Target, spec: Spec, server: Server, attempt: Attempt) ->
 
 
 def _judge(spec: Spec, session: SharedSession, password: str) -> Verdict:
-    """Check the login and the znode, then end the session. Ending it proves that there is a quorum."""
+    """Check the login and the znode, then end the session.
+
+    Ending it proves that there is a quorum.
+    """
     proof = _check_znode(spec, session.client, password)
     if not session.end():
-        # With `enforce.auth.enabled`, the server opens a session and refuses everything else. The session
-        # expires later.
+        # With `enforce.auth.enabled`, the server opens a session and refuses everything else. The
+        # session expires later.
         proof = f", but anything else requires a login ({NO_LOGIN})"
     servers, count = ", ".join(map(str, session.servers)), len(session.servers)
     shared = (
@@ -116,9 +119,9 @@ def _judge(spec: Spec, session: SharedSession, password: str) -> Verdict:
 def _check_znode(spec: Spec, client: Client, password: str) -> str:
     """Check the znode and the login, if the target has them. Return a description for the verdict.
 
-    Raises NotReady. ZooKeeper accepts any login with the scheme `digest`. It checks the login only when the
-    user reads a znode, against the ACL of this znode. So if the target has a user, the probe reads the
-    znode. Otherwise, it only checks that the znode exists.
+    Raises NotReady. ZooKeeper accepts any login with the scheme `digest`. It checks the login only
+    when the user reads a znode, against the ACL of this znode. So if the target has a user, the
+    probe reads the znode. Otherwise, it only checks that the znode exists.
     """
     path, user = spec.path, spec.user
     try:
@@ -148,7 +151,10 @@ SCHEMES = (
         proves="a server opens a session, which needs a quorum; with a path, the znode exists",
         not_proves="that the other servers are up, unless you set `voters`",
         example="zookeeper://zk-0.zk.hdfs.svc,zk-1.zk.hdfs.svc,zk-2.zk.hdfs.svc#voters=2",
-        cost="two writes, which start and end a session (with `voters`, two for each voter); without a quorum, only a line in the server's log",
+        cost=(
+            "two writes, which start and end a session (with `voters`, two for each voter); "
+            "without a quorum, only a line in the server's log"
+        ),
         logins=("digest",),
         causes=(
             Cause.NO_QUORUM,

@@ -1,7 +1,7 @@
 """Tests of the AMQP probe with real RabbitMQ brokers.
 
-A target must be ready exactly when the driver pika works. The tests also count the connections, messages and
-log lines that the probe causes.
+A target must be ready exactly when the driver pika works. The tests also count the connections,
+messages and log lines that the probe causes.
 """
 
 from __future__ import annotations
@@ -30,7 +30,8 @@ logging.getLogger("pika").setLevel(logging.CRITICAL)
 
 @pytest.fixture(scope="module")
 def rabbit(authority: Authority) -> Iterator[RabbitMQ]:
-    """Start a broker with a user `app`, who may use the vhost `orders/eu` but not the vhost `closed`."""
+    """Start a broker with a user `app`, who may use the vhost `orders/eu` but not the vhost
+    `closed`."""
     with RabbitMQ(authority=authority) as broker:
         broker.vhost("orders/eu")
         broker.vhost("closed")
@@ -55,7 +56,10 @@ def test_the_version_is_listed(rabbit: RabbitMQ) -> None:
 
 
 def test_without_login(rabbit: RabbitMQ, ask: Ask) -> None:
-    """If a target has no login, it is ready when the broker replies. The verdict adds "no login given"."""
+    """If a target has no login, it is ready when the broker replies.
+
+    The verdict adds "no login given".
+    """
     verdict = ask(target(rabbit, login=""))
     assert verdict.ready
     answers = f"{rabbit.place} ({rabbit.version}) answers and requires a login (no login given)"
@@ -332,7 +336,8 @@ def test_gate_opens_after_alarm(rabbit: RabbitMQ) -> None:
 
 
 def test_no_harm(rabbit: RabbitMQ, ask: Ask) -> None:
-    """500 attempts publish no message, leave no connection open, and cause no warning in the log."""
+    """500 attempts publish no message, leave no connection open, and cause no warning in the
+    log."""
     counters = "maps:get([{protocol, amqp091}], rabbit_global_counters:overview())"
     published = f"maps:get(messages_received_total, {counters})"
     before, log = rabbit.eval(published), len(rabbit.log)
@@ -405,7 +410,10 @@ def test_unsupported_mechanisms(rabbit: RabbitMQ, authority: Authority, ask: Ask
 
 
 def test_final_refusal(rabbit: RabbitMQ) -> None:
-    """With #on-auth-refused=fail, a refused login ends the gate. No output or log contains the password."""
+    """With #on-auth-refused=fail, a refused login ends the gate.
+
+    No output or log contains the password.
+    """
     done = run(target(rabbit, "#on-auth-refused=fail", "app:wrong-one@"))
     assert done.status == 1
     assert "[auth-refused]" in done.stderr
@@ -428,8 +436,8 @@ def test_frozen_broker(rabbit: RabbitMQ, ask: Ask) -> None:
 def test_cluster(rabbit: RabbitMQ, ask: Ask) -> None:
     """In a cluster, an alarm on any node makes a target with #alarms not ready.
 
-    A queue on a stopped node is `not-ready`. If a quorum queue has lost its majority, the probe and pika
-    get the same result.
+    A queue on a stopped node is `not-ready`. If a quorum queue has lost its majority, the probe and
+    pika get the same result.
     """
     with RabbitMQ(beside=rabbit) as other:
         other.join(rabbit)

@@ -54,7 +54,10 @@ def node(authority: Authority, driver: Driver) -> Iterator[Cassandra]:
 
 
 def check_blocked(verdict: Verdict, cause: str, *words: str) -> None:
-    """Assert that the verdict has this cause. Each of `words` must be in its text or in its hint."""
+    """Assert that the verdict has this cause.
+
+    Each of `words` must be in its text or in its hint.
+    """
     assert verdict.cause == cause, verdict
     for word in words:
         assert word in f"{verdict.seen} | {verdict.hint}"
@@ -169,7 +172,8 @@ def test_frozen_node(node: Cassandra, ask: Ask) -> None:
 
 
 def test_gate_while_nodes_start(gate: Callable[..., Gate], driver: Driver) -> None:
-    """One gate opens when the first node has started, and another when enough replicas are up (fault 65c).
+    """One gate opens when the first node has started, and another when enough replicas are up
+    (fault 65c).
 
     The nodes accept only the newest version of the protocol.
     """

@@ -1,4 +1,5 @@
-"""Tests of the Kafka probe with a cluster of two brokers, and with a broker that starts while a gate waits.
+"""Tests of the Kafka probe with a cluster of two brokers, and with a broker that starts while a
+gate waits.
 
 A topic must be ready exactly when the driver kafka-python can write to it.
 """
@@ -40,7 +41,9 @@ PASSWORD = "of-the-app"
 WRONG = "of-nobody"
 JAAS = "org.apache.kafka.common.security"
 LOGINS = {
-    "plain": f'{JAAS}.plain.PlainLoginModule required user_app="{PASSWORD}" user_stranger="{PASSWORD}";',
+    "plain": (
+        f'{JAAS}.plain.PlainLoginModule required user_app="{PASSWORD}" user_stranger="{PASSWORD}";'
+    ),
     "scram-sha-256": f"{JAAS}.scram.ScramLoginModule required;",
     "scram-sha-512": f"{JAAS}.scram.ScramLoginModule required;",
     "oauthbearer": f"{JAAS}.oauthbearer.OAuthBearerLoginModule required;",
@@ -115,7 +118,10 @@ def driver() -> Iterator[Driver]:
 
 
 def check_blocked(verdict: Verdict, cause: str, *words: str) -> None:
-    """Assert that the verdict has this cause. Each of `words` must be in its text or in its hint."""
+    """Assert that the verdict has this cause.
+
+    Each of `words` must be in its text or in its hint.
+    """
     assert verdict.cause == cause, verdict
     for word in words:
         assert word in f"{verdict.seen} | {verdict.hint}"
@@ -129,7 +135,8 @@ def test_version(cluster: Kafka) -> None:
 
 
 def test_ready(cluster: Kafka, ask: Ask, driver: Driver) -> None:
-    """A ready verdict lists what the probe has checked: brokers, leaders of topics and in-sync replicas."""
+    """A ready verdict lists what the probe has checked: brokers, leaders of topics and in-sync
+    replicas."""
     place = cluster.place
     limit = " (controllers not checked)"
     one_broker = f"{place} lists 2 brokers; broker 1 answers at its advertised address"
@@ -150,9 +157,8 @@ def test_ready(cluster: Kafka, ask: Ask, driver: Driver) -> None:
 
 
 def test_requirements(cluster: Kafka, ask: Ask) -> None:
-    """A target is not ready if the topic is missing, or if there are fewer partitions, replicas or brokers
-    than it requires.
-    """
+    """A target is not ready if the topic is missing, or if there are fewer partitions, replicas or
+    brokers than it requires."""
     at = f"kafka://{cluster.place}"
     check_blocked(ask(f"{at}#topic=orders#partitions=5"), "too-few", "4 partitions; 5 are")
     check_blocked(ask(f"{at}#topic=orders#min-isr=3"), "too-few", "2 in-sync replicas; 3 are")
@@ -177,7 +183,8 @@ def test_probe_creates_no_topic(cluster: Kafka, ask: Ask) -> None:
 def test_wrong_advertised_address(
     cluster: Kafka, listener: str, topic: str, ask: Ask, driver: Driver
 ) -> None:
-    """A broker is not ready if it advertises a wrong address, or the address of another broker (fault 63)."""
+    """A broker is not ready if it advertises a wrong address, or the address of another broker
+    (fault 63)."""
     cause, words = {
         "CLOSED": ("refused", ("at localhost:1, but 127.0.0.1:1 refused",)),
         "NAMELESS": ("name-not-found", (".nowhere.invalid:9092, but no such name", "listeners")),
@@ -256,7 +263,8 @@ def test_strongest_mechanism(cluster: Kafka, ask: Ask) -> None:
 
 
 def test_plain_without_tls(cluster: Kafka, ask: Ask) -> None:
-    """Without TLS, the probe sends the password in clear text only if the target has #mechanism=PLAIN."""
+    """Without TLS, the probe sends the password in clear text only if the target has
+    #mechanism=PLAIN."""
     place = cluster.where("BARE")
     check_blocked(
         ask(f"kafka://app:{PASSWORD}@{place}"), "unsupported", "PLAIN only", "unencrypted"
@@ -323,8 +331,8 @@ def test_tls(cluster: Kafka, authority: Authority, ask: Ask, driver: Driver) -> 
     check_blocked(
         ask(f"kafka://127.0.0.1:{port}{ca}#server-name=else.example"), "tls-name", "else.example"
     )
-    # #server-name= applies only to the first connection. Later connections go to the addresses that brokers
-    # advertise.
+    # #server-name= applies only to the first connection. Later connections go to the addresses that
+    # brokers advertise.
     assert ask(f"kafka://127.0.0.1:{port}{ca}#server-name=::1#topic=orders").ready
 
 
@@ -356,7 +364,8 @@ def test_client_certificates(cluster: Kafka, authority: Authority, ask: Ask) -> 
 
 
 def test_plain_over_tls(cluster: Kafka, authority: Authority, ask: Ask) -> None:
-    """Over TLS, the probe can use the login mechanism PLAIN without #mechanism=PLAIN in the target."""
+    """Over TLS, the probe can use the login mechanism PLAIN without #mechanism=PLAIN in the
+    target."""
     place = cluster.where("GUARDED").replace("127.0.0.1", "localhost")
     assert ask(f"kafka://app:{PASSWORD}@{place}#ca={authority.file}#topic=orders").ready
     assert (
@@ -377,8 +386,8 @@ def test_no_harm(cluster: Kafka, ask: Ask) -> None:
     for _ in range(60):
         assert all(ask(target).ready for target in targets)
     added = [cluster.log(node)[size:] for node, size in zip(cluster.nodes, before, strict=True)]
-    # Look only for warnings and for lines of the class Selector, which logs connection errors. The brokers
-    # log other lines even without the probe.
+    # Look only for warnings and for lines of the class Selector, which logs connection errors. The
+    # brokers log other lines even without the probe.
     ours = [line for line in "".join(added).splitlines() if "Selector" in line or "WARN" in line]
     assert ours == []
 
@@ -409,8 +418,8 @@ def test_killed_broker(cluster: Kafka, ask: Ask, gate: Callable[..., Gate], driv
     place = cluster.place
     assert ask(f"kafka://{place}#topic=lonely#brokers=2").ready
     cluster.stop(2, signal.SIGKILL)
-    # For a while, the cluster still lists the killed broker. The probe notices the failure, because it tries
-    # to connect.
+    # For a while, the cluster still lists the killed broker. The probe notices the failure, because
+    # it tries to connect.
     waiting = gate("--output", "json", "-v", f"kafka://{place}#topic=lonely#topic=orders#min-isr=1")
     where = cluster.where("PLAIN", 2)
     check_blocked(
@@ -471,7 +480,8 @@ def test_without_the_controller(
 
 
 def test_gate_during_start(ask: Ask, gate: Callable[..., Gate], driver: Driver) -> None:
-    """The controller's port opens seconds before the broker is ready, but no gate opens early (fault 63)."""
+    """The controller's port opens seconds before the broker is ready, but no gate opens early
+    (fault 63)."""
     with Kafka(started=False) as kafka:
         first = gate("--output", "json", "-v", f"kafka://{kafka.place}")
         first.wait_output('"refused"')
@@ -485,8 +495,8 @@ def test_gate_during_start(ask: Ask, gate: Callable[..., Gate], driver: Driver) 
         rejected = gate("--output", "json", "-v", f"kafka://{kafka.controller}")
         again.wait_output('"refused"')
         kafka.begin()
-        # The controller is already running. The broker must wait until its session from before the restart
-        # has expired.
+        # The controller is already running. The broker must wait until its session from before the
+        # restart has expired.
         rejected.wait_output('"protocol"')
         assert not accepts(kafka.place)
         assert again.running()

@@ -199,7 +199,8 @@ def test_client_certificate(authority: Authority, ask: Ask) -> None:
 
 
 def test_tls_at_a_plain_port(plain: MongoDB, ask: Ask) -> None:
-    """If only the target uses TLS, the server closes the connection, and the hint suggests removing `tls`."""
+    """If only the target uses TLS, the server closes the connection, and the hint suggests removing
+    `tls`."""
     verdict = ask(f"mongodb://{plain.place}#insecure")
     assert verdict.cause == "closed-early"
     assert "remove #tls" in verdict.hint
@@ -246,7 +247,8 @@ def test_restart(guarded: MongoDB, gate: Callable[..., Gate], ask: Ask) -> None:
 
 
 def test_a_thousand_probes(guarded: MongoDB, ask: Ask) -> None:
-    """After a thousand attempts, the log contains only the usual lines about connections and logins."""
+    """After a thousand attempts, the log contains only the usual lines about connections and
+    logins."""
     before = len(guarded.log)
     for number in range(1000):
         login = "new:new-secret@" if number % 10 == 0 else ""

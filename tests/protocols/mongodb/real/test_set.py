@@ -34,7 +34,10 @@ def connects(url: str) -> bool:
 
 
 class Three:
-    """A replica set with three members. `places` are their addresses, as the configuration lists them."""
+    """A replica set with three members.
+
+    `places` are their addresses, as the configuration lists them.
+    """
 
     def __init__(self, *members: MongoDB) -> None:
         self.a, self.b, self.c = self.members = members
@@ -104,7 +107,8 @@ def recovering(*members: MongoDB) -> Iterator[None]:
 
 
 def forward(connect: Callable[[], socket.socket]) -> Behaviour:
-    """Return the behaviour of a proxy that forwards each connection to the socket that `connect` opens."""
+    """Return the behaviour of a proxy that forwards each connection to the socket that `connect`
+    opens."""
 
     def behave(connection: Connection) -> None:
         with contextlib.suppress(OSError), connect() as upstream:
@@ -258,7 +262,8 @@ def test_arbiter(three: Three, ask: Ask, enter: Enter) -> None:
 def test_no_primary(three: Three, ask: Ask) -> None:
     """If a replica set has no primary, the cause is `no-leader`.
 
-    With `role=secondary`, the target is ready. The driver can read from a secondary, but cannot write.
+    With `role=secondary`, the target is ready. The driver can read from a secondary, but cannot
+    write.
     """
     three.depose()
     verdict = ask(f"{three.url}?replicaSet=rs0#role=primary")
@@ -287,7 +292,10 @@ def test_login_follows_the_read_preference(three: Three, ask: Ask) -> None:
 
 
 def test_election(three: Three, gate: Callable[..., Gate]) -> None:
-    """During an election, the gate waits. It opens when the new primary takes writes, not earlier."""
+    """During an election, the gate waits.
+
+    It opens when the new primary takes writes, not earlier.
+    """
     three.depose()
     started = gate("--output", "json", "-v", f"{three.url}?replicaSet=rs0#role=primary")
     started.wait_output("no-leader")
@@ -397,7 +405,8 @@ def test_proxy_in_front_of_a_set(three: Three, ask: Ask) -> None:
 
 
 def test_listed_names_out_of_reach(enter: Enter, ask: Ask) -> None:
-    """With `replicaSet` or `role`, the probe must be able to connect to the names that the replica set lists.
+    """With `replicaSet` or `role`, the probe must be able to connect to the names that the replica
+    set lists.
 
     It is not enough that the address in the target works. Drivers have the same requirement.
     """

@@ -30,7 +30,8 @@ JAVA = {
     f"jdbc:mysql:replication://{{down}},{{up}}/shop?{LOGIN}&retriesAllDown=1": False,
     f"jdbc:mysql:replication://{{up}},{{down}}/shop?{LOGIN}&retriesAllDown=1": False,
     f"jdbc:mysql:replication://{{up}},{{down}},{{up}}/shop?{LOGIN}&retriesAllDown=1": True,
-    f"jdbc:mysql:replication://{{up}},{{down}}/shop?{LOGIN}&retriesAllDown=1&allowReplicaDownConnections=true": True,
+    f"jdbc:mysql:replication://{{up}},{{down}}/shop?{LOGIN}&retriesAllDown=1"
+    "&allowReplicaDownConnections=true": True,
     f"jdbc:mysql://{{up}}/shop?{LOGIN}&useSSL=true": True,
     f"jdbc:mysql://{{up}}/shop?{LOGIN}&verifyServerCertificate=true": False,
     f"jdbc:mysql://{{up}}/shop?{LOGIN}&sslMode=VERIFY_IDENTITY": False,

@@ -18,8 +18,9 @@ from tests.protocols.mysql.mariadb import MariaDB
 
 pytestmark = pytest.mark.timeout(120)
 
-# With these times, the cluster soon notices that a node does not reply. The function `galera` adds the value
-# of the last setting, `pc.wait_prim_timeout`. A node exits if it does not find its cluster within this time.
+# With these times, the cluster soon notices that a node does not reply. The function `galera` adds
+# the value of the last setting, `pc.wait_prim_timeout`. A node exits if it does not find its
+# cluster within this time.
 TIMES = (
     "evs.keepalive_period=PT0.3S;evs.inactive_check_period=PT0.3S;evs.suspect_timeout=PT2S;"
     "evs.inactive_timeout=PT4S;pc.announce_timeout=PT1S;gcache.size=8M;pc.wait_prim_timeout="
@@ -152,8 +153,8 @@ def test_galera_alone(ask: Ask, node: MariaDB, gate: Callable[..., Gate]) -> Non
     """
     login = f"mysql://app:geheim-17@{node.place}"
     sql: dict[str, Any] = {"host": node.host, "port": node.port}
-    # The node closes its connections while it leaves, even after it reports Disconnected. This statement
-    # returns only after that, when the node has stopped looking for the new cluster.
+    # The node closes its connections while it leaves, even after it reports Disconnected. This
+    # statement returns only after that, when the node has stopped looking for the new cluster.
     node.sql(f"SET GLOBAL wsrep_cluster_address = 'gcomm://127.0.0.1:{free_port()}'")
     not_ready(ask(of_galera(node)), "no-quorum", "has the cluster status Disconnected")
     assert ask(primary(node)).cause == "no-quorum"

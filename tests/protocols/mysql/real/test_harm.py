@@ -1,8 +1,9 @@
-"""Tests that probing does no harm: MySQL and MariaDB do not block the client's address, and log nothing.
+"""Tests that probing does no harm: MySQL and MariaDB do not block the client's address, and log
+nothing.
 
-For each address, a server counts the connections that end without a login. After `max_connect_errors` of
-them, it blocks the address. The default is 100, and these tests set 10. A server blocks only remote addresses
-that have a host name.
+For each address, a server counts the connections that end without a login. After
+`max_connect_errors` of them, it blocks the address. The default is 100, and these tests set 10. A
+server blocks only remote addresses that have a host name.
 """
 
 from __future__ import annotations
@@ -38,7 +39,10 @@ def elsewhere() -> Iterator[tuple[World, Etc]]:
 
 @pytest.fixture(scope="module")
 def maria(elsewhere: tuple[World, Etc], authority: Authority) -> Iterator[MariaDB]:
-    """A MariaDB server with an untrusted certificate. It blocks a client's address after ten errors."""
+    """A MariaDB server with an untrusted certificate.
+
+    It blocks a client's address after ten errors.
+    """
     made = authority.issue()
     authority.folder.chmod(0o755)
     made.key.chmod(0o644)
@@ -134,7 +138,8 @@ def test_a_thousand_probes(probe: Probe, db: MariaDB, login: str) -> None:
 
 
 def unblocked(probe: Probe, server: MariaDB) -> None:
-    """Assert that the server accepts logins from the probe's address, and has counted no errors for it."""
+    """Assert that the server accepts logins from the probe's address, and has counted no errors for
+    it."""
     assert probe(f"mysql://app:geheim-17@{server.place}#tls=off", 1).ready
     if isinstance(server, MySQL):
         counted = "SELECT SUM(sum_connect_errors) FROM performance_schema.host_cache"
@@ -157,7 +162,8 @@ def unblocked(probe: Probe, server: MariaDB) -> None:
     ],
 )
 def test_targets_that_are_not_ready(probe: Probe, db: MariaDB, target: str, cause: str) -> None:
-    """Even if a target never becomes ready, the server does not block the probe's address (fault 58)."""
+    """Even if a target never becomes ready, the server does not block the probe's address (fault
+    58)."""
     before = aborted(db)
     assert probe(f"mysql://{target.format(db.place)}", 15).cause == cause
     probe(f"mysql://app:geheim-17@{db.place}#tls=off", 1)
@@ -166,8 +172,8 @@ def test_targets_that_are_not_ready(probe: Probe, db: MariaDB, target: str, caus
 
 
 def test_an_unsupported_login(probe: Probe, maria: MariaDB) -> None:
-    """If the probe does not support the account's login method, the server does not block the probe's
-    address (fault 58).
+    """If the probe does not support the account's login method, the server does not block the
+    probe's address (fault 58).
 
     The hint names a supported method.
     """
@@ -199,13 +205,14 @@ def test_untrusted_key(probe: Probe, elsewhere: tuple[World, Etc]) -> None:
 def test_a_server_that_hangs_for_a_while(
     elsewhere: tuple[World, Etc], probe: Probe, db: MariaDB, gate: Callable[..., Gate]
 ) -> None:
-    """If gates wait while a server hangs, the server does not block the address of the gates (fault 58).
+    """If gates wait while a server hangs, the server does not block the address of the gates (fault
+    58).
 
     The gates open when the server continues.
     """
     before = aborted(db)
-    # The server would count an unfinished login as an error. One second is enough to finish a login, even on
-    # a busy machine.
+    # The server would count an unfinished login as an error. One second is enough to finish a
+    # login, even on a busy machine.
     text = f"mysql://app:geheim-17@{db.place}#attempt-timeout=1s"
     db.daemon.pause()
     try:
@@ -223,14 +230,16 @@ def test_a_server_that_hangs_for_a_while(
 def test_attempts_without_time(
     elsewhere: tuple[World, Etc], probe: Probe, db: MariaDB, gate: Callable[..., Gate]
 ) -> None:
-    """If attempts are too short for a login, the server does not block the gate's address (fault 58)."""
+    """If attempts are too short for a login, the server does not block the gate's address (fault
+    58)."""
     text = f"mysql://app:geheim-17@{db.place}#attempt-timeout=1ms"
     assert gate("--timeout", "6s", text, inside=elsewhere).wait().status in (0, 124)
     unblocked(probe, db)
 
 
 def test_an_address_without_an_account(ask: Ask, elsewhere: tuple[World, Etc]) -> None:
-    """If the server has no account for the client's address, the hint shows how to create one (fault 58)."""
+    """If the server has no account for the client's address, the hint shows how to create one
+    (fault 58)."""
     with MariaDB(host=ADDRESS, inside=elsewhere) as server:
         for login in ("app:geheim-17@", ""):
             target = f"mysql://{login}{server.place}"

@@ -123,8 +123,10 @@ def works(server: MariaDB, user: str = "app", **how: Any) -> bool:  # noqa: ANN4
 
 
 def test_a_certificate_without_a_san(authority: Authority, ask: Ask) -> None:
-    """MySQL's clients accept a certificate that has the server's name only as its common name. So does the
-    gate."""
+    """MySQL's clients accept a certificate that has the server's name only as its common name.
+
+    So does the gate.
+    """
     made = authority.issue_without_san("localhost")
     authority.folder.chmod(0o755)
     made.key.chmod(0o644)
@@ -150,9 +152,8 @@ def test_native_password(ask: Ask, maria: MariaDB) -> None:
 
 @pytest.mark.parametrize("user", ["app", "sha"])
 def test_sha2_without_tls(ask: Ask, mysql: MySQL, user: str) -> None:
-    """Without TLS, the login methods `caching_sha2_password` and `sha256_password` encrypt the password
-    with the server's RSA key.
-    """
+    """Without TLS, the login methods `caching_sha2_password` and `sha256_password` encrypt the
+    password with the server's RSA key."""
     target = f"mysql://{user}:{IN_URL}@{mysql.place}#tls=off"
     assert ask(target.replace("lang", "kurz")).cause == "auth-refused"
     assert ask(target).ready
@@ -161,7 +162,8 @@ def test_sha2_without_tls(ask: Ask, mysql: MySQL, user: str) -> None:
 
 @pytest.mark.parametrize("user", ["app", "sha"])
 def test_sha2_over_tls(ask: Ask, mysql: MySQL, user: str) -> None:
-    """Over TLS, the login methods `caching_sha2_password` and `sha256_password` send the password itself.
+    """Over TLS, the login methods `caching_sha2_password` and `sha256_password` send the password
+    itself.
 
     They do so even if the certificate is not trusted.
     """
@@ -172,9 +174,8 @@ def test_sha2_over_tls(ask: Ask, mysql: MySQL, user: str) -> None:
 
 
 def test_sha2_through_a_unix_socket(ask: Ask, mysql: MySQL) -> None:
-    """Through a Unix socket, the login methods `caching_sha2_password` and `sha256_password` send the
-    password itself.
-    """
+    """Through a Unix socket, the login methods `caching_sha2_password` and `sha256_password` send
+    the password itself."""
     assert ask(f"mysql://app:{IN_URL}@local#unix-socket={mysql.socket}").ready
 
 
@@ -230,7 +231,10 @@ def test_a_certificate_that_was_not_verified(
 
 
 def test_no_clear_text_with_insecure(ask: Ask, maria: MariaDB) -> None:
-    """Some login methods send the password in clear text. With `insecure`, the probe does not use them."""
+    """Some login methods send the password in clear text.
+
+    With `insecure`, the probe does not use them.
+    """
     verdict = ask(f"mysql://pam:{IN_URL}@{maria.place}#insecure")
     assert verdict.cause == "unsupported"
     assert "requires the password in clear text" in verdict.seen
@@ -251,7 +255,8 @@ def test_clear_text(ask: Ask, maria: MariaDB, authority: Authority) -> None:
 
 
 def test_two_methods(ask: Ask, maria: MariaDB) -> None:
-    """If an account has two login methods and the probe supports only one of them, it uses that one."""
+    """If an account has two login methods and the probe supports only one of them, it uses that
+    one."""
     assert ask(f"mysql://two:{IN_URL}@{maria.place}").ready
     verdict = ask(f"mysql://two:{IN_URL}x@{maria.place}")
     assert verdict.cause == "auth-refused"
@@ -267,7 +272,8 @@ def test_old_password(ask: Ask, maria: MariaDB) -> None:
 
 
 def test_unix_user(ask: Ask, maria: MariaDB) -> None:
-    """An account with the login method `unix_socket` accepts the Unix user of the same name through the socket.
+    """An account with the login method `unix_socket` accepts the Unix user of the same name through
+    the socket.
 
     It accepts nobody over TCP.
     """
@@ -279,7 +285,10 @@ def test_unix_user(ask: Ask, maria: MariaDB) -> None:
 
 
 def test_unknown_account_with_error_1698(ask: Ask, maria: MariaDB) -> None:
-    """For an unknown name, MariaDB imitates one of its accounts. This may be one with `unix_socket`."""
+    """For an unknown name, MariaDB imitates one of its accounts.
+
+    This may be one with `unix_socket`.
+    """
     verdicts = (ask(f"mysql://unknown{at}:wrong@{maria.place}") for at in range(200))
     verdict = next(candidate for candidate in verdicts if "error 1698" in candidate.seen)
     assert "the account may not exist" in verdict.hint
@@ -378,7 +387,10 @@ def test_the_generated_certificate(ask: Ask, mysql: MySQL) -> None:
     ],
 )
 def test_ssl_mode(ask: Ask, maria: MariaDB, mode: str, cause: str | None) -> None:
-    """In an application's URI, `ssl-mode` sets the TLS mode. The probe ignores the other parameters."""
+    """In an application's URI, `ssl-mode` sets the TLS mode.
+
+    The probe ignores the other parameters.
+    """
     query = f"?charset=utf8mb4&ssl-mode={mode}"
     assert ask(f"mysql://secure:{IN_URL}@{maria.place}{query}").cause == cause
     assert ask(f"mysql://secure:{IN_URL}@{maria.place}{query}#tls=prefer").ready

@@ -128,7 +128,10 @@ def test_account_without_password(ask: Ask, db: MariaDB) -> None:
 
 
 def test_password_file(ask: Ask, db: MariaDB, folder: Path) -> None:
-    """The target's password may come from a file. If the file is missing, the probe does not connect."""
+    """The target's password may come from a file.
+
+    If the file is missing, the probe does not connect.
+    """
     file = folder / "password"
     target = f"mysql://{db.place}#user=app#password-file={file}"
     seen = db.status("Connections")
@@ -173,7 +176,8 @@ def test_database(ask: Ask, db: MariaDB) -> None:
 
 
 def test_odd_names(ask: Ask, db: MariaDB) -> None:
-    """The names of databases and tables may contain special characters, because the probe quotes them in SQL."""
+    """The names of databases and tables may contain special characters, because the probe quotes
+    them in SQL."""
     db.sql("CREATE DATABASE `a b-ü`", "CREATE TABLE `a b-ü`.`x``; SELECT 1` (id INT)")
     try:
         target = f"mysql://root@local/a%20b-%C3%BC#unix-socket={db.socket}#table=x`; SELECT 1"
@@ -184,7 +188,10 @@ def test_odd_names(ask: Ask, db: MariaDB) -> None:
 
 
 def test_table(ask: Ask, db: MariaDB) -> None:
-    """With `table`, the table must exist, and the user must be able to read it. The table may be empty."""
+    """With `table`, the table must exist, and the user must be able to read it.
+
+    The table may be empty.
+    """
     of = f"mysql://app:geheim-17@{db.place}"
     verdict = ask(f"{of}/shop#table=orders#table=shop.migrations")
     assert verdict.ready
@@ -197,7 +204,10 @@ def test_table(ask: Ask, db: MariaDB) -> None:
 
 
 def test_a_view_without_its_definer(ask: Ask, db: MariaDB) -> None:
-    """For such a view, the server returns the same error as for a wrong password. But the login has succeeded."""
+    """For such a view, the server returns the same error as for a wrong password.
+
+    But the login has succeeded.
+    """
     db.sql(
         "CREATE USER author",
         "GRANT SELECT ON shop.* TO author",
@@ -272,7 +282,8 @@ def test_nothing_is_written(ask: Ask, db: MariaDB, query: str) -> None:
     """The query in `query` cannot write, not even in a function or a WITH clause."""
     db.sql(
         "SET GLOBAL log_bin_trust_function_creators = 1",
-        "CREATE FUNCTION shop.written() RETURNS INT BEGIN DELETE FROM shop.migrations; RETURN 1; END",
+        "CREATE FUNCTION shop.written() RETURNS INT BEGIN DELETE FROM shop.migrations; RETURN 1; "
+        "END",
     )
     try:
         assert not ask(f"mysql://app:geheim-17@{db.place}/shop#query={query}").ready
@@ -306,7 +317,8 @@ def test_query_with_a_single_value(ask: Ask, db: MariaDB, value: str, found: str
 
 
 def test_query_with_bits(ask: Ask, db: MariaDB) -> None:
-    """MariaDB sends the maximum of a BIT column as digits, but its type is still BIT. A 0 must not count."""
+    """MariaDB sends the maximum of a BIT column as digits, but its type is still BIT. A 0 must not
+    count."""
     target = f"mysql://app:geheim-17@{db.place}/shop#query=SELECT"
     db.sql("CREATE TABLE shop.bits (zero BIT(8), flags BIT(16)) SELECT 0 AS zero, 48 AS flags")
     try:
@@ -317,7 +329,8 @@ def test_query_with_bits(ask: Ask, db: MariaDB) -> None:
 
 
 def test_a_locked_table(ask: Ask, db: MariaDB) -> None:
-    """If a table is locked, the attempt ends at its deadline, and leaves no query waiting on the server."""
+    """If a table is locked, the attempt ends at its deadline, and leaves no query waiting on the
+    server."""
     target = f"mysql://app:geheim-17@{db.place}/shop#table=orders"
     aborted = db.status("Aborted_clients")
     with db.connect() as holder, holder.cursor() as cursor:
@@ -334,7 +347,10 @@ def test_a_locked_table(ask: Ask, db: MariaDB) -> None:
 def test_a_long_query_ends_with_the_attempt(ask: Ask, db: MariaDB) -> None:
     """If a query takes longer than the attempt, the server itself ends the query."""
     query = "SELECT COUNT(*) FROM information_schema.columns a, information_schema.columns b, "
-    query += "information_schema.columns c WHERE a.column_name > HEX(CONCAT(b.column_name, c.column_name))"
+    query += (
+        "information_schema.columns c WHERE a.column_name > HEX(CONCAT(b.column_name, "
+        "c.column_name))"
+    )
     verdict = ask(f"mysql://app:geheim-17@{db.place}/shop#query={query}", timeout=2.5)
     not_ready(verdict, "no-reply", "1969" if db.version.startswith("Maria") else "3024")
 
@@ -349,7 +365,8 @@ def test_an_interrupted_query_proves_nothing(ask: Ask, db: MariaDB, value: str) 
 
 
 def test_an_error_after_the_first_row(ask: Ask, db: MariaDB) -> None:
-    """The server stops after one row, unless the query has a LIMIT. Then an error in a later row counts."""
+    """The server stops after one row, unless the query has a LIMIT. Then an error in a later row
+    counts."""
     numbers = "(SELECT 0 AS n UNION ALL SELECT 1000) AS numbers"
     target = f"mysql://app:geheim-17@{db.place}/shop#query=SELECT EXP(n) FROM {numbers}"
     assert ask(target).ready
@@ -389,9 +406,8 @@ def test_many_and_long_rows(ask: Ask, db: MariaDB) -> None:
 
 @pytest.mark.parametrize("variable", ["read_only", "transaction_read_only"])
 def test_read_only(ask: Ask, db: MariaDB, variable: str) -> None:
-    """With `role=primary`, a server is not ready if `read_only` is on, or if its sessions are read-only by
-    default.
-    """
+    """With `role=primary`, a server is not ready if `read_only` is on, or if its sessions are
+    read-only by default."""
     if variable.startswith("tran") and "MariaDB" in db.version:
         variable = "tx_read_only"
     of = f"mysql://app:geheim-17@{db.place}/shop"
@@ -423,7 +439,8 @@ def test_read_only_session(ask: Ask, db: MariaDB) -> None:
     ("kind", "level", "writes"), [(MariaDB, 4, True), (MariaDB, 5, False), (MySQL, 1, False)]
 )
 def test_forced_recovery(ask: Ask, kind: type[MariaDB], level: int, writes: bool) -> None:
-    """With `role=primary`, a server is not ready if its level of `innodb_force_recovery` prevents writes."""
+    """With `role=primary`, a server is not ready if its level of `innodb_force_recovery` prevents
+    writes."""
     with kind() as server:
         server.sql(*ACCOUNTS)
         server.restart_with(f"--innodb-force-recovery={level}")
@@ -540,7 +557,8 @@ def test_bad_targets(gate: Callable[..., Gate]) -> None:
 
 
 def test_hangs(ask: Ask, maria: MariaDB) -> None:
-    """A server that hangs accepts the connection but sends nothing, so the cause is `no-reply` (fault 4)."""
+    """A server that hangs accepts the connection but sends nothing, so the cause is `no-reply`
+    (fault 4)."""
     maria.daemon.pause()
     try:
         not_ready(ask(f"mysql://app:geheim-17@{maria.place}", timeout=0.5), "no-reply")

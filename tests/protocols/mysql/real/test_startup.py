@@ -1,7 +1,9 @@
-"""Tests of a gate that waits while MySQL or MariaDB starts, stops or crashes. It must never open too early.
+"""Tests of a gate that waits while MySQL or MariaDB starts, stops or crashes.
 
-The tests print the delay between PyMySQL's first success and the opening of the gate. `make bench` measures
-it.
+It must never open too early.
+
+The tests print the delay between PyMySQL's first success and the opening of the gate. `make bench`
+measures it.
 """
 
 from __future__ import annotations
@@ -82,8 +84,8 @@ def test_a_server_that_initialises(db: MariaDB, ask: Ask, gate: Callable[..., Ga
 def test_a_crash(db: MariaDB, ask: Ask, gate: Callable[..., Gate]) -> None:
     """After a crash, the gate opens when the server has recovered and has all its data."""
     assert works(db)
-    # In a crash, the server may lose the commits of the last second. This commit also writes all earlier ones
-    # to the disk.
+    # In a crash, the server may lose the commits of the last second. This commit also writes all
+    # earlier ones to the disk.
     db.sql("SET GLOBAL innodb_flush_log_at_trx_commit = 1", "INSERT INTO shop.orders VALUES (2)")
     db.kill()
     assert ask(TARGET.format(db.place)).cause == "refused"
@@ -94,7 +96,8 @@ def test_a_crash(db: MariaDB, ask: Ask, gate: Callable[..., Gate]) -> None:
 
 
 def test_a_restart_next_to_a_zombie(gate: Callable[..., Gate]) -> None:
-    """If a killed server's process still exists as a zombie, a new MySQL server opens its port, then exits.
+    """If a killed server's process still exists as a zombie, a new MySQL server opens its port,
+    then exits.
 
     The gate does not open for the new server.
     """

@@ -1,4 +1,5 @@
-"""Tests with a primary of MySQL or MariaDB and its replicas, including the promotion of a replica."""
+"""Tests with a primary of MySQL or MariaDB and its replicas, including the promotion of a
+replica."""
 
 from __future__ import annotations
 
@@ -165,7 +166,8 @@ def test_a_promotion(ask: Ask, group: Group, gate: Callable[..., Gate]) -> None:
 
 
 def forward(listener: socket.socket, source: MariaDB, release: threading.Event) -> None:
-    """Forward a replica's connection, but delay its request for the binary log until `release` is set."""
+    """Forward a replica's connection, but delay its request for the binary log until `release` is
+    set."""
     with listener.accept()[0] as near, socket.create_connection((source.host, source.port)) as far:
         with contextlib.suppress(ConnectionError):
             while data := (sender := select.select([near, far], [], [])[0][0]).recv(65_536):
@@ -176,7 +178,10 @@ def forward(listener: socket.socket, source: MariaDB, release: threading.Event) 
 
 
 def test_a_replica_that_has_read_nothing(ask: Ask) -> None:
-    """MariaDB reports a lag of 0 before the first event arrives. This does not satisfy `max-lag`."""
+    """MariaDB reports a lag of 0 before the first event arrives.
+
+    This does not satisfy `max-lag`.
+    """
     release = threading.Event()
     with contextlib.ExitStack() as stack:
         group = Group(MariaDB, stack)

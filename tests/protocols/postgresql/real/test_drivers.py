@@ -29,8 +29,10 @@ JAVA = {
     f"jdbc:postgresql://{{up}}/shop?{LOGIN}&ssl=true&sslrootcert={{ca}}": True,
     f"jdbc:postgresql://{{up}}/shop?{LOGIN}&ssl=true&sslrootcert={{other}}": False,
     f"jdbc:postgresql://{{up}}/shop?{LOGIN}&sslmode=require&sslrootcert={{other}}": True,
-    f"jdbc:postgresql://{{up}}/shop?{LOGIN}&sslmode=require&sslfactory=org.postgresql.ssl.NonValidatingFactory": True,
-    f"jdbc:postgresql://{{up}}/shop?{LOGIN}&ssl=true&sslfactory=org.postgresql.ssl.DefaultJavaSSLFactory": False,
+    f"jdbc:postgresql://{{up}}/shop?{LOGIN}&sslmode=require"
+    "&sslfactory=org.postgresql.ssl.NonValidatingFactory": True,
+    f"jdbc:postgresql://{{up}}/shop?{LOGIN}&ssl=true"
+    "&sslfactory=org.postgresql.ssl.DefaultJavaSSLFactory": False,
     f"jdbc:postgresql://{{plain}}/shop?{LOGIN}&sslmode=require": False,
     f"jdbc:postgresql://{{plain}}/shop?{LOGIN}&sslmode=prefer": True,
     f"jdbc:postgresql://{{up}}/shop?{LOGIN}&port=1": False,
@@ -54,7 +56,8 @@ PYTHON = {
 WORDS = "user=app password='kettle of+fish'"
 LIBPQ = {
     f"host=127.0.0.1 port={{port}} dbname=shop {WORDS}": True,
-    f"host=127.0.0.1 port={{port}} dbname=shop {WORDS} sslmode=verify-full sslrootcert={{other}}": False,
+    f"host=127.0.0.1 port={{port}} dbname=shop {WORDS} sslmode=verify-full "
+    f"sslrootcert={{other}}": False,
     f"host={{socket}} port={{port}} dbname = shop {WORDS}": True,
     f"host=localhost hostaddr=127.0.0.1 port={{port}} {WORDS} dbname=shop": True,
     f"host=127.0.0.1,127.0.0.1 port=1,{{port}} dbname=shop {WORDS}": True,
@@ -68,7 +71,8 @@ LIBPQ = {
     f"postgresql://{AT}{{down}}/shop?port={{port}}": True,
     f"postgresql://{AT}{{up}}/shop?options=-c%20role%3Dnobody_yet": False,
     f"postgresql://{AT}{{up}}/shop?options=-c%20search_path%3Dshop,public": True,
-    f"postgresql://{AT}{{up}}/shop?options=-cdefault_transaction_read_only%3Don&target_session_attrs=read-write": False,
+    f"postgresql://{AT}{{up}}/shop?options=-cdefault_transaction_read_only%3Don"
+    "&target_session_attrs=read-write": False,
     "postgresql:///shop?host=127.0.0.1&port={port}&user=app&password=kettle%20of%2Bfish": True,
 }
 

@@ -81,8 +81,10 @@ USERS = {
 
 
 def test_a_password_that_is_the_users_name(server: PostgreSQL, ask: Ask) -> None:
-    """The server's message about `app:app` contains the user's name. No mask reveals that the password is
-    the same word (fault 68)."""
+    """The server's message about `app:app` contains the user's name.
+
+    No mask reveals that the password is the same word (fault 68).
+    """
     verdict = ask(f"postgresql://app:app@127.0.0.1:{server.port}/shop")
     assert verdict.cause == "auth-refused"
     assert 'password authentication failed for user "app"' in verdict.seen
@@ -107,7 +109,8 @@ def test_logins(server: PostgreSQL, ask: Ask, name: str, tmp_path: Path) -> None
 
 @pytest.mark.parametrize("name", ["app", "odd", "old", "clear", "sealed", "open"])
 def test_wrong_password(server: PostgreSQL, ask: Ask, name: str) -> None:
-    """With every login method, a wrong password leads to `auth-refused` and the server's message (fault 60)."""
+    """With every login method, a wrong password leads to `auth-refused` and the server's message
+    (fault 60)."""
     verdict = ask(f"postgresql://{name}:wrong-word@{server.address}/postgres")
     assert verdict.cause == "auth-refused"
     assert f'FATAL 28P01: password authentication failed for user "{name}"' in verdict.seen
@@ -136,7 +139,8 @@ def test_too_many_rounds(server: PostgreSQL, ask: Ask) -> None:
 def test_password_is_missing(
     server: PostgreSQL, ask: Ask, gate: Callable[..., Gate], name: str
 ) -> None:
-    """If the server requires a password and the target has none, the verdict reports that (fault 60).
+    """If the server requires a password and the target has none, the verdict reports that (fault
+    60).
 
     The server logs nothing. With `on-auth-refused=fail`, the gate ends.
     """
@@ -170,7 +174,8 @@ def test_passwords_from_files_and_variables(
 
 
 def test_clear_text_needs_privacy(plain: PostgreSQL, ask: Ask) -> None:
-    """The probe sends a password in clear text only over TLS, through a Unix socket, or with `tls=off`."""
+    """The probe sends a password in clear text only over TLS, through a Unix socket, or with
+    `tls=off`."""
     target = f"postgresql://clear:{WORD}@{plain.address}/postgres"
     verdict = ask(target)
     assert verdict.cause == "unsupported"
@@ -181,7 +186,8 @@ def test_clear_text_needs_privacy(plain: PostgreSQL, ask: Ask) -> None:
 
 
 def test_unsupported_methods(ask: Ask) -> None:
-    """If the server requires an unsupported login method, the verdict names it, and the hint suggests another one."""
+    """If the server requires an unsupported login method, the verdict names it, and the hint
+    suggests another one."""
     requests = {
         "GSSAPI": (7).to_bytes(4, "big"),
         "SSPI": (9).to_bytes(4, "big"),
@@ -218,8 +224,8 @@ def test_tls(server: PostgreSQL, plain: PostgreSQL, authority: Authority, ask: A
             text = f"{where}?sslmode={mode}"
             root = f"&sslrootcert={authority.file if more else '/nowhere'}"
             if more and mode in ("allow", "prefer"):
-                # With `ca`, the probe requires a trusted certificate. In these modes, libpq does not. So run
-                # libpq in a stricter mode.
+                # With `ca`, the probe requires a trusted certificate. In these modes, libpq does
+                # not. So run libpq in a stricter mode.
                 root += "&sslmode=verify-full"
             if not more and mode.startswith("verify"):
                 assert not ask(text).ready
@@ -266,13 +272,17 @@ def test_pg_hba(server: PostgreSQL, ask: Ask) -> None:
     assert "SSL encryption" in verdict.seen
     assert not works(f"postgresql://open:{WORD}@{server.address}/shop?sslmode=require")
     verdict = ask(f"postgresql://unheard:{WORD}@{server.address}/shop")
-    # The probe has tried to log in with TLS and then without it. The verdict is about the first try.
+    # The probe has tried to log in with TLS and then without it. The verdict is about the first
+    # try.
     assert "SSL encryption" in verdict.seen
     assert "pg_hba.conf" in verdict.hint
 
 
 def test_unix_socket(server: PostgreSQL, ask: Ask) -> None:
-    """A target can name a Unix socket or its directory. The login method `peer` needs no password there."""
+    """A target can name a Unix socket or its directory.
+
+    The login method `peer` needs no password there.
+    """
     place = f"@db.invalid:{server.port}/postgres#unix-socket={server.folder}"
     assert str(server.path) in ask(f"postgresql://postgres{place}").seen
     exact = f"postgresql://clear:{WORD}@localhost/postgres#unix-socket={server.path}"

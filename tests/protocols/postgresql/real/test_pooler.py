@@ -1,4 +1,5 @@
-"""Tests of the PostgreSQL probe with pgbouncer, which accepts logins even if the server behind it is down."""
+"""Tests of the PostgreSQL probe with pgbouncer, which accepts logins even if the server behind it
+is down."""
 
 from __future__ import annotations
 
@@ -67,7 +68,10 @@ def test_live(pooler: PgBouncer, ask: Ask) -> None:
 
 
 def test_statement_mode(server: PostgreSQL, ask: Ask) -> None:
-    """In this mode, the pooler refuses the transaction of `query`. The hint names an option that works."""
+    """In this mode, the pooler refuses the transaction of `query`.
+
+    The hint names an option that works.
+    """
     with PgBouncer({"live": server}, USERS, "pool_mode = statement") as pooler:
         verdict = ask(target(pooler, options="#query=TABLE stock"))
         assert verdict.cause == "unsupported"
@@ -76,7 +80,8 @@ def test_statement_mode(server: PostgreSQL, ask: Ask) -> None:
 
 
 def test_dead_server(pooler: PgBouncer, ask: Ask) -> None:
-    """If the server behind a pooler is down, the pooler accepts the login but does not reply to queries.
+    """If the server behind a pooler is down, the pooler accepts the login but does not reply to
+    queries.
 
     The cause is `no-reply` (fault 60b).
     """
@@ -89,14 +94,15 @@ def test_dead_server(pooler: PgBouncer, ask: Ask) -> None:
     # pg_isready reports success, although the server is down.
     ready = [program("pg_isready"), "-h", "127.0.0.1", "-p", str(pooler.port), "-d", "dead"]
     assert subprocess.run([*ready, "-U", "app"], capture_output=True).returncode == 0
-    # If the target has no login, the probe cannot notice the failure either. pgbouncer requests a password, as
-    # PostgreSQL does.
+    # If the target has no login, the probe cannot notice the failure either. pgbouncer requests a
+    # password, as PostgreSQL does.
     assert ask(f"postgresql://{pooler.address}").ready
 
 
 def test_refusal_by_the_pooler(ask: Ask) -> None:
-    """Without a login, a refusal by PostgreSQL proves that it handles logins. A refusal by pgbouncer proves
-    nothing about the server behind it (fault 60b).
+    """Without a login, a refusal by PostgreSQL proves that it handles logins.
+
+    A refusal by pgbouncer proves nothing about the server behind it (fault 60b).
     """
     with PgBouncer({"dead": free_port()}, USERS, *SETTINGS, "auth_type = trust") as pooler:
         verdict = ask(f"postgresql://{pooler.address}")
@@ -106,7 +112,9 @@ def test_refusal_by_the_pooler(ask: Ask) -> None:
 
 
 def test_a_pooler_that_accepts_everybody(ask: Ask) -> None:
-    """A pooler can log everybody in as one user. It then accepts logins even while the server is down.
+    """A pooler can log everybody in as one user.
+
+    It then accepts logins even while the server is down.
 
     So even without a login, the probe sends a query (fault 60b).
     """
@@ -137,7 +145,8 @@ def test_a_pooler_that_accepts_everybody_for_another_database(server: PostgreSQL
 
 
 def test_errors_with_one_code(pooler: PgBouncer, ask: Ask) -> None:
-    """pgbouncer returns the same code for many errors, so the cause depends on the error's message."""
+    """pgbouncer returns the same code for many errors, so the cause depends on the error's
+    message."""
     bad_login = target(pooler).replace(WORD, "wrong-word")
     for text, cause, message in (
         (bad_login, "auth-refused", "SASL authentication failed"),
@@ -164,7 +173,8 @@ def test_too_many_clients(pooler: PgBouncer, ask: Ask) -> None:
 def test_server_that_restarts(
     server: PostgreSQL, pooler: PgBouncer, gate: Callable[..., Gate], ask: Ask
 ) -> None:
-    """While the server is down, the gate waits, although the pooler accepts the login (fault 60b)."""
+    """While the server is down, the gate waits, although the pooler accepts the login (fault
+    60b)."""
     assert ask(target(pooler)).ready
     server.stop()
     assert not ask(target(pooler), 0.5).ready
@@ -195,9 +205,8 @@ def test_server_that_recovers(ask: Ask) -> None:
 
 
 def test_query_wait_timeout(ask: Ask) -> None:
-    """If the pooler gives up waiting for the server before the attempt ends, the verdict contains the
-    pooler's error.
-    """
+    """If the pooler gives up waiting for the server before the attempt ends, the verdict contains
+    the pooler's error."""
     settings = (*SETTINGS, "query_wait_timeout = 1")
     with PgBouncer({"dead": free_port()}, USERS, *settings) as pooler:
         verdict = ask(target(pooler, "dead"))

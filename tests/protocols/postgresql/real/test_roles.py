@@ -1,6 +1,7 @@
 """Tests of roles, lag and promotion, with a primary and its hot standby.
 
-The probe logs in as a user whose only privilege is the role pg_read_all_stats, or as one without it.
+The probe logs in as a user whose only privilege is the role pg_read_all_stats, or as one without
+it.
 """
 
 from __future__ import annotations
@@ -54,7 +55,8 @@ def pair() -> Iterator[Pair]:
 
 
 def test_roles(pair: Pair, ask: Ask) -> None:
-    """`role=primary` is ready only on the primary, which is the only server on which an application can write."""
+    """`role=primary` is ready only on the primary, which is the only server on which an application
+    can write."""
     primary, standby = pair
     verdict = ask(target(primary, "#role=primary"))
     assert verdict.seen.startswith(f"{primary.address} takes writes (database postgres, ")
@@ -113,8 +115,8 @@ def test_lag(pair: Pair, ask: Ask) -> None:
     near, far = target(standby, "#max-lag=1ms"), target(standby, "#role=replica#max-lag=1h")
     primary.sql("CREATE TABLE news (id int)")
     standby.wait_until(lambda: ask(near).ready)
-    # Nobody has written since the last transaction. However old that transaction is, the standby does not lag
-    # behind.
+    # Nobody has written since the last transaction. However old that transaction is, the standby
+    # does not lag behind.
     assert re.search(r", (has replayed everything|0 s behind|1 ms behind) ", ask(near).seen)
     standby.sql("SELECT pg_wal_replay_pause()")
     standby.wait_until(
@@ -153,7 +155,10 @@ def test_lag_without_the_grant(pair: Pair, ask: Ask) -> None:
 
 
 def test_standby_on_another_timeline(ask: Ask) -> None:
-    """A standby that is ahead of the new primary keeps its receiver, but never streams. It lags for every user."""
+    """A standby that is ahead of the new primary keeps its receiver, but never streams.
+
+    It lags for every user.
+    """
     with PostgreSQL() as old:
         make_accounts(old)
         with old.standby() as new, old.standby(QUICK) as standby:

@@ -1,4 +1,5 @@
-"""Tests of the PostgreSQL probe with a single real server: databases, tables, queries, errors and the log.
+"""Tests of the PostgreSQL probe with a single real server: databases, tables, queries, errors and
+the log.
 
 psycopg must get the same results.
 """
@@ -74,7 +75,8 @@ def test_without_a_user(server: PostgreSQL, ask: Ask) -> None:
 
 
 def test_without_a_user_where_nobody_needs_a_password(ask: Ask) -> None:
-    """If a target has no user, it is also ready when the server accepts logins without a password."""
+    """If a target has no user, it is also ready when the server accepts logins without a
+    password."""
     with PostgreSQL(hba=("local all all trust", "host all all 127.0.0.1/32 trust")) as trusting:
         verdict = ask(f"postgresql://{trusting.address}")
         assert verdict.ready
@@ -351,7 +353,8 @@ def test_error_with_a_value(server: PostgreSQL, ask: Ask, value: str, shown: str
 
 
 def test_a_file_that_the_server_may_not_read(server: PostgreSQL, ask: Ask) -> None:
-    """PostgreSQL reports this like a missing privilege, but no GRANT helps, and the name may come from a row."""
+    """PostgreSQL reports this like a missing privilege, but no GRANT helps, and the name may come
+    from a row."""
     (server.data / "alice").touch(mode=0)
     server.sql("GRANT EXECUTE ON FUNCTION pg_read_file(text) TO app", "postgres")
     place = f"postgresql://app:{WORD}@{server.address}/postgres"
@@ -361,7 +364,8 @@ def test_a_file_that_the_server_may_not_read(server: PostgreSQL, ask: Ask) -> No
 
 
 def test_query_that_takes_too_long(server: PostgreSQL, ask: Ask) -> None:
-    """The server itself ends a query that takes too long, so no query keeps running after the attempt."""
+    """The server itself ends a query that takes too long, so no query keeps running after the
+    attempt."""
     place = f"postgresql://app:{WORD}@{server.address}/shop"
     server.sql("CREATE TABLE busy AS SELECT 1; GRANT SELECT ON busy TO app", database="shop")
     with server.connect(database="shop") as connection, connection.transaction():
@@ -420,35 +424,45 @@ def test_nothing_in_the_log(server: PostgreSQL, ask: Ask) -> None:
 def test_objects_in_the_search_path_do_not_replace_the_catalog(
     server: PostgreSQL, ask: Ask
 ) -> None:
-    """The gate's own query uses only `pg_catalog`, even if another schema precedes it in the search path.
+    """The gate's own query uses only `pg_catalog`, even if another schema precedes it in the search
+    path.
 
     `table` and `query` still use the search path.
     """
     server.sql("CREATE DATABASE shadowed")
-    # Copy the catalog's relations without their columns, and its functions and operators so that they fail.
+    # Copy the catalog's relations without their columns, and its functions and operators so that
+    # they fail.
     server.sql(
         """
         CREATE TABLE mine (); GRANT SELECT ON mine TO app;
-        DO $$ DECLARE o record; fail text := 'LANGUAGE plpgsql IMMUTABLE AS ''BEGIN RAISE division_by_zero; END''';
+        DO $$ DECLARE o record;
+              fail text := 'LANGUAGE plpgsql IMMUTABLE AS ''BEGIN RAISE division_by_zero; END''';
         BEGIN
-          FOR o IN SELECT relname FROM pg_class WHERE relname ~ '^pg_' AND relkind IN ('r', 'v') LOOP
+          FOR o IN SELECT relname FROM pg_class
+              WHERE relname ~ '^pg_' AND relkind IN ('r', 'v') LOOP
             EXECUTE format('CREATE TABLE public.%I ()', o.relname);
           END LOOP;
-          FOR o IN SELECT proname, oidvectortypes(proargtypes) AS types FROM pg_proc WHERE NOT EXISTS (
+          FOR o IN SELECT proname, oidvectortypes(proargtypes) AS types
+              FROM pg_proc WHERE NOT EXISTS (
             SELECT FROM pg_type WHERE oid = ANY (proargtypes) AND typtype = 'p'
           ) LOOP
-            EXECUTE format('CREATE FUNCTION public.%I(%s) RETURNS point %s', o.proname, o.types, fail);
+            EXECUTE format('CREATE FUNCTION public.%I(%s) RETURNS point %s',
+              o.proname, o.types, fail);
           END LOOP;
           FOR o IN SELECT oprname, oprleft::regtype AS l, oprright::regtype AS r FROM pg_operator
           WHERE oprleft > 0 AND oprleft::regtype::text || oprright::regtype !~ 'any|record' LOOP
             EXECUTE format('CREATE OR REPLACE FUNCTION f(%s, %s) RETURNS point %s', o.l, o.r, fail);
-            EXECUTE format('CREATE OPERATOR public.%s (FUNCTION = f, LEFTARG = %s, RIGHTARG = %s)', o.oprname, o.l, o.r);
+            EXECUTE format('CREATE OPERATOR public.%s (FUNCTION = f, LEFTARG = %s, RIGHTARG = %s)',
+              o.oprname, o.l, o.r);
           END LOOP;
         END $$
         """,
         "shadowed",
     )
-    place = f"postgresql://app:{WORD}@{server.address}/shadowed#options=-c search_path=public,pg_catalog"
+    place = (
+        f"postgresql://app:{WORD}@{server.address}/shadowed#options=-c "
+        "search_path=public,pg_catalog"
+    )
     for options in (
         "#role=primary",
         "#max-lag=1s",

@@ -116,7 +116,10 @@ def test_hangs(server: PostgreSQL, ask: Ask) -> None:
 def test_locked_catalog(
     catalog: str, login: str, server: PostgreSQL, gate: Callable[..., Gate]
 ) -> None:
-    """While a catalog is locked, all attempts share one backend. The gate opens when the lock ends."""
+    """While a catalog is locked, all attempts share one backend.
+
+    The gate opens when the lock ends.
+    """
     target = "postgresql://" + login.format(address=server.address, path=server.path)
     with server.connect(database="shop") as connection, connection.transaction():
         connection.execute(f"LOCK TABLE {catalog}".encode())
@@ -128,7 +131,8 @@ def test_locked_catalog(
 
 
 def test_old_connection_is_given_up(server: PostgreSQL) -> None:
-    """After a minute, the probe replaces a silent connection, so it finds a server that has taken over."""
+    """After a minute, the probe replaces a silent connection, so it finds a server that has taken
+    over."""
     old, new = (
         grammar.parse(f"postgresql://app:{WORD}@{server.address}/{name}")
         for name in ("shop", "postgres")

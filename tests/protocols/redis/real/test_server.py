@@ -1,4 +1,5 @@
-"""Tests of `redis:` and `rediss:` with single Redis and Valkey servers. redis-py must agree with the verdicts."""
+"""Tests of `redis:` and `rediss:` with single Redis and Valkey servers. redis-py must agree with
+the verdicts."""
 
 from __future__ import annotations
 
@@ -254,9 +255,8 @@ def test_disabled_user(guarded: Redis, ask: Ask) -> None:
 
 @BOTH
 def test_no_password_configured(make: type[Redis], enter: Enter, ask: Ask) -> None:
-    """If the server requires no password, a target with a login is ready, and the verdict mentions the
-    needless login.
-    """
+    """If the server requires no password, a target with a login is ready, and the verdict mentions
+    the needless login."""
     server = enter(make())
     verdict = ask(f"redis://:too-early@{server.place}#role=primary")
     assert verdict.ready
@@ -348,7 +348,8 @@ def filled(make: type[Redis], enter: Enter, keys: int = 4000) -> Redis:
 
 @BOTH
 def test_loading(make: type[Redis], enter: Enter, gate: Callable[..., Gate], ask: Ask) -> None:
-    """While a server loads its data, the cause is `starting`, and the verdict shows the progress (fault 61).
+    """While a server loads its data, the cause is `starting`, and the verdict shows the progress
+    (fault 61).
 
     When the server has loaded all data, the gate opens.
     """
@@ -368,7 +369,8 @@ def test_loading(make: type[Redis], enter: Enter, gate: Callable[..., Gate], ask
 
 
 def test_loading_without_rights(enter: Enter, ask: Ask) -> None:
-    """While a server loads its data, the verdict shows the progress only if the user may run INFO."""
+    """While a server loads its data, the verdict shows the progress only if the user may run
+    INFO."""
     server = filled(Redis, enter)
     server.start()
     server.daemon.wait_until(lambda: ask(f"redis://{server.place}").cause == "starting")
@@ -401,7 +403,8 @@ def unable_to_save(server: Redis) -> Iterator[None]:
 
 @BOTH
 def test_misconf(make: type[Redis], enter: Enter, ask: Ask) -> None:
-    """After a server has failed to save its data (MISCONF), targets with `role=primary` are not ready (fault 61).
+    """After a server has failed to save its data (MISCONF), targets with `role=primary` are not
+    ready (fault 61).
 
     Other targets are ready, and their verdicts mention the problem.
     """
@@ -444,7 +447,8 @@ def fill(client: redis.Redis, expire: int) -> None:
 def test_full_memory(
     make: type[Redis], enter: Enter, ask: Ask, policy: str, expire: int, full: bool
 ) -> None:
-    """If the server's memory is full and it cannot evict keys, a target with `role=primary` is not ready.
+    """If the server's memory is full and it cannot evict keys, a target with `role=primary` is not
+    ready.
 
     The cause is `alarm`.
     """
@@ -487,8 +491,8 @@ def test_too_many_clients(make: type[Redis], enter: Enter, ask: Ask) -> None:
     clients = [server.client() for _ in range(2)]
     for client in clients:
         client.ping()
-    # The server may send an error and close the connection while the probe is still sending. The verdict must
-    # show that error.
+    # The server may send an error and close the connection while the probe is still sending. The
+    # verdict must show that error.
     for _ in range(50):
         verdict = ask(f"redis://{server.place}#role=primary")
         assert verdict.cause == "overloaded"
@@ -499,7 +503,10 @@ def test_too_many_clients(make: type[Redis], enter: Enter, ask: Ask) -> None:
 
 
 def test_protected_mode(enter: Enter, world: World, ask: Ask) -> None:
-    """A server in protected mode refuses clients on other machines. For them, the cause is `forbidden`."""
+    """A server in protected mode refuses clients on other machines.
+
+    For them, the cause is `forbidden`.
+    """
     server = enter(Redis("--bind", "10.53.0.2 127.0.0.1", inside=(world,)))
     verdict = world.inside(lambda: ask(f"redis://10.53.0.2:{server.port}"))
     assert verdict.cause == "forbidden"
@@ -508,9 +515,8 @@ def test_protected_mode(enter: Enter, world: World, ask: Ask) -> None:
 
 
 def test_renamed_command(enter: Enter, ask: Ask) -> None:
-    """If the server does not know a command of the probe, the cause is `unsupported`, and the verdict names
-    the command.
-    """
+    """If the server does not know a command of the probe, the cause is `unsupported`, and the
+    verdict names the command."""
     server = enter(Redis("--rename-command", "INFO", ""))
     assert ask(f"redis://{server.place}").ready
     verdict = ask(f"redis://{server.place}#role=primary")
@@ -569,9 +575,8 @@ def test_tls(secure: Redis, authority: Authority, ask: Ask) -> None:
 
 
 def test_tls_faults(secure: Redis, plain: Redis, authority: Authority, ask: Ask) -> None:
-    """Three mistakes lead to three causes: a missing client certificate, an untrusted server, and the wrong
-    scheme.
-    """
+    """Three mistakes lead to three causes: a missing client certificate, an untrusted server, and
+    the wrong scheme."""
     place = f"localhost:{secure.port}"
     assert ask(f"rediss://{place}#ca={authority.file}").cause == "tls-client-cert"
     assert ask(f"rediss://{place}").cause == "tls-untrusted"

@@ -25,7 +25,8 @@ from tests.protocols.redis.server import NAME, Redis, Sentinel, Valkey, cluster
 
 pytestmark = [pytest.mark.xdist_group("redis"), pytest.mark.timeout(120)]
 
-# Before a primary copies its data to a new replica, it waits 5 s for more replicas. Shorten this to 1 s.
+# Before a primary copies its data to a new replica, it waits 5 s for more replicas. Shorten this to
+# 1 s.
 SOON = ("--repl-diskless-sync-delay", "1")
 
 
@@ -98,7 +99,8 @@ def test_roles(pair: tuple[Redis, Redis], ask: Ask) -> None:
 
 
 def test_too_few_replicas(pair: tuple[Redis, Redis], ask: Ask) -> None:
-    """If a primary has fewer replicas than its setting min-replicas-to-write, the cause is `read-only`.
+    """If a primary has fewer replicas than its setting min-replicas-to-write, the cause is
+    `read-only`.
 
     The probe finds this out without a write.
     """
@@ -115,7 +117,8 @@ def test_too_few_replicas(pair: tuple[Redis, Redis], ask: Ask) -> None:
 
 
 def test_too_few_replicas_without_rights(pair: tuple[Redis, Redis], ask: Ask) -> None:
-    """If the user may not read the setting min-replicas-to-write, the hint names the missing rule."""
+    """If the user may not read the setting min-replicas-to-write, the hint names the missing
+    rule."""
     primary, _ = pair
     login = f"redis://probe:pw@{primary.place}#role=primary"
     words = ("ACL", "SETUSER", "probe", "reset", "on", ">pw")
@@ -146,7 +149,8 @@ def test_too_few_replicas_without_config(make: type[Redis], enter: Enter, ask: A
 def test_primary_lost_and_replica_promoted(
     make: type[Redis], enter: Enter, gate: Callable[..., Gate], ask: Ask
 ) -> None:
-    """If a replica has lost its primary, a target with `link` is not ready, and the cause is `replica-lag`.
+    """If a replica has lost its primary, a target with `link` is not ready, and the cause is
+    `replica-lag`.
 
     After its promotion, the former replica accepts writes.
     """
@@ -273,8 +277,8 @@ def test_sentinels_without_quorum(pair: tuple[Redis, Redis], enter: Enter, ask: 
 def test_sentinels_with_logins(enter: Enter, ask: Ask, own: tuple[str, ...]) -> None:
     """The probe uses the target's login for the primary.
 
-    If the sentinel requires a login, the probe uses it there, too. The permissions in the documentation are
-    enough for both.
+    If the sentinel requires a login, the probe uses it there, too. The permissions in the
+    documentation are enough for both.
     """
     primary = enter(Redis("--requirepass", "pw"))
     sentinel = enter(Sentinel(primary, 1, f"sentinel auth-pass {NAME} pw", *own))
@@ -412,7 +416,8 @@ def test_cluster(enter: Enter, gate: Callable[..., Gate], ask: Ask) -> None:
     for node in nodes:
         seen = ask(f"redis://{node.place}#cluster#role=primary").seen
         assert seen == (
-            f"{node.place} takes writes (Redis 7.0.15) and is in a cluster that serves all 16384 slots"
+            f"{node.place} takes writes (Redis 7.0.15) and is in a cluster that serves all 16384 "
+            "slots"
         )
 
     # One node has the key, and the other nodes redirect the probe to it.
@@ -434,8 +439,8 @@ def test_cluster(enter: Enter, gate: Callable[..., Gate], ask: Ask) -> None:
     login = f"redis://probe:pw@{first.place}#cluster#key=jobs:ready"
     assert ask(login).cause == "missing-object"
 
-    # With this setting, a cluster keeps working even if nobody serves some of its slots. The option `cluster`
-    # still requires all slots.
+    # With this setting, a cluster keeps working even if nobody serves some of its slots. The option
+    # `cluster` still requires all slots.
     for node in nodes:
         node.client().config_set("cluster-require-full-coverage", "no")
     third.kill()
@@ -494,7 +499,8 @@ def test_moving_slot(enter: Enter, ask: Ask) -> None:
 
 @pytest.mark.parametrize("make", [Redis, Valkey])
 def test_no_cluster(make: type[Redis], enter: Enter, ask: Ask, gate: Callable[..., Gate]) -> None:
-    """If a server does not belong to a cluster, a target with `cluster` is `failed`, which ends the gate at once."""
+    """If a server does not belong to a cluster, a target with `cluster` is `failed`, which ends the
+    gate at once."""
     server = enter(make())
     verdict = ask(f"redis://{server.place}#cluster")
     assert verdict.cause == "failed"

@@ -1,4 +1,7 @@
-"""Tests of `zookeeper:` with single servers and ensembles. The driver kazoo must get the same results."""
+"""Tests of `zookeeper:` with single servers and ensembles.
+
+The driver kazoo must get the same results.
+"""
 
 from __future__ import annotations
 
@@ -82,7 +85,8 @@ def alone() -> Iterator[ZooKeeper]:
 
 
 def test_ready(ensemble: Ensemble, ask: Ask) -> None:
-    """If the target is ready, the verdict names the servers, their modes, the number of voters and the znode."""
+    """If the target is ready, the verdict names the servers, their modes, the number of voters and
+    the znode."""
     where, leader = ensemble.where, ensemble.leader()
     first, second, third, observer = ensemble.servers
     assert works(where)
@@ -106,7 +110,8 @@ def test_ready(ensemble: Ensemble, ask: Ask) -> None:
 def test_not_ready(ensemble: Ensemble, ask: Ask) -> None:
     """If the target is not ready, the verdict contains the reason.
 
-    The test covers three reasons: a missing znode, a mode that no server has, and a server without a vote.
+    The test covers three reasons: a missing znode, a mode that no server has, and a server without
+    a vote.
     """
     where, observer = ensemble.where, ensemble.servers[3]
     alone = ask(f"zookeeper://{where}#mode=standalone")
@@ -129,8 +134,8 @@ def test_not_ready(ensemble: Ensemble, ask: Ask) -> None:
 def test_quorum_lost(ensemble: Ensemble, ask: Ask) -> None:
     """An ensemble of three servers works with two of them (fault 62).
 
-    With only one, the cause is `no-quorum`. The last server still replies `imok` to `ruok`, although no
-    client can use it.
+    With only one, the cause is `no-quorum`. The last server still replies `imok` to `ruok`,
+    although no client can use it.
     """
     where = ensemble.where
     last, lost, leader = *ensemble.followers(), ensemble.leader()
@@ -150,8 +155,8 @@ def test_quorum_lost(ensemble: Ensemble, ask: Ask) -> None:
         verdict = ask(text)
         assert verdict.cause == "no-quorum"
         assert (
-            f'{last.place} is up but does not serve: "This ZooKeeper instance is not currently serving '
-            'requests"' in verdict.seen
+            f'{last.place} is up but does not serve: "This ZooKeeper instance is not '
+            'currently serving requests"' in verdict.seen
         )
     lost.start()
     last.wait_until(last.serving)
@@ -179,7 +184,8 @@ def test_leader_hangs(ensemble: Ensemble, ask: Ask) -> None:
 
 
 def test_wiped_member(ensemble: Ensemble, ask: Ask, gate: Callable[..., Gate]) -> None:
-    """If a server has lost its data, it does not count as a voter until it has copied the data from the leader."""
+    """If a server has lost its data, it does not count as a voter until it has copied the data from
+    the leader."""
     wiped = ensemble.followers()[0]
     wiped.stop()
     wiped.wipe()
@@ -224,7 +230,10 @@ def test_leader_dies(ensemble: Ensemble, gate: Callable[..., Gate]) -> None:
 
 @pytest.mark.parametrize("need", [2, 3])
 def test_ensemble_starts(need: int, gate: Callable[..., Gate]) -> None:
-    """While an ensemble starts, the gate reports what is missing. It opens when enough voters serve."""
+    """While an ensemble starts, the gate reports what is missing.
+
+    It opens when enough voters serve.
+    """
     with Ensemble(3, started=False) as ensemble:
         waiting = gate("--output", "json", "-v", f"zookeeper://{ensemble.where}#voters={need}")
         waiting.wait_output('"refused"')
@@ -275,7 +284,10 @@ def version(server: ZooKeeper) -> str:
 
 
 def test_later_release(ask: Ask) -> None:
-    """A later release of ZooKeeper leads to the same verdicts. The probe causes no warnings in its log."""
+    """A later release of ZooKeeper leads to the same verdicts.
+
+    The probe causes no warnings in its log.
+    """
     with Ensemble(2, jars=later_release()) as ensemble:
         where, leader = ensemble.where, ensemble.leader()
         check_version("zookeeper", version(leader))
@@ -427,7 +439,8 @@ def test_client_certificates(authority: Authority, ask: Ask) -> None:
 
 
 def test_limit_of_connections(ask: Ask) -> None:
-    """If a client has as many connections as the server allows (`maxClientCnxns`), the cause is `closed-early`.
+    """If a client has as many connections as the server allows (`maxClientCnxns`), the cause is
+    `closed-early`.
 
     The hint names this setting.
     """
@@ -505,7 +518,8 @@ def test_enforced_logins(ask: Ask) -> None:
 
 
 def test_a_thousand_probes(alone: ZooKeeper, ask: Ask) -> None:
-    """After a thousand probes, the log has no new warning, and the server has no open session or connection."""
+    """After a thousand probes, the log has no new warning, and the server has no open session or
+    connection."""
     before = len(alone.log)
     for _ in range(1000):
         assert ask(f"zookeeper://{alone.place}/zookeeper").ready
@@ -522,7 +536,8 @@ def test_shared_sessions_leave_no_trace(enter: Enter, ask: Ask) -> None:
 
     This leaves no warning, session or connection behind.
     """
-    # ZooKeeper 3.8.0 can overlook a commit until the next request arrives, and this test makes many commits.
+    # ZooKeeper 3.8.0 can overlook a commit until the next request arrives, and this test makes many
+    # commits.
     ensemble = enter(Ensemble(3, observers=1, settings=EVERY_WORD, jars=later_release()))
     # The first session after an election always causes a warning, so open one before the test.
     assert works(ensemble.where)
