@@ -278,7 +278,9 @@ def test_two_monitors_share_their_probes(toolbox: list[str], enter: Enter) -> No
     """
     server = enter(Server(hang))
     words = ("monitor", "--every=100ms", f"--port={free_port()}", f"{server.address}#name=db")
-    first, second = (enter(Gate(*words, command=toolbox)) for _ in range(2))
+    # Outside a pod, only the members of one process group share their probes.
+    in_pod = {"KUBERNETES_SERVICE_HOST": "127.0.0.1"}
+    first, second = (enter(Gate(*words, command=toolbox, env=in_pod)) for _ in range(2))
     for monitor in (first, second):
         monitor.wait_output("watching 1 target")
     first.signal(signal.SIGTERM)
@@ -297,11 +299,11 @@ def test_a_port_in_use_is_a_mistake(toolbox: list[str], enter: Enter) -> None:
     assert f"cannot listen on port {port}: Address already in use" in done.stderr
 
 
-def test_the_demo_opens(start: str, toolbox: list[str], tmp_path: Path) -> None:
+def test_the_demo_opens(gate: list[str], toolbox: list[str], tmp_path: Path) -> None:
     """`precheck demo` starts the gate with the same Python, so this gate also runs as on macOS."""
     python = tmp_path / "python"
-    call = f'exec {shlex.quote(sys.executable)} "$flags" -c {shlex.quote(start)}"$code" "$@"'
-    python.write_text(f"#!/bin/sh\nflags=$1 code=$3\nshift 3\n{call}\n")
+    # Replace `python -P -m service_precheck`.
+    python.write_text(f'#!/bin/sh\nshift 3\nexec {shlex.join(gate)} "$@"\n')
     python.chmod(0o755)
     change = f"import sys; sys.executable = {str(python)!r}\n"
     command = [*toolbox[:-1], change + toolbox[-1]]

@@ -20,6 +20,7 @@ import os
 import select
 import socket
 import sys
+import sysconfig
 from collections.abc import Callable
 from typing import Any
 
@@ -125,6 +126,8 @@ def pretend(missing: list[str]) -> None:
 
     `missing` contains the names that modules of the standard library have only on Linux.
     """
+    # The name of the module with these variables contains the platform.
+    sysconfig.get_config_vars()
     sys.platform = "darwin"
     sys.addaudithook(audit)
     changed: dict[str, dict[str, object]] = {

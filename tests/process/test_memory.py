@@ -21,7 +21,7 @@ from tests.kubernetes.scripted import ApiServer, kubeconfig, listed
 BUNDLE = Path("/etc/ssl/certs/ca-certificates.crt")
 
 
-def run_in_16_mib(*arguments: str, env: dict[str, str] | None = None) -> Finished:
+def run_in_48_mib(*arguments: str, env: dict[str, str] | None = None) -> Finished:
     """Run the gate with 48 MiB of memory, including the memory that the kernel uses for it."""
     with Cgroup(memory=48 << 20) as group:
         return run("--timeout=40s", *arguments, inside=[group], env=env)
@@ -65,7 +65,7 @@ def test_fifty_pods_of_a_mesh(tmp_path: Path) -> None:
     with closing(ApiServer()) as api:
         api.lists = [listed("1", *pods)]
         config = kubeconfig(tmp_path, f"http://127.0.0.1:{api.port}")
-        done = run_in_16_mib(f"kube://pod#selector=app=web#kubeconfig={config}")
+        done = run_in_48_mib(f"kube://pod#selector=app=web#kubeconfig={config}")
     assert done.status == 0, done.stderr
     assert "50 of 50 pods with app=web in shop are ready" in done.stderr
 
@@ -79,7 +79,7 @@ def test_keys_of_large_configmaps(tmp_path: Path) -> None:
     with closing(ApiServer()) as api:
         api.lists = [listed("1", {"metadata": {"name": "a"}, "data": data})] * 8
         config = kubeconfig(tmp_path, f"http://127.0.0.1:{api.port}")
-        done = run_in_16_mib(*(f"kube://n{n}/cm/a#key=last#kubeconfig={config}" for n in range(8)))
+        done = run_in_48_mib(*(f"kube://n{n}/cm/a#key=last#kubeconfig={config}" for n in range(8)))
     assert done.status == 0, done.stderr
     assert done.stderr.count("has the key last") == 8
 
@@ -110,7 +110,7 @@ def test_a_service_with_5000_endpoints(tmp_path: Path) -> None:
     with closing(ApiServer()) as api:
         api.lists = [listed("1", *slices)]
         config = kubeconfig(tmp_path, f"http://127.0.0.1:{api.port}")
-        done = run_in_16_mib(f"kube://service/web#min=5000#kubeconfig={config}")
+        done = run_in_48_mib(f"kube://service/web#min=5000#kubeconfig={config}")
     assert done.status == 0, done.stderr
     assert "has 5000 ready endpoints" in done.stderr
 
@@ -133,7 +133,7 @@ def test_forty_pages_over_tls(form: str, authority: Authority, enter: Enter) -> 
         option = f"#ca={bundle if form == 'bundle' else folder}"
     server = enter(Nginx("location / { return 200; }", certificate=authority.issue()))
     targets = [f"{server.https_url}/{n}{option}" for n in range(40)]
-    done = run_in_16_mib(*targets, env=env)
+    done = run_in_48_mib(*targets, env=env)
     assert done.status == 0, done.stderr
 
 
@@ -155,6 +155,6 @@ def test_tiny_values_on_several_pages(reply: bytes, cause: str, enter: Enter) ->
     """Ten pages at once contain as many tiny values as fit into 64 KiB (fault 40)."""
     server = enter(Server(answer(b"\r\n\r\n", reply)))
     targets = [f"http://{server.address}/{n}#json=status:UP" for n in range(10)]
-    done = run_in_16_mib(*targets, "--timeout=3s")
+    done = run_in_48_mib(*targets, "--timeout=3s")
     assert done.status == 124, done.stderr
     assert done.stderr.count(f"[{cause}]") >= 10
