@@ -129,10 +129,14 @@ COMPLETED = {
 def test_tab_completes_what_was_typed(shell: str, tmp_path: Path) -> None:
     """Tab completes options, values, files, schemes and verbs, also in quotes and in groups."""
     (tmp_path / "wanted.txt").write_text("")
+    # In zsh, older versions of argcomplete do not complete a word that contains a space.
+    expected = {
+        line: full for line, full in COMPLETED.items() if shell != "zsh" or ", " not in line
+    }
     with typing(shell, tmp_path) as tab:
         # zsh escapes each # and ?.
-        completed = {line: tab(line).rstrip("' ").replace("\\", "") for line in COMPLETED}
-    assert completed == COMPLETED
+        completed = {line: tab(line).rstrip("' ").replace("\\", "") for line in expected}
+    assert completed == expected
 
 
 def choices(line: str, folder: Path, **variables: str) -> set[str]:
