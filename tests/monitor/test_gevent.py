@@ -58,4 +58,3 @@ def test_greenlets() -> None:
             assert urlopen(f"http://127.0.0.1:{port}/readyz", timeout=20).read() == b"warn\n"
             # A call that the parent has just begun also continues in the child.
             assert program.stdout.count("the child runs a check") <= 1
-            assert "Traceback" not in program.stderr

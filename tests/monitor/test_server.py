@@ -157,7 +157,7 @@ def test_client_that_never_reads(monkeypatch: pytest.MonkeyPatch) -> None:
     """A client requests a large page and never reads it. Others do not notice, and the server gives up."""
     monkeypatch.setattr(server, "CLIENT_TIMEOUT_SECONDS", 1.0)
     many = Health(
-        tuple(Dependency(states.leaf(f"db-{n}"), Condition.UP) for n in range(10_000)), True
+        tuple(Dependency(states.leaf(f"db-{n:05000}"), Condition.UP) for n in range(200)), True
     )
     with serving(lambda: many) as port, socket.socket() as client:
         client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)

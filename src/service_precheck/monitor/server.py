@@ -150,8 +150,10 @@ class Server:
         for part in parts:
             unsent = memoryview(part)
             while unsent:
-                yield selectors.EVENT_WRITE
-                unsent = unsent[sockets.send(sock, unsent) :]
+                try:
+                    unsent = unsent[sockets.send(sock, unsent) :]
+                except BlockingIOError:
+                    yield selectors.EVENT_WRITE
         sock.shutdown(socket.SHUT_WR)
         # Let the client close the connection. If its data were still on the way, the kernel would
         # reset the connection, and the client could lose the reply.
