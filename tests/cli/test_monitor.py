@@ -59,8 +59,10 @@ def log(monitor: Gate) -> list[str]:
 
 
 def test_log_has_a_line_for_each_change(enter: Enter) -> None:
-    """The log says when a dependency goes down, why and what to do, and when it is up again. In between, it stays
-    silent."""
+    """The log says when a dependency goes down, why and what to do, and when it is up again.
+
+    In between, it stays silent.
+    """
     good, pages = enter(Server(hang)), enter(ScriptedHTTP())
     pages.on("/", page(200))
     port = free_port()
@@ -97,7 +99,10 @@ def test_log_names_what_is_down_from_the_start(enter: Enter) -> None:
 
 
 def test_log_after_a_restart_names_what_is_still_down(enter: Enter) -> None:
-    """`kubectl logs` shows only the log since the last restart. So it repeats what went down before."""
+    """`kubectl logs` shows only the log since the last restart.
+
+    So it repeats what went down before.
+    """
     good, server, pod, port = enter(Server(hang)), enter(Server(hang)), enter(Pod()), free_port()
     words = ("--every=100ms", good.address, server.address)
     first = start(enter, port, *words, pod=pod)
@@ -113,7 +118,8 @@ def test_log_after_a_restart_names_what_is_still_down(enter: Enter) -> None:
 
 
 def test_a_group_is_not_down_before_its_members_have_answered(enter: Enter) -> None:
-    """While one member of `any` is down and the other one has not answered yet, nobody knows the group's state."""
+    """While one member of `any` is down and the other one has not answered yet, nobody knows the
+    group's state."""
     pages = enter(ScriptedHTTP())
     pages.on("/", [0.5, page(200)])
     port = free_port()
@@ -127,7 +133,10 @@ def test_a_group_is_not_down_before_its_members_have_answered(enter: Enter) -> N
     [
         (
             (),
-            "there is no target in the command line; write precheck monitor TARGET..., or set PRECHECK_TARGETS",
+            (
+                "there is no target in the command line; write precheck monitor TARGET..., "
+                "or set PRECHECK_TARGETS"
+            ),
         ),
         (("--port=x", "db:1"), "--port: 'x' is not a whole number"),
         (("--port=127.0.0.1", "db:1"), "; write 127.0.0.1:8081"),
@@ -141,18 +150,20 @@ def test_a_group_is_not_down_before_its_members_have_answered(enter: Enter) -> N
         ),
         (("--every=0s", "db:1"), "--every: the duration must be greater than zero"),
         (("tpc://db:1",), "there is no scheme 'tpc'"),
-        (("db:1", "--", "true"), "precheck monitor cannot run a command"),
+        (("db:1", "--", "true"), "cannot run a command"),
     ],
 )
 def test_mistakes(arguments: tuple[str, ...], message: str) -> None:
-    """After a mistake in the command line, the monitor exits with status 2 and names the mistake."""
+    """After a mistake in the command line, the monitor exits with status 2 and names the
+    mistake."""
     done = run("monitor", *arguments, command=TOOLBOX)
     assert (done.status, done.stdout) == (2, "")
     assert message in done.stderr
 
 
 def test_port_in_use(enter: Enter) -> None:
-    """If another program uses the port, the monitor exits with status 2 and names the option to change."""
+    """If another program uses the port, the monitor exits with status 2 and names the option to
+    change."""
     server = enter(Server(hang))
     done = run("monitor", f"--port={server.port}", "127.0.0.1:1", command=TOOLBOX)
     assert done.status == 2
@@ -172,7 +183,8 @@ def test_one_address(enter: Enter, address: str) -> None:
 
 
 def test_targets_of_the_gate(enter: Enter, tmp_path: Path) -> None:
-    """The monitor reads `--from` and `PRECHECK_TARGETS`, like the gate, so that both can share them."""
+    """The monitor reads `--from` and `PRECHECK_TARGETS`, like the gate, so that both can share
+    them."""
     first, second = enter(Server(hang)), enter(Server(hang))
     (tmp_path / "targets").write_text(f"# a comment\n{first.address}\n")
     port = free_port()
@@ -209,10 +221,16 @@ def test_process_1_reaps_orphans(enter: Enter) -> None:
 
 @pytest.mark.parametrize("pids", [1, 2])
 def test_too_few_threads(enter: Enter, pids: int) -> None:
-    """The monitor needs a thread for its pages, and one for its probes. Without them, it names the limit."""
+    """The monitor needs a thread for its pages, and one for its probes.
+
+    Without them, it names the limit.
+    """
     inside: list[Wrapper] = [enter(Cgroup(pids=pids))]
     done = run("monitor", f"--port={free_port()}", "127.0.0.1:1", command=TOOLBOX, inside=inside)
     assert (done.status, done.stderr) == (
         2,
-        "precheck monitor: cannot start a thread; raise the limit on processes (pids) to 20 or more\n",
+        (
+            "precheck monitor: cannot start a thread; raise the limit on processes (pids) to 20 or "
+            "more\n"
+        ),
     )

@@ -4,8 +4,8 @@ r"""A private network with the services that the examples in `examples/python` u
         shop.wait_for(server, lambda: shop.get("/readyz") == (200, "pass\n"))
         shop.cache.kill()
 
-The names and ports in the examples exist there, so the tests run the examples without any change. Each program
-started with `run` is a pod of its own.
+The names and ports in the examples exist there, so the tests run the examples without any change.
+Each program started with `run` is a pod of its own.
 """
 
 from __future__ import annotations
@@ -62,7 +62,10 @@ class Shop:
 
     @contextlib.contextmanager
     def run(self, example: str, command: str, package: Path = SOURCE) -> Iterator[Gate]:
-        """Run a command in the folder of an example, in a new pod. `package` contains service_precheck."""
+        """Run a command in the folder of an example, in a new pod.
+
+        `package` contains service_precheck.
+        """
         program, *arguments = shlex.split(command)
         words = [str(Path(sys.executable).with_name(program)), *arguments]
         environment = {"PYTHONPATH": str(package)}

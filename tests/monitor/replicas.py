@@ -5,11 +5,13 @@ r"""`Replica(*targets)`: an application with several workers, in a pod of its ow
         os.kill(replica.workers()[0], signal.SIGKILL)      # the replica starts another worker
         assert replica.ask("/readyz") == (200, "pass\n")
 
-By default, each worker calls `Monitor().serve(port)`. `code` runs in the program before it starts the workers, for
-example to declare checks of the monitor `health`. To run another program, pass its command line as `argv`. It finds its
-settings in the environment: `PRECHECK_TARGETS`, `PORT`, `EVERY` and `WEB_CONCURRENCY`, which is the number of workers.
+By default, each worker calls `Monitor().serve(port)`. `code` runs in the program before it starts
+the workers, for example to declare checks of the monitor `health`. To run another program, pass its
+command line as `argv`. It finds its settings in the environment: `PRECHECK_TARGETS`, `PORT`,
+`EVERY` and `WEB_CONCURRENCY`, which is the number of workers.
 
-A replica is a `Daemon`: `stop` and `start` restart its container, and the pod with its /dev/shm stays.
+A replica is a `Daemon`: `stop` and `start` restart its container, and the pod with its /dev/shm
+stays.
 """
 
 from __future__ import annotations
@@ -90,7 +92,10 @@ class Replica(Daemon):
         self.pod.__exit__(kind, error, traceback)
 
     def ask(self, path: str, port: int | None = None) -> tuple[int, str]:
-        """Return the status and the content of a page. Raises OSError if nothing listens on the port."""
+        """Return the status and the content of a page.
+
+        Raises OSError if nothing listens on the port.
+        """
         connection = HTTPConnection("127.0.0.1", port or self.port, timeout=10)
         try:
             connection.request("GET", path)
@@ -126,7 +131,9 @@ class Replica(Daemon):
 
 @contextlib.contextmanager
 def ready_all_the_time(*replicas: Replica, port: int | None = None) -> Iterator[None]:
-    """Ask all replicas again and again whether they are ready. Fail if one of them is not, even for a moment.
+    """Ask all replicas again and again whether they are ready.
+
+    Fail if one of them is not, even for a moment.
 
     `port` replaces the port of `serve`.
     """

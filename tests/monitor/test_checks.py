@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 import json
 import subprocess
 import sys
@@ -59,8 +60,11 @@ def explains() -> None:
 
 
 def test_what_a_check_returns_and_raises() -> None:
-    """A check is good unless it raises anything or returns False. The text of an exception may contain secrets, so only
-    its type and place are shown. `blocked` shows a text."""
+    """A check is good unless it raises anything or returns False.
+
+    The text of an exception may contain secrets, so only its type and place are shown. `blocked`
+    shows a text.
+    """
     with watched(good, empty, false, raises, ends, explains) as running:
         running.wait_for(
             Condition.UP,
@@ -85,7 +89,10 @@ def test_what_a_check_returns_and_raises() -> None:
 
 
 def test_a_check_with_yield() -> None:
-    """Calling such a function runs none of its code. Another iterator, such as a cursor, is a normal result."""
+    """Calling such a function runs none of its code.
+
+    Another iterator, such as a cursor, is a normal result.
+    """
 
     def generator() -> Iterator[None]:
         yield
@@ -110,7 +117,8 @@ def loop() -> Iterator[asyncio.AbstractEventLoop]:
 
 
 def watched_in(loop: asyncio.AbstractEventLoop, *functions: Callable[[], object]) -> Running:
-    """Return a watcher of these functions, as if the application had started it in its event loop."""
+    """Return a watcher of these functions, as if the application had started it in its event
+    loop."""
 
     async def begin() -> Running:
         return watched(*functions)
@@ -121,8 +129,10 @@ def watched_in(loop: asyncio.AbstractEventLoop, *functions: Callable[[], object]
 def test_asynchronous_checks(
     loop: asyncio.AbstractEventLoop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Asynchronous checks run in the application's event loop, which survives whatever they raise. One that never ends
-    is cancelled."""
+    """Asynchronous checks run in the application's event loop, which survives whatever they raise.
+
+    One that never ends is cancelled.
+    """
     monkeypatch.setattr(checks, "CHECK_TIMEOUT_SECONDS", 1.0)
     used, cancelled = set(), threading.Event()
 
@@ -148,7 +158,8 @@ def test_asynchronous_checks(
 def test_a_check_whose_cleanup_hangs_is_called_again(
     loop: asyncio.AbstractEventLoop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """After a silent failover, asyncpg's pool waits for the old server even when the query is cancelled."""
+    """After a silent failover, asyncpg's pool waits for the old server even when the query is
+    cancelled."""
     monkeypatch.setattr(checks, "CHECK_TIMEOUT_SECONDS", 0.3)
     cleaning = threading.Event()
 
@@ -169,7 +180,10 @@ def test_a_check_whose_cleanup_hangs_is_called_again(
 def test_a_hanging_asynchronous_check_has_the_same_cause_as_a_plain_one(
     loop: asyncio.AbstractEventLoop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The monitor's own time limit does not look like an exception in the check. A real TimeoutError does."""
+    """The monitor's own time limit does not look like an exception in the check.
+
+    A real TimeoutError does.
+    """
     monkeypatch.setattr(checks, "CHECK_TIMEOUT_SECONDS", 0.5)
 
     calls = []
@@ -197,7 +211,7 @@ def test_a_hanging_asynchronous_check_has_the_same_cause_as_a_plain_one(
 
 def test_line_in_the_check(loop: asyncio.AbstractEventLoop) -> None:
     """The message names the line in the check, and not one in a library or a decorator."""
-    line = sys._getframe().f_lineno
+    line = inspect.stack(0)[0].lineno
 
     @contextmanager
     def transaction() -> Iterator[None]:
@@ -252,7 +266,10 @@ def test_blocked_event_loop(
 
 
 def test_without_an_event_loop() -> None:
-    """An asynchronous check never gets a loop of its own. There, it would pass while the application hangs."""
+    """An asynchronous check never gets a loop of its own.
+
+    There, it would pass while the application hangs.
+    """
     with watched(lambda: asyncio.sleep(0)) as running:
         running.wait_for(Condition.DOWN)
         assert "no event loop" in repr(running.dependencies[0].state.verdict)
@@ -280,7 +297,10 @@ def test_start_before_the_event_loop(loop: asyncio.AbstractEventLoop) -> None:
 
 
 def test_child_process_without_an_event_loop() -> None:
-    """The children in a pool of processes have no event loop. They must not make the replica unready."""
+    """The children in a pool of processes have no event loop.
+
+    They must not make the replica unready.
+    """
     code = """
 import asyncio, multiprocessing, time
 from concurrent.futures import ProcessPoolExecutor
@@ -315,7 +335,10 @@ asyncio.run(main())
 
 
 def test_a_late_result_does_not_count(monkeypatch: pytest.MonkeyPatch) -> None:
-    """After a call has timed out, neither its success nor its failure counts. Only a new call changes the state."""
+    """After a call has timed out, neither its success nor its failure counts.
+
+    Only a new call changes the state.
+    """
     monkeypatch.setattr(checks, "CHECK_TIMEOUT_SECONDS", 0.1)
     entered, go_on = threading.Barrier(3), threading.Event()
 

@@ -53,7 +53,10 @@ TARGET = "file:///etc/hostname#name=db"
         ),
         (
             lambda: Monitor(TARGET).check(optional=True, on_lost="leave")(print),
-            "optional=True and on_lost='leave' contradict each other ('check print'); remove one of them",
+            (
+                "optional=True and on_lost='leave' contradict each other ('check print'); "
+                "remove one of them"
+            ),
         ),
         (
             lambda: Monitor(TARGET).serve(80810),
@@ -128,7 +131,10 @@ def test_missing_secret(caplog: pytest.LogCaptureFixture, tmp_path: Path, enter:
 
 
 def test_a_disabled_logger(caplog: pytest.LogCaptureFixture, tmp_path: Path) -> None:
-    """`dictConfig` disables our logger if an early outage has created it. Later outages must appear all the same."""
+    """`dictConfig` disables our logger if an early outage has created it.
+
+    Later outages must appear all the same.
+    """
     logging.getLogger("service_precheck").disabled = True
     with closing(Monitor(f"file://{tmp_path}/ready#name=disk")) as health:
         health.start()
@@ -193,7 +199,8 @@ def test_serve_after_a_mistake() -> None:
 
 
 def test_one_port_on_two_addresses() -> None:
-    """A monitor does not leave its address to another one with the same targets and the same port."""
+    """A monitor does not leave its address to another one with the same targets and the same
+    port."""
     port = free_port()
     with ExitStack() as stack:
         for host in ("127.0.0.1", "127.0.0.2"):
@@ -209,7 +216,8 @@ class App:
 
 
 def test_types() -> None:
-    """The decorator `check` and the method `wrap` keep the types of functions and applications. mypy checks this."""
+    """The decorator `check` and the method `wrap` keep the types of functions and applications.
+    mypy checks this."""
     with closing(Monitor(TARGET)) as health:
 
         @health.check
@@ -273,7 +281,10 @@ def test_in_and_iteration() -> None:
 def test_addresses_of_the_application(
     app: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """`app=` takes the addresses of gunicorn's `--bind`. Its name differs from those of the targets."""
+    """`app=` takes the addresses of gunicorn's `--bind`.
+
+    Its name differs from those of the targets.
+    """
     monkeypatch.chdir(tmp_path)
     port = free_port()
 
@@ -328,7 +339,10 @@ def test_wait_in_a_restarted_worker(how: str, tmp_path: Path) -> None:
 
 
 def test_every_worker_knows_the_port_of_the_application(caplog: pytest.LogCaptureFixture) -> None:
-    """Reads and metrics agree with the pages. The log reports a loss once, and is silent about the start."""
+    """Reads and metrics agree with the pages.
+
+    The log reports a loss once, and is silent about the start.
+    """
     port = free_port()
 
     def all_see(status: str, up: bool) -> bool:
@@ -360,7 +374,10 @@ def test_every_worker_knows_the_port_of_the_application(caplog: pytest.LogCaptur
 def test_port_that_never_opens(
     caplog: pytest.LogCaptureFixture, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The log reports a wrong `app=`, but not while `wait` may block the start. `wait` ignores this port."""
+    """The log reports a wrong `app=`, but not while `wait` may block the start.
+
+    `wait` ignores this port.
+    """
     monkeypatch.setattr("service_precheck.monitor.worker.APP_GRACE_SECONDS", 0.05)
     monkeypatch.setattr("service_precheck.monitor.api.CATCH_UP_SECONDS", 600)
     flag = tmp_path / "flag"
@@ -375,7 +392,8 @@ def test_port_that_never_opens(
 
 
 def test_restart_before_the_port_opens(caplog: pytest.LogCaptureFixture) -> None:
-    """The results of an earlier process do not make the replica ready, and the new start is not a loss."""
+    """The results of an earlier process do not make the replica ready, and the new start is not a
+    loss."""
     port = free_port()
     # The first monitor keeps the files, as a pod does.
     with Occupant() as app, closing(Monitor(TARGET)) as other:
@@ -416,7 +434,10 @@ def test_serve_twice() -> None:
 
 
 def test_an_older_worker_still_serves_the_port(caplog: pytest.LogCaptureFixture) -> None:
-    """After a reload with other targets, a worker waits for the port. An error would end gunicorn."""
+    """After a reload with other targets, a worker waits for the port.
+
+    An error would end gunicorn.
+    """
     port = free_port()
     with closing(Monitor(TARGET)) as old, closing(Monitor("file:///etc/group")) as new:
         old.serve(port)

@@ -1,4 +1,5 @@
-"""The monitor's pages: what they contain, and that they answer whatever happens to the dependencies."""
+"""The monitor's pages: what they contain, and that they answer whatever happens to the
+dependencies."""
 
 from __future__ import annotations
 
@@ -48,9 +49,9 @@ PATHS = ("/", "/livez", "/readyz", "/healthz", "/metrics")
 # The headers of real clients.
 KUBELET = "Host: 10.244.0.7:8081\r\nUser-Agent: kube-probe/1.33\r\nAccept: */*\r\nConnection: close"
 PROMETHEUS_3 = (
-    "Host: 10.244.0.7:8081\r\nUser-Agent: Prometheus/3.5.0\r\nAccept: application/openmetrics-text;version=1.0.0;"
-    "escaping=allow-utf-8;q=0.5,application/openmetrics-text;version=0.0.1;q=0.4,text/plain;version=1.0.0;"
-    "escaping=allow-utf-8;q=0.3,text/plain;version=0.0.4;q=0.2,*/*;q=0.1\r\nAccept-Encoding: gzip\r\n"
+    "Host: 10.244.0.7:8081\r\nUser-Agent: Prometheus/3.5.0\r\n"
+    "Accept: "
+    "application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.5,application/openmetrics-text;version=0.0.1;q=0.4,text/plain;version=1.0.0;escaping=allow-utf-8;q=0.3,text/plain;version=0.0.4;q=0.2,*/*;q=0.1\r\nAccept-Encoding: gzip\r\n"
     "X-Prometheus-Scrape-Timeout-Seconds: 10"
 )
 PROMETHEUS_TEXT = PROMETHEUS_3.replace("application/openmetrics-text", "application/x")
@@ -128,7 +129,8 @@ def test_every_request_gets_a_valid_reply(request: bytes) -> None:
 
 
 def test_healthz() -> None:
-    """/healthz uses the fields of the draft, and adds the condition, the cause, the hint and the members."""
+    """/healthz uses the fields of the draft, and adds the condition, the cause, the hint and the
+    members."""
     status, kind, content = get("/healthz")
     assert (status, kind) == (200, "application/health+json")
     found = json.loads(content)
@@ -244,7 +246,10 @@ def test_metrics() -> None:
 
 
 def test_series_are_stable() -> None:
-    """A dependency has the same series whatever its condition is. Otherwise alerts would lose their data."""
+    """A dependency has the same series whatever its condition is.
+
+    Otherwise alerts would lose their data.
+    """
     (db,) = Health(DEPENDENCIES[:1]).dependencies
     up = series(Health((db,)))
     for condition, cause in (
@@ -376,7 +381,8 @@ server.serve_forever()
 
 
 def test_foreign_host() -> None:
-    """A probe by IP address gets 200, with any Host header, even though Django refuses such a host."""
+    """A probe by IP address gets 200, with any Host header, even though Django refuses such a
+    host."""
     pages, own = free_port(), free_port()
     with (
         Server(hang) as db,

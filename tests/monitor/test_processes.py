@@ -57,7 +57,8 @@ def test_alone(enter: Enter) -> None:
 
 
 def test_return(enter: Enter) -> None:
-    """When a dependency answers all replicas at the same moment, they still probe it at different times afterwards."""
+    """When a dependency answers all replicas at the same moment, they still probe it at different
+    times afterwards."""
     every, count = 1.0, 8
     answering = threading.Event()
     answering.set()
@@ -99,7 +100,8 @@ def test_birth(enter: Enter) -> None:
 
 
 def test_one_process_probes(enter: Enter) -> None:
-    """However many processes and containers a pod has, its dependencies receive one probe per interval."""
+    """However many processes and containers a pod has, its dependencies receive one probe per
+    interval."""
     server = enter(Server())
     target = f"{server.address}#name=db"
     replica = enter(Replica(target, workers=4, every=0.3))
@@ -117,7 +119,8 @@ def test_one_process_probes(enter: Enter) -> None:
 
 
 def test_another_worker_takes_over() -> None:
-    """When the worker that probes and serves the pages is killed, another one does both, and knows the history."""
+    """When the worker that probes and serves the pages is killed, another one does both, and knows
+    the history."""
 
     def failures() -> int:
         pattern = r'_probes_total{.*result="(?!ready")[a-z-]+"} (\d+)'
@@ -184,7 +187,8 @@ def test_new_start_with_the_same_parent(enter: Enter, tmp_path: Path, kind: str)
 
 
 def test_unrelated_application(enter: Enter) -> None:
-    """Outside a pod, an application that starts during an outage waits, even if another one has been ready."""
+    """Outside a pod, an application that starts during an outage waits, even if another one has
+    been ready."""
     server, port = enter(Server()), free_port()
     target = f"{server.address}#name=db"
     outside = 'os.environ.pop("KUBERNETES_SERVICE_HOST", None)'
@@ -227,7 +231,10 @@ while True:
 
 
 def test_stopped_process(enter: Enter) -> None:
-    """If the process that probes hangs, what the others know expires. They never report it as up."""
+    """If the process that probes hangs, what the others know expires.
+
+    They never report it as up.
+    """
     server = enter(Server())
     replica = enter(Replica(f"{server.address}#name=db", every=0.2))
     replica.wait_for("/readyz", "pass")
@@ -280,7 +287,8 @@ os.wait()
 
 
 def test_another_user(enter: Enter) -> None:
-    """A worker that changes its user after a fork, as with `gunicorn --preload --user`, still knows its dependencies."""
+    """A worker that changes its user after a fork, as with `gunicorn --preload --user`, still knows
+    its dependencies."""
     server, pod = enter(Server()), enter(Pod())
     command = [sys.executable, "-c", CHANGED_USER, server.address, str(free_port())]
     done = run(command=command, env={"PYTHONPATH": str(SOURCE)}, inside=[pod], timeout=20)
@@ -307,7 +315,10 @@ def model_loaded():
 
 
 def test_own_checks(tmp_path: Path, enter: Enter) -> None:
-    """The application's checks run in every worker. The worst result counts until that worker ends."""
+    """The application's checks run in every worker.
+
+    The worst result counts until that worker ends.
+    """
     broken = tmp_path / "broken"
     broken.touch()
     server = enter(Server())

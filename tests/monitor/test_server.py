@@ -1,4 +1,5 @@
-"""The monitor's HTTP server answers every client at once, whatever the others do. h11 reads each reply."""
+"""The monitor's HTTP server answers every client at once, whatever the others do. h11 reads each
+reply."""
 
 from __future__ import annotations
 
@@ -78,7 +79,10 @@ def received(client: socket.socket, method: str = "GET") -> tuple[int, bytes]:
 
 
 def is_quick(port: int) -> bool:
-    """Return True if a probe gets its reply in time. On a busy machine, one of ten probes is enough."""
+    """Return True if a probe gets its reply in time.
+
+    On a busy machine, one of ten probes is enough.
+    """
     for _ in range(10):
         begun = time.monotonic()
         assert exchange(port, b"GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n") == (200, b"pass\n")
@@ -114,7 +118,8 @@ def test_each_request_gets_a_valid_reply(request_: bytes, status: int) -> None:
 
 
 def test_pipelined_requests() -> None:
-    """A client that sends several requests at once gets one reply, and then the end of the connection."""
+    """A client that sends several requests at once gets one reply, and then the end of the
+    connection."""
     with serving() as port:
         found = exchange(port, b"GET /livez HTTP/1.1\r\nHost: x\r\n\r\n" * 1000)
     assert found == (200, b"pass\n")
@@ -138,8 +143,10 @@ def test_tls_on_the_plain_port() -> None:
 
 
 def test_half_open_requests_hold_up_nobody() -> None:
-    """Hundreds of clients send half a request. A probe still gets its reply in time, and the oldest of these
-    clients make room for it."""
+    """Hundreds of clients send half a request.
+
+    A probe still gets its reply in time, and the oldest of these clients make room for it.
+    """
     with serving() as port, contextlib.ExitStack() as stack:
         slow = [stack.enter_context(connect(port)) for _ in range(MAX_CLIENTS + 100)]
         for client in slow:
@@ -154,7 +161,10 @@ def test_half_open_requests_hold_up_nobody() -> None:
 
 
 def test_client_that_never_reads(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A client requests a large page and never reads it. Others do not notice, and the server gives up."""
+    """A client requests a large page and never reads it.
+
+    Others do not notice, and the server gives up.
+    """
     monkeypatch.setattr(server, "CLIENT_TIMEOUT_SECONDS", 1.0)
     many = Health(
         tuple(Dependency(states.leaf(f"db-{n:05000}"), Condition.UP) for n in range(200)), True
@@ -173,7 +183,10 @@ def test_client_that_never_reads(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_many_clients_that_never_read() -> None:
-    """A hundred clients request a large page and never read it. They share a few copies, and delay no probe."""
+    """A hundred clients request a large page and never read it.
+
+    They share a few copies, and delay no probe.
+    """
     many = Health(
         tuple(Dependency(states.leaf(f"db-{n}"), Condition.UP) for n in range(1000)), True
     )
@@ -205,7 +218,10 @@ def test_client_that_resets_the_connection() -> None:
 
 
 def test_defect_in_a_page(capfd: pytest.CaptureFixture[str]) -> None:
-    """An unexpected error ends one request with status 500, and is logged. Liveness does not fail."""
+    """An unexpected error ends one request with status 500, and is logged.
+
+    Liveness does not fail.
+    """
 
     def health() -> Health:
         raise KeyError("secret")
@@ -229,8 +245,10 @@ server.run()
 
 
 def test_full_table_of_descriptors() -> None:
-    """Without a free descriptor, the server still answers a few clients at a time. The others have to wait, and
-    the server uses little CPU time meanwhile."""
+    """Without a free descriptor, the server still answers a few clients at a time.
+
+    The others have to wait, and the server uses little CPU time meanwhile.
+    """
     port, env = free_port(), {"PYTHONPATH": str(SOURCE)}
     with (
         Gate(str(port), command=[sys.executable, "-c", FULL], env=env) as program,
@@ -282,7 +300,10 @@ def test_one_address() -> None:
 
 
 def test_machine_without_ipv6(monkeypatch: pytest.MonkeyPatch) -> None:
-    """If the kernel has no IPv6, the server uses IPv4. Only a boot parameter of the kernel turns IPv6 off."""
+    """If the kernel has no IPv6, the server uses IPv4.
+
+    Only a boot parameter of the kernel turns IPv6 off.
+    """
     monkeypatch.setattr(socket, "has_dualstack_ipv6", lambda: False)
     with serving(host="") as port:
         assert exchange(port, b"GET /livez HTTP/1.0\r\n\r\n")[0] == 200
@@ -295,7 +316,8 @@ def test_port_in_use() -> None:
 
 
 def test_close_frees_the_port() -> None:
-    """After `close`, another server can use the port at once, even if a client is still connected."""
+    """After `close`, another server can use the port at once, even if a client is still
+    connected."""
     port = free_port()
     first = Server(Health, port)
     thread = threading.Thread(target=first.run)

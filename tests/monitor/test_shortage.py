@@ -17,6 +17,8 @@ from service_precheck.system import threads
 from tests.bed.pages import ScriptedHTTP
 from tests.monitor.running import Running, until
 
+CONNECT_UNIX = "service_precheck.net.sockets.start_connecting_unix"
+
 
 def outcome(running: Running) -> str:
     """Return the condition of a failing dependency, once it is no longer doubtful."""
@@ -34,18 +36,8 @@ def outcome(running: Running) -> str:
         ("file://FOLDER/file#contains=a", "os.open", errno.EMFILE, Condition.UNKNOWN),
         ("file://FOLDER/file#contains=a", "os.open", errno.EACCES, Condition.DOWN),
         ("file://FOLDER/file#contains=a", "os.open", errno.EIO, Condition.DOWN),
-        (
-            "unix://FOLDER/s",
-            "service_precheck.net.sockets.start_connecting_unix",
-            errno.ENFILE,
-            Condition.UNKNOWN,
-        ),
-        (
-            "unix://FOLDER/s",
-            "service_precheck.net.sockets.start_connecting_unix",
-            errno.EACCES,
-            Condition.DOWN,
-        ),
+        ("unix://FOLDER/s", CONNECT_UNIX, errno.ENFILE, Condition.UNKNOWN),
+        ("unix://FOLDER/s", CONNECT_UNIX, errno.EACCES, Condition.DOWN),
     ],
 )
 def test_on_this_machine(

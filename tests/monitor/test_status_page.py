@@ -1,4 +1,5 @@
-"""The first sentence of the page for people says what is wrong, since when, and whether the replica serves."""
+"""The first sentence of the page for people says what is wrong, since when, and whether the replica
+serves."""
 
 from __future__ import annotations
 
@@ -14,7 +15,10 @@ from tests.report.states import group, leaf, unchecked
 def dependency(
     name: str, condition: Condition, minute: int = 1, *, leaves: bool = False
 ) -> Dependency:
-    """Return a dependency that is in this condition since one minute of 1970. `cache` is optional."""
+    """Return a dependency that is in this condition since one minute of 1970.
+
+    `cache` is optional.
+    """
     state = leaf(name, None if condition == Condition.UP else "refused", optional=name == "cache")
     return Dependency(state, condition, leaves, *(minute * 60.0,) * 3)
 
@@ -48,7 +52,8 @@ SENTENCES = {
     "a and db are down (the first since 0:01), but this replica still serves requests.": (
         (DB, dependency("a", Condition.DOWN, 1), WEB)
     ),
-    "3 of 4 dependencies are down (the first since 0:01), but this replica still serves requests.": (
+    "3 of 4 dependencies are down (the first since 0:01), but this replica still serves "
+    "requests.": (
         (DB, dependency("a", Condition.DOWN, 1), WEB, dependency("b", Condition.DOWN, 2))
     ),
     "own is down (since 0:03), so this replica does not serve requests.": (

@@ -39,8 +39,9 @@ COMPLETE = Verdict(None, "is complete", final=True)
 class Watched:
     """A watcher in simulated time, which probes every 10 s.
 
-    `conditions` contains each new condition of the first target, and `changes` whether a changed dependency is
-    usable, both with their times in seconds. `ready_at` is the time at which everything was ready.
+    `conditions` contains each new condition of the first target, and `changes` whether a changed
+    dependency is usable, both with their times in seconds. `ready_at` is the time at which
+    everything was ready.
     """
 
     def __init__(self, sim: Simulation, *texts: str, before: Health | None = None) -> None:
@@ -109,14 +110,20 @@ def test_no_pause_is_longer_than_the_interval(
 
 
 def test_unfinished_logins_keep_their_pause_once_the_dependency_is_down(sim: Simulation) -> None:
-    """MySQL blocks an address after too many unfinished logins. This would also lock out the application."""
+    """MySQL blocks an address after too many unfinished logins.
+
+    This would also lock out the application.
+    """
     sim.returns("a", ACCEPTED, Verdict(Cause.NO_REPLY, "silent", retry_after=60.0))
     Watched(sim, "x://a").run(160.0)
     assert sim.probed["a"] == pytest.approx([0, 10, 20, 30, 90, 150])
 
 
 def test_until_everything_was_ready_the_pace_is_that_of_the_gate(sim: Simulation) -> None:
-    """A target that is not ready yet is probed exactly as often as by the gate. Ready ones have time."""
+    """A target that is not ready yet is probed exactly as often as by the gate.
+
+    Ready ones have time.
+    """
     for name, start in (("a", 0.0), ("b", 25.0)):
         sim.up(name, start)
     assert sim.run("x://b", "x://a").waited < 26.0
@@ -151,8 +158,11 @@ def test_one_post_in_each_interval(sim: Simulation) -> None:
 
 
 def test_three_failures_in_a_row(sim: Simulation) -> None:
-    """After a failure, the next probe follows a second later. The third one means that the dependency is down.
-    Then it is probed after each interval again, and one success brings it back."""
+    """After a failure, the next probe follows a second later.
+
+    The third one means that the dependency is down. Then it is probed after each interval again,
+    and one success brings it back.
+    """
     sim.script("a", fails_at(2, 3, 4, 5))
     watched = Watched(sim, "x://a")
     watched.run(55.0)
@@ -167,13 +177,18 @@ def test_three_failures_in_a_row(sim: Simulation) -> None:
 
 
 def test_new_cause_during_an_outage(sim: Simulation) -> None:
-    """The watcher reports each cause once per outage, so causes that alternate do not fill the log."""
+    """The watcher reports each cause once per outage, so causes that alternate do not fill the
+    log."""
     full = Verdict(Cause.OVERLOADED, "too many connections")
     outage = (REFUSED, REFUSED, REFUSED, full, REFUSED, full)
     sim.returns("a", ACCEPTED, *outage, ACCEPTED, *outage)
     watched = Watched(sim, "x://a")
     (dependency,) = watched.run(200.0).dependencies
-    assert [change.cause for change in dependency.changes] == [None, REFUSED.cause, "overloaded"] * 2
+    assert [change.cause for change in dependency.changes] == [
+        None,
+        REFUSED.cause,
+        "overloaded",
+    ] * 2
     assert [usable for _, usable in watched.changes] == [False, False, True, False, False]
     assert dependency.since == dependency.changes[-2].at
 
@@ -207,7 +222,8 @@ def test_problem_of_this_process(sim: Simulation) -> None:
 
 @pytest.mark.parametrize(("then", "changes"), [("local", []), ("refused", [False])])
 def test_next_watcher_cannot_probe(sim: Simulation, then: str, changes: list[bool]) -> None:
-    """After a restart, the dependency stays unknown without a second report, until it is really down."""
+    """After a restart, the dependency stays unknown without a second report, until it is really
+    down."""
     sim.returns("a", ACCEPTED, *[Verdict(Cause.LOCAL, "no descriptor")] * 3, Verdict(then, "fails"))
     before = Watched(sim, "x://a").run(15.0)
     assert before.dependencies[0].condition == Condition.UNKNOWN
@@ -218,7 +234,10 @@ def test_next_watcher_cannot_probe(sim: Simulation, then: str, changes: list[boo
 
 
 def test_application_with_a_full_queue() -> None:
-    """In an outage, nobody accepts new connections to the application's port. Its replica stays ready."""
+    """In an outage, nobody accepts new connections to the application's port.
+
+    Its replica stays ready.
+    """
     with socket.create_server(("127.0.0.1", 0), backlog=0) as busy, ExitStack() as clients:
         for _ in range(4):
             client = clients.enter_context(socket.socket())
@@ -242,7 +261,10 @@ def test_a_busy_unix_socket(tmp_path: Path) -> None:
 
 
 def test_a_doubtful_dependency_is_not_ready(sim: Simulation) -> None:
-    """Everything must be ready at the same time. A dependency whose last probe has failed is not."""
+    """Everything must be ready at the same time.
+
+    A dependency whose last probe has failed is not.
+    """
     sim.script("a", lambda t: REFUSED if 9.0 < t < 60.0 else ACCEPTED)
     sim.up("b", 10.5)
     watched = Watched(sim, "x://a", "x://b")
@@ -257,13 +279,17 @@ def test_optional_dependencies_do_not_delay_readiness(sim: Simulation) -> None:
     watched = Watched(sim, "x://a#optional", "x://b")
     health = watched.run(1.0)
     assert watched.ready_at == pytest.approx(0.0, abs=0.01)
-    assert [dependency.condition for dependency in health.dependencies] == [Condition.DOWN, Condition.UP]
+    assert [dependency.condition for dependency in health.dependencies] == [
+        Condition.DOWN,
+        Condition.UP,
+    ]
 
 
 @pytest.mark.parametrize(
     ("group", "expected"),
     [
-        # From second 100 on, `a` refuses connections, from 200 on also `b`, and from 300 on `c` accepts them.
+        # From second 100 on, `a` refuses connections, from 200 on also `b`, and from 300 on `c`
+        # accepts them.
         (
             "all(x://a, x://b)",
             [(0, Condition.UP), (100, Condition.DOUBTFUL), (102, Condition.DOWN)],
@@ -280,7 +306,8 @@ def test_optional_dependencies_do_not_delay_readiness(sim: Simulation) -> None:
     ],
 )
 def test_groups(sim: Simulation, group: str, expected: list[tuple[int, str]]) -> None:
-    """A group is doubtful while the last probes of its members would not be enough, and then down."""
+    """A group is doubtful while the last probes of its members would not be enough, and then
+    down."""
     sim.script("a", lambda t: ACCEPTED if t < 99 else REFUSED)
     sim.script("b", lambda t: ACCEPTED if t < 199 else REFUSED)
     sim.script("c", lambda t: REFUSED if t < 299 else ACCEPTED)
@@ -294,8 +321,11 @@ def test_groups(sim: Simulation, group: str, expected: list[tuple[int, str]]) ->
 
 
 def test_interval_and_successes(sim: Simulation) -> None:
-    """`#interval` replaces the monitor's interval. With `#successes=3`, a lost dependency is back after three
-    successes in a row, with a second between them."""
+    """`#interval` replaces the monitor's interval.
+
+    With `#successes=3`, a lost dependency is back after three successes in a row, with a second
+    between them.
+    """
     sim.script("a", fails_at(4, 5, 6))
     watched = Watched(sim, "x://a#interval=60s#successes=3")
     watched.run(260.0)
@@ -308,8 +338,10 @@ def test_interval_and_successes(sim: Simulation) -> None:
 
 
 def test_refused_login(sim: Simulation, tmp_path: Path) -> None:
-    """After refused logins, the pauses grow, because servers lock accounts. A new password is used within a
-    second."""
+    """After refused logins, the pauses grow, because servers lock accounts.
+
+    A new password is used within a second.
+    """
     password = tmp_path / "password"
     password.write_text("old")
     refused = Verdict(Cause.AUTH_REFUSED, "login refused")
@@ -326,8 +358,10 @@ def test_refused_login(sim: Simulation, tmp_path: Path) -> None:
 
 
 def test_watch(sim: Simulation) -> None:
-    """The API server reports each change itself, and stays silent afterwards. The same rules apply: a loss of less
-    than two seconds is a blip."""
+    """The API server reports each change itself, and stays silent afterwards.
+
+    The same rules apply: a loss of less than two seconds is a blip.
+    """
     sim.reports(
         "a",
         (0.0, ACCEPTED),
@@ -345,8 +379,8 @@ def test_watch(sim: Simulation) -> None:
 
 
 def test_complete_job(sim: Simulation) -> None:
-    """A monitor looks at a complete job once more before the replica becomes ready, and then never again. The next
-    process trusts this result, because Kubernetes may have deleted the job."""
+    """A monitor looks at a complete job once more before the replica becomes ready, and then never
+    again. The next process trusts this result, because Kubernetes may have deleted the job."""
     sim.script("a", lambda t: COMPLETE if t < 50 else REFUSED)
     sim.up("b", 30.0)
     watched = Watched(sim, "all(x://a)", "x://b")
@@ -360,8 +394,10 @@ def test_complete_job(sim: Simulation) -> None:
 
 
 def test_next_watcher_continues(sim: Simulation) -> None:
-    """When another process takes over, the dependency keeps its state and its history. The first failure that the new
-    process sees is not yet a loss."""
+    """When another process takes over, the dependency keeps its state and its history.
+
+    The first failure that the new process sees is not yet a loss.
+    """
     sim.script("a", lambda t: REFUSED if t > 101 else ACCEPTED)
     health = Watched(sim, "all(x://a)").run(100.0)
     sim.now += 5.0
@@ -391,8 +427,10 @@ def test_watchers_that_each_see_one_failure(sim: Simulation) -> None:
 
 
 def test_suspended_process(sim: Simulation) -> None:
-    """If the process was suspended, what it knows expires. Afterwards, it probes each target once, and does not make up
-    for the lost time."""
+    """If the process was suspended, what it knows expires.
+
+    Afterwards, it probes each target once, and does not make up for the lost time.
+    """
     sim.up("a", 0.0)
     watched = Watched(sim, "x://a")
     seen = []
@@ -411,7 +449,8 @@ def test_suspended_process(sim: Simulation) -> None:
 
 
 def test_changed_clock(sim: Simulation, monkeypatch: pytest.MonkeyPatch) -> None:
-    """If somebody sets the clock back by a year, the next probes follow as usual, and the new times are shown."""
+    """If somebody sets the clock back by a year, the next probes follow as usual, and the new times
+    are shown."""
     clock = 2e9
     monkeypatch.setattr(time, "time", lambda: clock)
     sim.up("a", 0.0, 35.0)
@@ -451,8 +490,10 @@ def test_memory_does_not_grow(sim: Simulation) -> None:
 
 
 def test_replicas_do_not_probe_at_the_same_time(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Thirty replicas see at the same moment that a dependency is back. From then on, their probes are spread over the
-    interval."""
+    """Thirty replicas see at the same moment that a dependency is back.
+
+    From then on, their probes are spread over the interval.
+    """
     seconds = set()
     for _ in range(30):
         with Simulation() as sim:
@@ -483,8 +524,10 @@ def test_probes_that_wait_for_a_thread(sim: Simulation) -> None:
 
 
 def test_attempt_that_never_ends(monkeypatch: pytest.MonkeyPatch) -> None:
-    """If an attempt hangs, for example in a file system, the dependency is down. One thread hangs, not more, and the
-    others continue."""
+    """If an attempt hangs, for example in a file system, the dependency is down.
+
+    One thread hangs, not more, and the others continue.
+    """
     go_on = threading.Event()
     hanging: list[str] = []
 
@@ -516,7 +559,10 @@ def test_attempt_that_never_ends(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_file_system_that_hangs(
     monkeypatch: pytest.MonkeyPatch, text: str, condition: Condition
 ) -> None:
-    """A file system that hangs proves nothing about a server. But a file is itself the dependency."""
+    """A file system that hangs proves nothing about a server.
+
+    But a file is itself the dependency.
+    """
     responds = threading.Event()
     responds.set()
 
@@ -542,15 +588,17 @@ def test_file_system_that_hangs(
 
 
 def test_no_threads(monkeypatch: pytest.MonkeyPatch) -> None:
-    """If the system allows no more threads, the watcher makes the attempts itself. Later, it tries again to start
-    threads."""
+    """If the system allows no more threads, the watcher makes the attempts itself.
+
+    Later, it tries again to start threads.
+    """
     spawn, allowed, refusals = threads.spawn, threading.Event(), []
 
-    def limited(function: Callable[[], None], name: str) -> None:
+    def limited(function: Callable[[], None], name: str) -> threading.Thread:
         if not allowed.is_set():
             refusals.append(name)
             raise RuntimeError("can't start new thread")
-        spawn(function, name)
+        return spawn(function, name)
 
     monkeypatch.setattr(threads, "spawn", limited)
     with Server(hang) as server, Running(server.address, "127.0.0.1:1") as running:
@@ -559,11 +607,14 @@ def test_no_threads(monkeypatch: pytest.MonkeyPatch) -> None:
         assert running.watcher._workers.runs_inline
         assert refusals
         allowed.set()
-        until(lambda: running.watcher._workers._started > 0)
+        until(lambda: running.watcher._workers._thread_count > 0)
 
 
 def test_listener_that_blocks_and_raises(capsys: pytest.CaptureFixture[str]) -> None:
-    """The function for changes may block or raise anything. It gets all changes in their order, one at a time."""
+    """The function for changes may block or raise anything.
+
+    It gets all changes in their order, one at a time.
+    """
     go_on, ended = threading.Event(), threading.Event()
     got: list[Dependency] = []
 

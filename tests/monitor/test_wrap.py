@@ -54,7 +54,10 @@ def health() -> Iterator[Monitor]:
 
 
 def call(app: Callable[..., Any], path: str, method: str = "GET", prefix: str = "") -> object:
-    """Return the status and the body of a WSGI application's reply. Check that both follow PEP 3333."""
+    """Return the status and the body of a WSGI application's reply.
+
+    Check that both follow PEP 3333.
+    """
     environ: dict[str, Any] = {"PATH_INFO": path, "SCRIPT_NAME": prefix, "QUERY_STRING": ""}
     environ["REQUEST_METHOD"] = method
     setup_testing_defaults(environ)
@@ -97,7 +100,8 @@ def test_asgi_behind_a_prefix(health: Monitor) -> None:
 
 @pytest.mark.parametrize("kind", ["lifespan", "websocket"])
 def test_other_scopes_reach_the_application(health: Monitor, kind: str) -> None:
-    """Lifespan events and WebSocket connections are the application's business, even at `/livez`."""
+    """Lifespan events and WebSocket connections are the application's business, even at
+    `/livez`."""
 
     unused: Any = None
     app = health.wrap(AsgiApplication())
@@ -116,7 +120,8 @@ def test_wsgi(health: Monitor) -> None:
 
 
 def test_the_application_keeps_its_type_and_attributes(health: Monitor) -> None:
-    """You can still configure the application after `wrap`, and tools such as `fastapi run` find it."""
+    """You can still configure the application after `wrap`, and tools such as `fastapi run` find
+    it."""
     original = WsgiApplication()
     app = health.wrap(original)
     assert app is original

@@ -26,7 +26,10 @@ from .syntax import Syntax
 
 
 def _address_and_port(text: str) -> tuple[str, object]:
-    """Return the two parts of `[ADDRESS:]PORT`. Without an address, the first part is empty. Raises Wrong."""
+    """Return the two parts of `[ADDRESS:]PORT`. Without an address, the first part is empty.
+
+    Raises Wrong.
+    """
     if is_address(text) and ":" not in text:
         raise Wrong(f"{text!r} has no port; write {text}:8081")
     before, colon, port = text.rpartition(":")

@@ -12,8 +12,8 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import threading
 from collections.abc import Awaitable, Callable
-from concurrent.futures import Future
 from contextlib import suppress
 
 from service_precheck.core.causes import Cause
@@ -40,8 +40,8 @@ class Checks:
         self._functions: dict[str, Callable[[], object]] = {}
         self._targets: list[Target] = []
         self._loop: asyncio.AbstractEventLoop | None = None
-        # The calls that have timed out, and when they began.
-        self._overdue: dict[str, tuple[Future[Verdict], float]] = {}
+        # For each call that has timed out: the event for its end, and when it began.
+        self._overdue: dict[str, tuple[threading.Event, float]] = {}
         self._scheme = Scheme(
             "check",
             "object",
@@ -84,18 +84,21 @@ class Checks:
         name = target.path
         if overdue := self._overdue.get(name):
             # That call must end before the next one begins. Its result is too old to count.
-            previous, started = overdue
-            if not previous.done():
+            previous_ended, started = overdue
+            if not previous_ended.is_set():
                 return _hanging(name, clock.monotonic() - started)
-        call: Future[Verdict] = Future()
+        ended = threading.Event()
+
+        def call() -> Verdict:
+            try:
+                return self._call(name)
+            finally:
+                ended.set()
+
         try:
-            threads.spawn(lambda: call.set_result(self._call(name)), name)
-        except RuntimeError:
-            return Verdict(Cause.LOCAL, f"cannot start a thread for {name}", shortage=True)
-        try:
-            return call.result(CHECK_TIMEOUT_SECONDS)
+            return threads.call(call, name, CHECK_TIMEOUT_SECONDS)
         except TimeoutError:
-            self._overdue[name] = call, attempt.started
+            self._overdue[name] = ended, attempt.started
             return _hanging(name, CHECK_TIMEOUT_SECONDS)
 
     def _call(self, name: str) -> Verdict:

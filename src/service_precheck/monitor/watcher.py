@@ -1,7 +1,8 @@
 """Probes dependencies for as long as the application runs, and keeps the results in memory.
 
-Until everything has been ready at the same time, the watcher probes what is not ready as often as the gate does. From
-then on, it probes each dependency after `every` seconds, and a second after a failure.
+Until everything has been ready at the same time, the watcher probes what is not ready as often as
+the gate does. From then on, it probes each dependency after `every` seconds, and a second after a
+failure.
 """
 
 from __future__ import annotations
@@ -32,7 +33,8 @@ FAILURES_UNTIL_DOWN = 3
 DOUBTFUL_RETRY_SECONDS = 1.0
 # Results expire after this many intervals without news.
 EXPIRY_INTERVALS = 3
-# If nothing has changed, post the results of several probes together, at most this many seconds later.
+# If nothing has changed, post the results of several probes together, at most this many seconds
+# later.
 POST_DELAY_SECONDS = 0.5
 # Remember this many changes of each dependency.
 MAX_CHANGES = 20
@@ -42,10 +44,11 @@ MAX_PARALLEL_PROBES = 16
 class Watcher:
     """Watches the dependencies in a group. Call `run` in a thread of its own.
 
-    `post` receives everything that is known, soon after each probe and after each interval. `changed` receives each
-    dependency that is down, has a new cause, cannot be probed, or came back. Neither may block or raise an exception.
-    `before` is what an earlier watcher of the same dependencies knew. At the start, a failure reaches neither `changed`
-    nor the history while `is_early` returns True.
+    `post` receives everything that is known, soon after each probe and after each interval.
+    `changed` receives each dependency that is down, has a new cause, cannot be probed, or came
+    back. Neither may block or raise an exception. `before` is what an earlier watcher of the same
+    dependencies knew. At the start, a failure reaches neither `changed` nor the history while
+    `is_early` returns True.
     """
 
     def __init__(
@@ -65,15 +68,15 @@ class Watcher:
         self._tree = Tree(root, begun)
         self._workers = Workers(MAX_PARALLEL_PROBES)
         self._prober = Prober(self._tree, begun, stops_at_final=True, workers=self._workers)
-        # When the attempts that run now began, how often each leaf has failed since it was last ready, and the
-        # dependency that it belongs to. A leaf that was never ready is not doubtful.
+        # When the attempts that run now began, how often each leaf has failed since it was last
+        # ready, and the dependency that it belongs to. A leaf that was never ready is not doubtful.
         self._starts: dict[Leaf, float] = {}
         self._failures = dict.fromkeys(
             self._tree.leaves, 0 if before.was_ready else FAILURES_UNTIL_DOWN
         )
         self._members = {leaf: node for node in self._tree.members for leaf in _leaves(node)}
-        # Replicas often see at the same time that a dependency is ready. So that they do not all probe it at the same
-        # time from then on, each one shortens its next pause to another share.
+        # Replicas often see at the same time that a dependency is ready. So that they do not all
+        # probe it at the same time from then on, each one shortens its next pause to another share.
         self._share = random.SystemRandom().random()
         self._next_post = begun
         self._expires = begun + EXPIRY_INTERVALS * every
@@ -86,7 +89,8 @@ class Watcher:
             for node, leaves in zip(self._tree.members, leave, strict=True)
         }
         self._was_ready = before.was_ready
-        # In an outage, a server may replace its workers so often that none of them sees several failures.
+        # In an outage, a server may replace its workers so often that none of them sees several
+        # failures.
         for leaf, node in self._members.items():
             if self._dependencies[node].condition == Condition.DOUBTFUL:
                 self._failures[leaf] = max(self._failures[leaf], FAILURES_UNTIL_DOWN - 1)
@@ -155,8 +159,9 @@ class Watcher:
             # The application runs, so there is time for somebody to repair even this.
             verdict = verdict.replace(final=False)
         if _is_busy(leaf.target, verdict):
-            # Without a listener, the kernel would have refused at once. So the application runs, but its queue of new
-            # connections is full. In an outage, this happens to all replicas, and they must not all leave.
+            # Without a listener, the kernel would have refused at once. So the application runs,
+            # but its queue of new connections is full. In an outage, this happens to all replicas,
+            # and they must not all leave.
             address = leaf.target.host or leaf.target.path
             verdict = ready(f"{address} listens, but is too busy to accept a connection")
         was_settled = leaf.settled
@@ -173,8 +178,8 @@ class Watcher:
         """Return the time until the next probe, or None for the schedule of the gate."""
         interval = leaf.interval or self._every
         if leaf.settled:
-            # Count from the start of the last probe. If a dependency was silent, many replicas receive its reply at
-            # the same moment. Their next probes stay apart.
+            # Count from the start of the last probe. If a dependency was silent, many replicas
+            # receive its reply at the same moment. Their next probes stay apart.
             return interval * self._share if came_back else interval - took % interval
         is_coming_back = leaf.wanted and leaf.successes > 0 and self._was_ready
         if self._failures[leaf] < FAILURES_UNTIL_DOWN or is_coming_back:
@@ -185,7 +190,8 @@ class Watcher:
         """Return the limit for the pause after a verdict, so that the results stay fresh."""
         is_futile = leaf.greetings and not (leaf.wanted and verdict.ready)
         if self._failures[leaf] >= FAILURES_UNTIL_DOWN and (is_futile or _is_unfinished(verdict)):
-            # A server may block this address after too many unfinished logins, also for the application.
+            # A server may block this address after too many unfinished logins, also for the
+            # application.
             return FOREVER
         interval = leaf.interval or self._every
         return (
@@ -283,8 +289,9 @@ def _is_busy(target: Target, verdict: Verdict) -> bool:
 def _is_own_problem(leaf: Leaf) -> bool:
     """Return True if the last probe failed because of this process.
 
-    For a server, this includes a missing password file. But a file, a program or a socket on this machine is itself
-    the dependency. If it is unusable, it is down, unless this process lacks descriptors, memory or processes.
+    For a server, this includes a missing password file. But a file, a program or a socket on this
+    machine is itself the dependency. If it is unusable, it is down, unless this process lacks
+    descriptors, memory or processes.
     """
     verdict, target = leaf.verdict, leaf.target
     if verdict is None or verdict.cause != Cause.LOCAL:

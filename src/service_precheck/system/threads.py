@@ -72,9 +72,11 @@ def call(function: Callable[[], T], name: str, timeout: float | None = None) -> 
         else:
             errors.put(None)
 
-    try:
-        spawn(run, name)
-    except RuntimeError:
+    thread = None
+    with suppress(RuntimeError):
+        thread = spawn(run, name)
+    # Inside `except`, the RuntimeError would become the context of the function's own exceptions.
+    if thread is None:
         run()
     if (error := receive(errors, timeout)) is not None:
         raise error

@@ -24,7 +24,8 @@ class Monitor:
 def memory(shop: Shop, example: str, command: str, package: Path) -> int:
     """Return the private memory of an application that has used its cache, in bytes.
 
-    This leaves out files in memory, because whether they are private depends on the other programs that run.
+    This leaves out files in memory, because whether they are private depends on the other programs
+    that run.
     """
     with shop.run(example, command, package) as server:
         if package == SOURCE:

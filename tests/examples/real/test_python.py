@@ -62,7 +62,10 @@ def test_script(shop: Shop) -> None:
 
 def test_celery(shop: Shop) -> None:
     """The worker reports its readiness. A program that only sends tasks starts no monitor."""
-    send = "from tasks import charge, health; print(charge.delay(7).get(timeout=30), health.health().dependencies)"
+    send = (
+        "from tasks import charge, health; print(charge.delay(7).get(timeout=30), "
+        "health.health().dependencies)"
+    )
     with shop.run("celery", "celery --app tasks worker --concurrency 2") as server:
         shop.wait_for(server, lambda: shop.get("/readyz") == (200, "pass\n"))
         with shop.run("celery", f"python -c '{send}'") as client:

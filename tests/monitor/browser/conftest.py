@@ -1,4 +1,5 @@
-"""The fixtures `browser`, which is Debian's Chromium, and `page`, which shows invented states in it."""
+"""The fixtures `browser`, which is Debian's Chromium, and `page`, which shows invented states in
+it."""
 
 from __future__ import annotations
 
@@ -27,7 +28,10 @@ def shared_browser() -> Iterator[Chrome]:
 
 @pytest.fixture
 def browser(shared_browser: Chrome) -> Iterator[Chrome]:
-    """Return the browser with a new tab. The test fails if the browser's console reports an error."""
+    """Return the browser with a new tab.
+
+    The test fails if the browser's console reports an error.
+    """
     before = shared_browser.current_window_handle
     shared_browser.switch_to.new_window("tab")
     yield shared_browser

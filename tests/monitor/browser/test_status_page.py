@@ -58,7 +58,8 @@ def hundred(*conditions: Condition) -> Health:
 
 
 def test_page_follows_a_real_dependency(browser: Chrome) -> None:
-    """Without a click, the page shows that a dependency goes down and comes back, and that the monitor has ended."""
+    """Without a click, the page shows that a dependency goes down and comes back, and that the
+    monitor has ended."""
 
     def wait_for(*texts: str) -> None:
         def appeared(_: object) -> bool:
@@ -93,7 +94,8 @@ def test_page_follows_a_real_dependency(browser: Chrome) -> None:
 
 
 def test_update_keeps_what_the_reader_does(page: Page) -> None:
-    """Open details, the selected text, the scroll position and the focus survive an update that moves rows."""
+    """Open details, the selected text, the scroll position and the focus survive an update that
+    moves rows."""
     rows = [dependency(f"db-{n}", Condition.DOWN) for n in range(30)]
     page.show(Health((*rows, dependency("web")), was_ready=True))
     page.browser.set_window_size(400, 700)
@@ -136,7 +138,10 @@ def test_text_from_servers_is_only_text(page: Page) -> None:
     changes = (Change(1.0, Condition.DOWN, "refused", HOSTILE),) * 2
     rows = tuple(
         Dependency(shown, condition, changes=changes)
-        for shown, condition in ((state, Condition.DOWN), (group("any", state, state), Condition.UP))
+        for shown, condition in (
+            (state, Condition.DOWN),
+            (group("any", state, state), Condition.UP),
+        )
     )
     health = Health(rows, was_ready=True)
     page.show(health)
@@ -148,7 +153,8 @@ def test_text_from_servers_is_only_text(page: Page) -> None:
 
 
 def test_browser_refuses_foreign_scripts(page: Page) -> None:
-    """Even if markup got into the page, its policy would keep the browser from running or loading it."""
+    """Even if markup got into the page, its policy would keep the browser from running or loading
+    it."""
     page.show(Health((dependency("db"),), was_ready=True))
     page.run("document.body.innerHTML = arguments[0]", HOSTILE)
     page.run("""
@@ -167,7 +173,9 @@ def test_text_is_readable(page: Page, scheme: str) -> None:
     """All text has at least the contrast that WCAG 2 requires at level AA for small text."""
     media = {"features": [{"name": "prefers-color-scheme", "value": scheme}]}
     page.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", media)
-    page.show(Health(tuple(dependency(condition, condition) for condition in Condition), was_ready=True))
+    page.show(
+        Health(tuple(dependency(condition, condition) for condition in Condition), was_ready=True)
+    )
     page.run(
         """
         for (const node of document.querySelectorAll("details")) node.open = true;

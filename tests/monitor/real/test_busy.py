@@ -42,8 +42,10 @@ def database() -> Iterator[PostgreSQL]:
 
 
 def test_busy(database: PostgreSQL, tmp_path: Path) -> None:
-    """All workers of gunicorn wait for a silent database. Each probe still gets its reply within a second, so Kubernetes
-    restarts nothing."""
+    """All workers of gunicorn wait for a silent database.
+
+    Each probe still gets its reply within a second, so Kubernetes restarts nothing.
+    """
     port = free_port()
     (tmp_path / "busy.py").write_text(BUSY)
     env = {

@@ -1,4 +1,7 @@
-"""The monitor of an application whose database fails. Each test is one of the scenarios that the monitor is for."""
+"""The monitor of an application whose database fails.
+
+Each test is one of the scenarios that the monitor is for.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +45,10 @@ def get(port: int, path: str) -> tuple[int, str]:
 
 
 class Application:
-    """An application that uses the monitor. `changes` contains each state that its listener received."""
+    """An application that uses the monitor.
+
+    `changes` contains each state that its listener received.
+    """
 
     def __init__(self, *targets: str) -> None:
         self.port = free_port()
@@ -58,7 +64,8 @@ class Application:
         self.health.close()
 
     def usable(self) -> tuple[int, bool | None]:
-        """Return how many probes of the first dependency have failed, and whether the application can use it."""
+        """Return how many probes of the first dependency have failed, and whether the application
+        can use it."""
         known = self.health.health().dependencies[0]
         return sum(count for _, count in known.failures), known.usable
 
@@ -70,8 +77,10 @@ def target(database: PostgreSQL, password: Path, options: str = "") -> str:
 
 
 def test_dies(database: PostgreSQL, tmp_path: Path) -> None:
-    """When the database is killed, the replica stays ready. The application learns of the loss after three failures,
-    and of the return after one success."""
+    """When the database is killed, the replica stays ready.
+
+    The application learns of the loss after three failures, and of the return after one success.
+    """
     with Application(target(database, tmp_path / "password")) as application:
         health = application.health
         database.crash()
@@ -90,7 +99,8 @@ def test_dies(database: PostgreSQL, tmp_path: Path) -> None:
 
 
 def test_silent(database: PostgreSQL, tmp_path: Path) -> None:
-    """While the database is frozen, the pages answer at once, and the other dependencies are probed on time."""
+    """While the database is frozen, the pages answer at once, and the other dependencies are probed
+    on time."""
     frozen = target(database, tmp_path / "password")
     with Server() as other, Replica(frozen, f"{other.address}#name=other") as replica:
         replica.wait_for("/readyz", "pass")
@@ -114,8 +124,10 @@ def test_silent(database: PostgreSQL, tmp_path: Path) -> None:
 
 
 def test_rotated(database: PostgreSQL, tmp_path: Path) -> None:
-    """The password changes in the server, and later in its file. The monitor then uses it within a second.
-    Neither password appears anywhere."""
+    """The password changes in the server, and later in its file.
+
+    The monitor then uses it within a second. Neither password appears anywhere.
+    """
     password = tmp_path / "password"
     with Replica(target(database, password)) as replica:
         replica.wait_for("/readyz", "pass")
@@ -146,7 +158,10 @@ def read_only_postgresql(database: PostgreSQL, value: str) -> None:
 
 
 def test_demoted(database: PostgreSQL, tmp_path: Path) -> None:
-    """When a primary becomes read-only, `#role=primary` reports it. The server still accepts logins."""
+    """When a primary becomes read-only, `#role=primary` reports it.
+
+    The server still accepts logins.
+    """
     with Redis() as redis:
         demotions: list[tuple[Callable[[], object], Callable[[], object]]] = [
             (

@@ -47,7 +47,8 @@ def post_worker_init(worker):
     worker.wsgi = shop.start()
 """
 GEVENT = ("--worker-class", "gevent")
-# Each call of this check notes whether it runs in the main thread, and whether gevent has patched the sockets.
+# Each call of this check notes whether it runs in the main thread, and whether gevent has patched
+# the sockets.
 GREENLET = """
 from gevent import monkey
 
@@ -84,7 +85,10 @@ def orders():
 
 
 class Gunicorn(Replica):
-    """gunicorn with four workers. The application listens on the port `app`, and shows what it knows about the cache."""
+    """gunicorn with four workers.
+
+    The application listens on the port `app`, and shows what it knows about the cache.
+    """
 
     def __init__(
         self,
@@ -108,7 +112,8 @@ class Gunicorn(Replica):
         super().__init__(target, workers=4, argv=(*outside, program, *bind, *options))
 
     def kill_workers(self) -> None:
-        """Kill all workers at the same moment, as gunicorn's timeout does when a database freezes."""
+        """Kill all workers at the same moment, as gunicorn's timeout does when a database
+        freezes."""
         self.wait_until(lambda: len(self.workers()) == 4)
         before = self.workers()
         os.kill(self.pid, signal.SIGSTOP)
@@ -138,8 +143,10 @@ def test_recycled(tmp_path: Path, options: tuple[str, ...]) -> None:
 
 
 def test_preload_without_the_hook(tmp_path: Path) -> None:
-    """The master probes, and its passive workers notice that Redis is dead, and that it is back. The pages answer all the time,
-    even if all workers end at once during the outage."""
+    """The master probes, and its passive workers notice that Redis is dead, and that it is back.
+
+    The pages answer all the time, even if all workers end at once during the outage.
+    """
     with (
         Redis() as redis,
         Gunicorn(tmp_path, f"redis://{redis.place}#name=cache", "--preload", hook=False) as server,
@@ -191,8 +198,8 @@ def test_workers_with_another_user(tmp_path: Path, in_pod: bool) -> None:
 
 @pytest.mark.parametrize("options", [(), ("--preload",)])
 def test_checks_are_greenlets(tmp_path: Path, options: tuple[str, ...]) -> None:
-    """In a gevent worker, even the first call is a greenlet of the main thread, and comes after gunicorn's patches.
-    Other threads cannot use the application's connections."""
+    """In a gevent worker, even the first call is a greenlet of the main thread, and comes after
+    gunicorn's patches. Other threads cannot use the application's connections."""
     calls = tmp_path / "calls"
     calls.touch()
     with Gunicorn(tmp_path, "file:///etc#name=cache", *GEVENT, *options, check=GREENLET) as server:
@@ -204,8 +211,10 @@ def test_checks_are_greenlets(tmp_path: Path, options: tuple[str, ...]) -> None:
 
 @pytest.mark.parametrize("options", [(), ("--preload",)])
 def test_a_blocking_driver_in_the_threadpool(tmp_path: Path, options: tuple[str, ...]) -> None:
-    """As the documentation advises, a check passes a blocking driver to gevent's threads. While the driver waits, the
-    check fails, and the workers answer requests."""
+    """As the documentation advises, a check passes a blocking driver to gevent's threads.
+
+    While the driver waits, the check fails, and the workers answer requests.
+    """
     with (
         closing(sqlite3.connect(tmp_path / "orders.db")) as database,
         Gunicorn(tmp_path, "file:///etc#name=cache", *GEVENT, *options, check=BLOCKING) as server,

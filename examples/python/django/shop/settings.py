@@ -1,4 +1,7 @@
-"""The settings of this project. Only `ALLOWED_HOSTS` concerns the probes: they do not need an entry there."""
+"""The settings of this project.
+
+Only `ALLOWED_HOSTS` concerns the probes: they do not need an entry there.
+"""
 
 SECRET_KEY = "only-for-this-example"
 ALLOWED_HOSTS = ["shop.example"]
