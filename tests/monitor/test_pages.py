@@ -51,7 +51,10 @@ KUBELET = "Host: 10.244.0.7:8081\r\nUser-Agent: kube-probe/1.33\r\nAccept: */*\r
 PROMETHEUS_3 = (
     "Host: 10.244.0.7:8081\r\nUser-Agent: Prometheus/3.5.0\r\n"
     "Accept: "
-    "application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.5,application/openmetrics-text;version=0.0.1;q=0.4,text/plain;version=1.0.0;escaping=allow-utf-8;q=0.3,text/plain;version=0.0.4;q=0.2,*/*;q=0.1\r\nAccept-Encoding: gzip\r\n"
+    "application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.5,"
+    "application/openmetrics-text;version=0.0.1;q=0.4,"
+    "text/plain;version=1.0.0;escaping=allow-utf-8;q=0.3,"
+    "text/plain;version=0.0.4;q=0.2,*/*;q=0.1\r\nAccept-Encoding: gzip\r\n"
     "X-Prometheus-Scrape-Timeout-Seconds: 10"
 )
 PROMETHEUS_TEXT = PROMETHEUS_3.replace("application/openmetrics-text", "application/x")

@@ -170,7 +170,8 @@ if sys.argv[2] == "daemon":
         time.sleep(0.01)
 health = Monitor(f"file://{sys.argv[1]}#name=disk", every=0.1)
 health.start()
-while health["disk"] is not os.path.exists(sys.argv[1]) or health["disk"] and health.status() != "pass":
+exists = os.path.exists(sys.argv[1])
+while health["disk"] is not exists or exists and health.status() != "pass":
     time.sleep(0.01)
 print(health.status(), flush=True)
 os._exit(0)

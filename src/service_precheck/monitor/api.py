@@ -124,7 +124,7 @@ class Monitor:
 
     def collect(self) -> Iterator[Metric]:
         """Yield the metrics of `/metrics`, for `prometheus_client.REGISTRY.register(health)`."""
-        from .metrics import HealthCollector
+        from .metrics import HealthCollector  # noqa: PLC0415 loads prometheus_client
 
         return HealthCollector(self.health()).collect()
 

@@ -47,7 +47,7 @@ class Folder:
             # Another process may be removing the folder right now.
             with suppress(FileNotFoundError), ExitStack() as cleanup:
                 folder = cleanup.enter_context(closing(cls(path)))
-                if _try_flock(folder._descriptor, fcntl.LOCK_SH) and not folder.is_lost:  # noqa: SLF001
+                if folder.try_hold(fcntl.LOCK_SH):
                     cleanup.pop_all()
                     return folder
             time.sleep(JOIN_RETRY_SECONDS)
@@ -61,6 +61,10 @@ class Folder:
         except OSError:
             return True
         return not os.path.samestat(status, self._status) or status.st_uid != os.geteuid()
+
+    def try_hold(self, kind: int) -> bool:
+        """Lock the folder itself, with LOCK_SH or LOCK_EX. Return False if it is busy or lost."""
+        return _try_flock(self._descriptor, kind) and not self.is_lost
 
     def names(self) -> list[str]:
         """Return the names of all files."""
@@ -107,7 +111,7 @@ class Folder:
 
     def remove_if_unused(self) -> None:
         """Remove the folder, unless a running process has joined it."""
-        if _try_flock(self._descriptor, fcntl.LOCK_EX) and not self.is_lost:
+        if self.try_hold(fcntl.LOCK_EX):
             shutil.rmtree(self._path)
 
     def close(self) -> None:

@@ -61,11 +61,11 @@ def page(path: str, health: Callable[[], Health], *, openmetrics: bool = False) 
         case "/healthz":
             return Reply(HTTPStatus.OK, _healthz(health()), "application/health+json")
         case "/metrics":
-            from .metrics import exposition
+            from .metrics import exposition  # noqa: PLC0415 loads prometheus_client
 
             return Reply(HTTPStatus.OK, *exposition(health(), openmetrics=openmetrics))
         case "/":
-            from .status_page import render
+            from .status_page import render  # noqa: PLC0415 loads Jinja2
 
             body = render(health()).encode(errors="replace")
             return Reply(HTTPStatus.OK, body, "text/html; charset=utf-8")

@@ -181,7 +181,8 @@ def test_text_is_readable(page: Page, scheme: str) -> None:
         for (const node of document.querySelectorAll("details")) node.open = true;
         document.getElementById("lost").hidden = false;
         const title = document.querySelector("h1");
-        for (const condition of arguments[0]) title.after(title.cloneNode(true)), title.className = condition;
+        for (const condition of arguments[0])
+          title.after(title.cloneNode(true)), title.className = condition;
     """,
         list(Condition),
     )
@@ -206,7 +207,8 @@ const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
 while (texts.nextNode()) {
   const parent = texts.currentNode.parentElement;
   if (!parent.checkVisibility()) continue;
-  const [dark, light] = [getComputedStyle(parent).color, background(parent)].map(luminance).sort((a, b) => a - b);
+  const [dark, light] = [getComputedStyle(parent).color, background(parent)]
+    .map(luminance).sort((a, b) => a - b);
   found.push([(light + 0.05) / (dark + 0.05), texts.currentNode.data]);
 }
 return found;
