@@ -228,8 +228,8 @@ def _check_tls(target: Target) -> tuple[str, ...]:
     name = target.text("server-name")
     if not (name.isascii() and name.isprintable()) or name.startswith(".") or len(name) > 253:
         messages.append("#server-name= is neither a name nor an address; use the name in ASCII")
-    if any(len(text.encode()) > 255 for text in target.texts("alpn")):
-        messages.append("#alpn= is longer than 255 bytes; use the name of a protocol, like h2")
+    if any(not text.isascii() or len(text) > 255 for text in target.texts("alpn")):
+        messages.append("#alpn= takes at most 255 bytes of ASCII; use a name like h2")
     if several := next((text for text in target.texts("alpn") if "," in text), ""):
         options = "".join(f"#alpn={name.strip()}" for name in several.split(","))
         messages.append(f"#alpn= takes one protocol; write {options}")
