@@ -13,7 +13,6 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from email.utils import parsedate_to_datetime
 from http import HTTPStatus
 from urllib.parse import quote
 
@@ -135,9 +134,14 @@ class Response:
     def retry_after(self) -> float | None:
         """Return the seconds to wait before a retry (RFC 9110 section 10.2.3), or None."""
         text = self.header("retry-after")
+        if not text:
+            return None
         if text.isdecimal():
             wait = float(text)
         else:
+            # Few servers send a date, and this import costs almost as much as that of h11.
+            from email.utils import parsedate_to_datetime  # noqa: PLC0415 slow import
+
             try:
                 wait = (parsedate_to_datetime(text) - datetime.now(UTC)).total_seconds()
             # A date without a known time zone raises TypeError.
