@@ -32,7 +32,7 @@ class Reader:
         """Read a field of raw bytes. Return b"" if the field is null."""
         return self.take(max(0, self.integer(4)))
 
-    def each(self) -> range:
+    def array(self) -> range:
         """Read the length of an array, and return the indexes of its elements.
 
         The caller reads one element in each step. A null array has no elements.

@@ -258,10 +258,10 @@ def _rows(body: Reader, columns: int) -> list[list[bytes]]:
                 body.text()
             while body.integer(2) in (_LIST, _SET):
                 pass
-    return [[body.blob() for _ in range(columns)] for _ in body.each()]
+    return [[body.blob() for _ in range(columns)] for _ in body.array()]
 
 
 def elements(value: bytes) -> list[bytes]:
     """Return the encoded elements of a list or set, or none if it is null. Raises ValueError."""
     reader = Reader(value or bytes(4))
-    return [reader.blob() for _ in reader.each()]
+    return [reader.blob() for _ in reader.array()]

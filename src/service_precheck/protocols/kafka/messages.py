@@ -194,7 +194,9 @@ def offsets_request(topics: Iterable[tuple[str, Iterable[int]]]) -> bytes:
 def read_versions(reader: Reader) -> tuple[int, dict[int, tuple[int, int]]]:
     """Read an error code, and the oldest and newest supported version of each API."""
     error = reader.integer(2)
-    return error, {reader.integer(2): (reader.integer(2), reader.integer(2)) for _ in reader.each()}
+    return error, {
+        reader.integer(2): (reader.integer(2), reader.integer(2)) for _ in reader.array()
+    }
 
 
 def read_error(reader: Reader) -> int:
@@ -204,7 +206,7 @@ def read_error(reader: Reader) -> int:
 
 def read_mechanisms(reader: Reader) -> tuple[int, tuple[str, ...]]:
     """Read an error code and the enabled login mechanisms, sorted by name."""
-    return reader.integer(2), tuple(sorted(reader.text() for _ in reader.each()))
+    return reader.integer(2), tuple(sorted(reader.text() for _ in reader.array()))
 
 
 def read_token(reader: Reader) -> tuple[int, str, bytes]:
@@ -215,18 +217,18 @@ def read_token(reader: Reader) -> tuple[int, str, bytes]:
 def read_metadata(reader: Reader) -> Cluster:
     """Read the reply to a Metadata request, in which a broker describes its cluster."""
     reader.integer(4)  # throttle time in milliseconds
-    brokers = tuple(_broker(reader) for _ in reader.each())
+    brokers = tuple(_broker(reader) for _ in reader.array())
     return Cluster(
-        brokers, reader.text(), reader.integer(4), tuple(_topic(reader) for _ in reader.each())
+        brokers, reader.text(), reader.integer(4), tuple(_topic(reader) for _ in reader.array())
     )
 
 
 def read_offsets(reader: Reader) -> tuple[tuple[str, int, int], ...]:
     """Read the topic, the index and an error code of each partition."""
     found = []
-    for _ in reader.each():
+    for _ in reader.array():
         topic = reader.text()
-        for _ in reader.each():
+        for _ in reader.array():
             found.append((topic, reader.integer(4), reader.integer(2)))
             reader.integer(8)  # timestamp
             reader.integer(8)  # offset
@@ -242,7 +244,7 @@ def _broker(reader: Reader) -> Broker:
 def _topic(reader: Reader) -> Topic:
     error, name = reader.integer(2), reader.text()
     reader.integer(1)  # whether the topic is internal
-    return Topic(error, name, tuple(_partition(reader) for _ in reader.each()))
+    return Topic(error, name, tuple(_partition(reader) for _ in reader.array()))
 
 
 def _partition(reader: Reader) -> Partition:
@@ -258,4 +260,4 @@ def _nodes(reader: Reader) -> tuple[int, ...]:
 
     A tuple needs much less memory than a set.
     """
-    return tuple({reader.integer(4) for _ in reader.each()})
+    return tuple({reader.integer(4) for _ in reader.array()})
