@@ -202,7 +202,7 @@ def test_unusual_secrets_are_not_shown(
         ("DB_PASSWORD", "canary-1", "***"),
         ("DATABASE_URL", "postgresql://app:canary-2@db/shop", "postgresql://app:***@db/shop"),
         ("DB_HOST", "canary-3", "canary-3"),
-        ("DSN", "host=db password = canary-4", "host=db password =***"),
+        ("DSN", "host=db password = canary-4", "host=db password = ***"),
     ],
 )
 def test_a_secret_variable_in_an_argument_is_masked(
