@@ -97,7 +97,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> ExitStatus:
         count = len(error.mistakes)
         text = f"{GATE}: {count} mistake{'s' * (count > 1)} in the input\n"
         text += "".join(f"  {mistake}\n" for mistake in error.mistakes)
-        output.write(output.STDERR, text)
+        output.write(output.STDERR, _wrapped(text) if os.isatty(output.STDERR) else text)
         TerminationLog(parsed.options["termination-log"]).write(text)
         return ExitStatus.MISTAKE
     except TimeoutError as error:
@@ -154,3 +154,11 @@ def _note_misspelled_variables(environment: Mapping[str, str]) -> None:
             note = f"the gate ignores the variable {escaped(name)}"
             advice = f"did you mean {VARIABLE_PREFIX}{similar}?"
             output.write(output.STDERR, f"{GATE}: note: {note}; {advice}\n")
+
+
+def _wrapped(text: str) -> str:
+    """Break long lines between words, for a terminal. A log keeps one line for each mistake."""
+    wrapper = textwrap.TextWrapper(
+        HELP_COLUMNS, subsequent_indent="    ", break_long_words=False, break_on_hyphens=False
+    )
+    return "".join(f"{wrapper.fill(line)}\n" for line in text.splitlines())
