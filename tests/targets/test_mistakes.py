@@ -54,6 +54,7 @@ def test_the_position(marked: str) -> None:
         ("http://api/x?token=a", "http://api/x?***"),
         ("redis://app:12#34@cache", "redis://***"),
         ("redis://app:123456", "redis://***"),
+        ("redis://app:$(A)b", "redis://***"),
         ("vault login a", "vault ***"),
         ("-psecret", "***"),
         ("password=a", "***"),

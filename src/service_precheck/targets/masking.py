@@ -16,7 +16,8 @@ _HARMLESS = re.compile(
     (?: (?:jdbc:)?[a-z]+:(?=/) )?+          # a scheme, perhaps with too few slashes
     (?: ://
       | :\d{0,5} (?=[/,)]|\Z)               # a port
-      | :?\$[({]?[A-Z_][A-Z_\d]*\b[)}]?     # a variable
+      | :(?=\$[({]?\w+[)}]?+(?:[/,)]|\Z))   # the colon before a port in a variable
+      | \$[({]?[A-Z_][A-Z_\d]*\b[)}]?       # a variable
       | \[[\da-f:.]+\]                      # an IPv6 address
       | ,[ ]?
       | [\w./~*()!-]
