@@ -589,7 +589,7 @@ def test_a_traceback() -> None:
         "TEXT = '\\x1b[2J\\n::error::no'\n"
         "http._connect = broken; start.main()"
     )
-    command = [sys.executable, "-IS", "-c", script.format(str(SOURCE))]
+    command = [sys.executable, "-I", "-c", script.format(str(SOURCE))]
     target = f"http://user:{CANARY}@127.0.0.1:1/?token={CANARY}"
     done = run(target, "--timeout=500ms", command=command, defect=True)
     assert done.status == 124

@@ -95,7 +95,7 @@ def test_the_options_of_the_added_scheme(installed: dict[str, str], tmp_path: Pa
     assert "smtp://a#domain=" in choices("service-precheck smtp://a#", tmp_path, **installed)
     mistyped = run("smtp://127.0.0.1#domian=x", command=PIP, env=installed)
     assert mistyped.status == 2
-    assert "write #domain=TEXT" in mistyped.stderr
+    assert "did you mean #domain=TEXT?" in mistyped.stderr
     assert " smtp\n" in run("--help", command=PIP, env=installed).stdout
 
 
