@@ -19,7 +19,7 @@ from .wheels import Wheel
 
 DOCUMENT_ID = "SPDXRef-DOCUMENT"
 # The licences of packages whose metadata is ambiguous, according to their licence files.
-LICENCES = {"Jinja2": "BSD-3-Clause"}
+LICENCES = {"argcomplete": "Apache-2.0", "Jinja2": "BSD-3-Clause"}
 
 
 def write(
