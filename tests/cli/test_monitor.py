@@ -142,7 +142,7 @@ def test_a_group_is_not_down_before_its_members_have_answered(enter: Enter) -> N
         (("--port=127.0.0.1", "db:1"), "; write 127.0.0.1:8081"),
         (("--port=localhost:80", "db:1"), "'localhost' is not an IP address"),
         (("--port=:80", "db:1"), "; write 127.0.0.1:80, or only 80 for all"),
-        (("--port=::1:80", "db:1"), "; write 127.0.0.1:8081 or [::1]:8081"),
+        (("--port=::1:80", "db:1"), "; write --port [ADDRESS:]PORT"),
         (("--port=127.0.0.1:0", "db:1"), "--port: 0 is out of range"),
         (
             ("--port=192.0.2.1:8081", "127.0.0.1:1"),
