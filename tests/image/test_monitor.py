@@ -74,7 +74,7 @@ def test_needs_at_most_48_mib(
         assert time.monotonic() < end
         metrics = [read(world, path) for path in PAGES][-1]
         probes = re.findall(
-            r"^precheck_dependency_probe_seconds_count.* (\d+)$", metrics, re.MULTILINE
+            r"^precheck_dependency_probe_seconds_count.* (\d+)\.0$", metrics, re.MULTILINE
         )
         assert len(probes) == count
         min_probes = min(map(int, probes))

@@ -66,7 +66,7 @@ DEPENDENCIES = (
         states.leaf("db"), Condition.UP, False, 1e9, 1e9 - 60, 1e9, 12, ((Cause.REFUSED, 2),), 0.5
     ),
     Dependency(
-        states.leaf("cache", "refused", "cache:6379 refused", hint=HINT, optional=True),
+        states.leaf("cache", Cause.REFUSED, "cache:6379 refused", hint=HINT, optional=True),
         *(
             Condition.DOWN,
             False,
@@ -79,7 +79,7 @@ DEPENDENCIES = (
         ),
     ),
     Dependency(
-        states.group("any(a, b)", states.leaf("a", "refused", "no"), states.leaf("b")),
+        states.group("any(a, b)", states.leaf("a", Cause.REFUSED, "no"), states.leaf("b")),
         *(Condition.DOUBTFUL, True, 1e9, None, 1e9, 1),
     ),
     Dependency(states.unchecked(UNUSUAL), Condition.UNKNOWN),
@@ -109,7 +109,9 @@ def get(path: str, headers: str = KUBELET, health: Health = HEALTH) -> tuple[int
         (Health(DEPENDENCIES[:1], True), 200, "pass"),
         (HEALTH, 200, "warn"),
         (
-            Health((Dependency(states.leaf("disk", "failed"), Condition.DOWN, leaves=True),), True),
+            Health(
+                (Dependency(states.leaf("disk", Cause.FAILED), Condition.DOWN, leaves=True),), True
+            ),
             503,
             "fail",
         ),
@@ -256,8 +258,8 @@ def test_series_are_stable() -> None:
     (db,) = Health(DEPENDENCIES[:1]).dependencies
     up = series(Health((db,)))
     for condition, cause in (
-        (Condition.DOWN, "refused"),
-        (Condition.DOUBTFUL, "refused"),
+        (Condition.DOWN, Cause.REFUSED),
+        (Condition.DOUBTFUL, Cause.REFUSED),
         (Condition.UNKNOWN, None),
     ):
         state = states.leaf("db", cause)

@@ -7,6 +7,7 @@ import re
 
 import pytest
 
+from service_precheck.core.causes import Cause
 from service_precheck.monitor.health import Condition, Dependency, Health
 from service_precheck.monitor.status_page import render
 from tests.report.states import group, leaf, unchecked
@@ -19,7 +20,9 @@ def dependency(
 
     `cache` is optional.
     """
-    state = leaf(name, None if condition == Condition.UP else "refused", optional=name == "cache")
+    state = leaf(
+        name, None if condition == Condition.UP else Cause.REFUSED, optional=name == "cache"
+    )
     return Dependency(state, condition, leaves, *(minute * 60.0,) * 3)
 
 
@@ -94,8 +97,8 @@ def test_first_sentence_before_the_replica_is_ready() -> None:
 
 def test_members_of_groups() -> None:
     """A group that is up reports how many members are down, and each member has its reason."""
-    kafka = group("kafka", leaf("a"), leaf("b", "refused", "refused <it>", hint="start b"))
-    gone = group("gone", leaf("old", "refused", "old is gone"), leaf("x"), target="not(old)")
+    kafka = group("kafka", leaf("a"), leaf("b", Cause.REFUSED, "refused <it>", hint="start b"))
+    gone = group("gone", leaf("old", Cause.REFUSED, "old is gone"), leaf("x"), target="not(old)")
     page = render(
         Health((Dependency(kafka, Condition.UP), Dependency(gone, Condition.UP)), was_ready=True)
     )

@@ -12,6 +12,7 @@ from unittest.mock import Mock
 import pytest
 
 from service_precheck import Monitor
+from service_precheck.core.causes import Cause
 from service_precheck.library import parsed
 from service_precheck.monitor import folder, records
 from service_precheck.monitor.health import Condition, Dependency, Health
@@ -104,7 +105,7 @@ def test_a_replica_that_left_needs_a_success(monkeypatch: pytest.MonkeyPatch) ->
 
 def test_expiry_does_not_bring_a_replica_back() -> None:
     """A dependency with `#on-lost=leave` stays down when its result expires."""
-    disk = Dependency(states.leaf("disk", "failed"), Condition.DOWN, leaves=True)
+    disk = Dependency(states.leaf("disk", Cause.FAILED), Condition.DOWN, leaves=True)
     assert Health((disk,), was_ready=True, expires=1).at(2).status == "fail"
 
 

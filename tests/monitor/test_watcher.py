@@ -220,8 +220,8 @@ def test_problem_of_this_process(sim: Simulation) -> None:
     assert watched.changes == [(22, None), (602, True)]
 
 
-@pytest.mark.parametrize(("then", "changes"), [("local", []), ("refused", [False])])
-def test_next_watcher_cannot_probe(sim: Simulation, then: str, changes: list[bool]) -> None:
+@pytest.mark.parametrize(("then", "changes"), [(Cause.LOCAL, []), (Cause.REFUSED, [False])])
+def test_next_watcher_cannot_probe(sim: Simulation, then: Cause, changes: list[bool]) -> None:
     """After a restart, the dependency stays unknown without a second report, until it is really
     down."""
     sim.returns("a", ACCEPTED, *[Verdict(Cause.LOCAL, "no descriptor")] * 3, Verdict(then, "fails"))

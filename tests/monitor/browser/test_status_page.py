@@ -11,6 +11,7 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support.wait import WebDriverWait
 
+from service_precheck.core.causes import Cause
 from service_precheck.monitor import status_page
 from service_precheck.monitor.health import Change, Condition, Dependency, Health
 from tests.bed.browser import console
@@ -36,11 +37,11 @@ def dependency(
 ) -> Dependency:
     """Return a dependency with a history."""
     now = time.time()
-    cause = None if condition == Condition.UP else "refused"
+    cause = None if condition == Condition.UP else Cause.REFUSED
     state = leaf(name, cause, seen, hint=f"start {name}", optional=name.startswith("cache"))
     changes = (
         Change(now - 90_000, Condition.UP, None, "accepts connections"),
-        Change(now - 600, Condition.DOWN, "refused", seen),
+        Change(now - 600, Condition.DOWN, Cause.REFUSED, seen),
         Change(now - 300, Condition.UP, None, "accepts connections"),
     )
     return Dependency(state, condition, False, now, now - 300, now - 2, changes=changes)
@@ -134,8 +135,8 @@ def test_new_version_replaces_an_open_page(page: Page, monkeypatch: pytest.Monke
 
 def test_text_from_servers_is_only_text(page: Page) -> None:
     """Names, messages and hints never become markup, neither at first nor in an update."""
-    state = leaf(HOSTILE, "refused", HOSTILE, hint=HOSTILE)
-    changes = (Change(1.0, Condition.DOWN, "refused", HOSTILE),) * 2
+    state = leaf(HOSTILE, Cause.REFUSED, HOSTILE, hint=HOSTILE)
+    changes = (Change(1.0, Condition.DOWN, Cause.REFUSED, HOSTILE),) * 2
     rows = tuple(
         Dependency(shown, condition, changes=changes)
         for shown, condition in (
@@ -232,7 +233,7 @@ def test_page_fits_the_screen(page: Page, width: int) -> None:
 def test_times_are_local(page: Page) -> None:
     """Times are in the reader's time zone. Without JavaScript, they are in UTC."""
     page.browser.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": "Asia/Tokyo"})
-    change = Change(1_782_000_000, Condition.DOWN, "refused", "x")
+    change = Change(1_782_000_000, Condition.DOWN, Cause.REFUSED, "x")
     page.show(Health((Dependency(leaf("db"), Condition.UP, changes=(change,)),), was_ready=True))
     read = "return document.querySelector('#others ul time').textContent"
     assert page.run(read) == "Jun 21, 09:00"
