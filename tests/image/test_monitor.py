@@ -78,5 +78,6 @@ def test_needs_at_most_48_mib(
         )
         assert len(probes) == count
         min_probes = min(map(int, probes))
+    assert "<html" in read(world, "/")
     assert monitor.resident() <= LIMIT_BYTES
     assert monitor.peak() <= LIMIT_BYTES
