@@ -161,6 +161,10 @@ lock: python ## pin the packages in requirements (ARGS=--upgrade for newer versi
 	done
 	$(LOCK) --python-platform linux --constraints requirements/dev.txt \
 		--output-file requirements/image.txt pyproject.toml
+	$(LOCK) --universal --resolution lowest-direct \
+		--output-file requirements/lowest.txt requirements/versions.in pyproject.toml
+	$(LOCK) --universal \
+		--output-file requirements/newest.txt requirements/versions.in pyproject.toml
 
 .PHONY: clean
 clean: ## remove all files that the other targets created here
