@@ -146,14 +146,6 @@ def origin(error: BaseException, code: object = None) -> str:
     return f"{what} in {file}, line {trace.tb_lineno}"
 
 
-def for_shell(word: str) -> str:
-    """Return a word as it must be written in a shell command.
-
-    Use it for every word that is not our own.
-    """
-    return shlex.quote(word)
-
-
 def suggestion(*arguments: str) -> str:
     """Return the advice to write these arguments.
 
@@ -162,7 +154,7 @@ def suggestion(*arguments: str) -> str:
     # Most targets contain a #, which starts a comment only at the start of a word.
     plain = {word: word[:1] + word[1:].replace("#", "") for word in arguments}
     words = (
-        word if for_shell(plain[word]) == plain[word] else for_shell(word) for word in arguments
+        word if shlex.quote(plain[word]) == plain[word] else shlex.quote(word) for word in arguments
     )
     return f"write {' '.join(words)}"
 

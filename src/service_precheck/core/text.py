@@ -2,19 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
 from urllib.parse import unquote
 
 
 def percent_decoded(text: str) -> str:
     """Return `text` without its percent-encoding. Invalid UTF-8 becomes U+FFFD."""
     return unquote(text.encode("utf-8", "surrogateescape"))
-
-
-def percent_encoded(text: str, plain: Collection[int]) -> str:
-    """Return `text` in UTF-8, with each byte percent-encoded except those in `plain`."""
-    raw = text.encode("utf-8", "surrogateescape")
-    return "".join(chr(byte) if byte in plain else f"%{byte:02X}" for byte in raw)
 
 
 def escaped(text: str, limit: int = 500) -> str:
@@ -65,23 +58,3 @@ def seconds(duration: float) -> str:
         return f"{whole // 60} min {whole % 60} s" if whole % 60 else f"{whole // 60} min"
     minutes = whole % 3600 // 60
     return f"{whole // 3600} h {minutes} min" if minutes else f"{whole // 3600} h"
-
-
-_MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
-
-
-def epoch(year_text: str, month: str, day_text: str, clock: str) -> float:
-    """Return the Unix time of a date and time in UTC, such as "2026", "Nov", "23", "04:15:00".
-
-    Raises ValueError if they are invalid. Certificates and HTTP headers contain times in this form.
-    """
-    parts = (year_text, day_text, *clock.split(":"))
-    if not all(part.isascii() and part.isdecimal() and len(part) < 5 for part in parts):
-        raise ValueError("no such moment")
-    year, day, hour, minute, second = map(int, parts)
-    number = _MONTHS.index(month) + 1
-    # Count days since 1970. Years start in March, so that a leap day is the last day of a year.
-    year -= number < 3
-    days = 365 * year + year // 4 - year // 100 + year // 400
-    days += (153 * ((number + 9) % 12) + 2) // 5 + day - 719_469
-    return float(days * 86_400 + hour * 3600 + minute * 60 + second)

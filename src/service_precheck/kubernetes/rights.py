@@ -8,9 +8,8 @@ permission for all objects of the kind.
 from __future__ import annotations
 
 import re
+import shlex
 from dataclasses import dataclass
-
-from service_precheck.core.errors import for_shell
 
 from .kinds import Query
 
@@ -61,10 +60,10 @@ def commands(missing: Rule, user: str) -> str:
     The name of the new role also contains the resource, because the user may lack several
     permissions.
     """
-    where = f"-n {for_shell(missing.namespace)} " if missing.namespace else ""
+    where = f"-n {shlex.quote(missing.namespace)} " if missing.namespace else ""
     role = "role" if missing.namespace else "clusterrole"
     resource = f"{missing.resource}.{missing.group}" if missing.group else missing.resource
-    one_name = f" {for_shell(f'--resource-name={missing.name}')}" if missing.name else ""
+    one_name = f" {shlex.quote(f'--resource-name={missing.name}')}" if missing.name else ""
     account = user.removeprefix("system:serviceaccount:")
     if account != user:
         subject = f"--serviceaccount={account}"
@@ -73,8 +72,8 @@ def commands(missing: Rule, user: str) -> str:
     else:
         subject = f"--user={user}"
         owner = f"{NAME}-{_UNSAFE_IN_NAMES.sub('-', user)}"
-    name = for_shell(":".join(filter(None, (owner, resource, missing.name))))
-    resource, subject = for_shell(resource), for_shell(subject)
+    name = shlex.quote(":".join(filter(None, (owner, resource, missing.name))))
+    resource, subject = shlex.quote(resource), shlex.quote(subject)
     return (
         f"kubectl {where}create {role} {name} --verb={','.join(VERBS)} --resource={resource}"
         f"{one_name} && kubectl {where}create {role}binding {name} --{role}={name} {subject}"

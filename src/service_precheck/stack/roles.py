@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+import shlex
 from functools import lru_cache
 
-from service_precheck.core.errors import for_shell
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 
@@ -21,7 +21,7 @@ def rbac_command(workload: Workload, target: Target, stack: Stack) -> str:
     namespace, account = workload.namespace, workload.account
     targets = dict.fromkeys((*_targets(stack, namespace, account), str(target)))
     words = ("--namespace", namespace, "--service-account", account, *targets)
-    return f"precheck rbac {' '.join(map(for_shell, words))}"
+    return f"precheck rbac {' '.join(map(shlex.quote, words))}"
 
 
 @lru_cache

@@ -8,11 +8,12 @@ the cluster logs it, and because checking the password with bcrypt takes about 0
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable
 from typing import TypeVar
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked, for_shell
+from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import grpc
@@ -192,7 +193,9 @@ def _read(spec: Spec, client: Client, attempt: Attempt) -> str:
         if not error.message.startswith(OWN_MESSAGE):
             raise
         if must_read and cause == Cause.FORBIDDEN:
-            command = f"`etcdctl role grant-permission ROLE read {for_shell(printable(key, 100))}`"
+            command = (
+                f"`etcdctl role grant-permission ROLE read {shlex.quote(printable(key, 100))}`"
+            )
             reason = "" if spec.key else ", which #member needs to compare the clusters"
             hint = f"allow the read: {command}{reason}"
             raise NotReady(error.verdict.replace(hint=hint)) from error

@@ -11,8 +11,10 @@ environment, such as `HTTP_PROXY`.
 
 from __future__ import annotations
 
+import shlex
+
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked, for_shell
+from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import http1
@@ -121,7 +123,7 @@ def _start_tls(
             hint = spec.plaintext_hint if trusted else ""
         elif hint and not trusted and error.verdict.cause in _NEED_TLS_OPTIONS:
             # An http:// target has no TLS options, and most of them do not apply to another origin.
-            hint = f"use {for_shell(str(location))} as the target; then, {hint}"
+            hint = f"use {shlex.quote(str(location))} as the target; then, {hint}"
         raise NotReady(error.verdict.replace(hint=hint)) from error
 
 
@@ -195,7 +197,7 @@ def _redirect(spec: Spec, response: Response, location: Location, request: str) 
     # With `none`, the redirect may lead to a maintenance page, which must not become the target.
     hint = ""
     if spec.redirects is Redirects.SAME_ORIGIN:
-        hint = f"use {for_shell(str(found))} as the target"
+        hint = f"use {shlex.quote(str(found))} as the target"
         hint += ", or add #redirects=any to follow redirects without credentials"
     raise blocked(Cause.REDIRECT, f"{request} returned {response}, a redirect to {found}", hint)
 

@@ -5,8 +5,10 @@ Redis 2.8 to 8 and Valkey use the same words.
 
 from __future__ import annotations
 
+import shlex
+
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked, for_shell
+from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.system import clock
 from service_precheck.targets.security import USER_ALONE
@@ -102,8 +104,8 @@ def explain(error: ServerError, client: Client, user: str) -> NotReady:
         if command[0] == "EXISTS" and "to access" in message:
             rule = f"~{command[1]}"
         hint = (
-            f"run ACL SETUSER {for_shell(printable(user or 'default'))} "
-            f"{for_shell(printable(rule))}"
+            f"run ACL SETUSER {shlex.quote(printable(user or 'default'))} "
+            f"{shlex.quote(printable(rule))}"
         )
     return blocked(cause, seen, hint)
 

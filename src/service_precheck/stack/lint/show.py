@@ -45,7 +45,8 @@ def text(found: list[Finding], graph: Graph) -> Iterator[str]:
     """Yield a line for each finding, and a summary."""
     for finding in found:
         yield escaped(
-            f"{finding.subject.source}: {finding.level}: {finding.subject}: {finding.problem}; {finding.remedy}",
+            f"{finding.subject.source}: {finding.level}: {finding.subject}: {finding.problem}; "
+            f"{finding.remedy}",
             MAX_LINE_LENGTH,
         )
     # A gate also waits if the values in its targets are unknown here.

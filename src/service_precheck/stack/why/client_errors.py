@@ -8,10 +8,10 @@ cluster.
 from __future__ import annotations
 
 import re
+import shlex
 from dataclasses import replace
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import for_shell
 from service_precheck.kubernetes.objects import number, part, parts, text
 from service_precheck.net.addresses import is_address
 from service_precheck.protocols.kube.options import Spec
@@ -412,7 +412,7 @@ class ClientErrors:
         where = (
             "this namespace" if guess and not cluster.requests.can_read(guess) else "the cluster"
         )
-        command = f"precheck causes {cause}" if cause else f"precheck check {for_shell(name)}"
+        command = f"precheck causes {cause}" if cause else f"precheck check {shlex.quote(name)}"
         return Diagnosis("outside", f"{name}, outside {where}, {meaning}", (self._waiter,), command)
 
     def _meant(self, host: str) -> Diagnosis | None:
@@ -476,7 +476,7 @@ class ClientErrors:
         ):
             return self.recovered(name)
         resource = named(spec.kind, namespace, spec.name) if spec.name else self._waiter
-        selector = spec.selector and f"-l {for_shell(spec.selector)}"
+        selector = spec.selector and f"-l {shlex.quote(spec.selector)}"
         command = cluster.command(
             namespace, f"describe {spec.kind} {spec.name or selector}".strip()
         )

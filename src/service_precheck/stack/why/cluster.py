@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable
 from typing import TypeVar
 
-from service_precheck.core.errors import for_shell
 from service_precheck.kubernetes.objects import Json, number, part, text
 from service_precheck.net.addresses import is_address
 from service_precheck.stack.names import Place, place_of
@@ -242,7 +242,7 @@ class Cluster:
         The `words` must be safe in a shell, as the names of objects are.
         """
         where = () if namespace in ("", self._default) else ("-n", namespace)
-        return " ".join(("kubectl", words, *map(for_shell, (*where, *self._options))))
+        return " ".join(("kubectl", words, *map(shlex.quote, (*where, *self._options))))
 
 
 def _is_part(reference: Json, whole: Object) -> bool:

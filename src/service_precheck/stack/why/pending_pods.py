@@ -7,9 +7,9 @@ read such objects.
 from __future__ import annotations
 
 import re
+import shlex
 from dataclasses import replace
 
-from service_precheck.core.errors import for_shell
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import part, parts, text
 from service_precheck.stack.objects import Object, Workload, as_selector
@@ -140,7 +140,7 @@ def unlabelled(
     if taints:
         sentence += " and may lack a toleration"
         columns = "custom-columns=NAME:.metadata.name,TAINTS:.spec.taints"
-        command = cluster.command("", f"get nodes -l {for_shell(labels)} -o {columns}")
+        command = cluster.command("", f"get nodes -l {shlex.quote(labels)} -o {columns}")
         advice = f"then correct tolerations in {workload}, or nodeSelector if no node is listed"
     return Diagnosis("scheduling", sentence, (workload,), command, advice)
 
@@ -295,7 +295,7 @@ class PendingPod(Explainer):
             taints = "taint" in message
             return unlabelled(self._cluster, self._workload, self._name, labels, taints=taints)
         sentence = f"no node fits {self._name}, which needs {labels}, and a node is cordoned"
-        command = self._cluster.command("", f"get nodes -l {for_shell(labels)}")
+        command = self._cluster.command("", f"get nodes -l {shlex.quote(labels)}")
         advice = (
             f"then uncordon a listed node, or correct nodeSelector in {self._workload} if none is "
             "listed"
