@@ -1,7 +1,8 @@
 """Settings for all tests.
 
-If a server or a permission is missing, the tests that need it are skipped, and pytest prints the reason at
-the end. With CI=true, these tests fail instead, because nobody would notice a skipped test in CI.
+If a server or a permission is missing, the tests that need it are skipped, and pytest prints the
+reason at the end. With CI=true, these tests fail instead, because nobody would notice a skipped
+test in CI.
 """
 
 from __future__ import annotations
@@ -13,6 +14,8 @@ from typing import TYPE_CHECKING
 import pytest
 from hypothesis import HealthCheck, settings
 
+from tests.bed import suites
+
 if TYPE_CHECKING:
     from collections.abc import Generator
 
@@ -22,8 +25,8 @@ pytest_plugins = ["tests.bed.fixtures"]
 settings.register_profile("project", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("project")
 
-# If you start the tests with nohup or in the background, they ignore some signals. The programs under test
-# would inherit this setting.
+# If you start the tests with nohup or in the background, they ignore some signals. The programs
+# under test would inherit this setting.
 for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM):
     if signal.getsignal(number) is signal.SIG_IGN:
         signal.signal(number, signal.SIG_DFL)
@@ -31,18 +34,23 @@ for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM):
 IN_CI = os.environ.get("CI") == "true"
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    suites.current.set(suites.suite_of(item))
+
+
 def fail_if_skipped(report: pytest.TestReport | pytest.CollectReport) -> None:
     if report.outcome != "skipped" or hasattr(report, "wasxfail"):
         return
     reason = report.longrepr[2] if isinstance(report.longrepr, tuple) else str(report.longrepr)
     report.outcome = "failed"
-    report.longrepr = f"{reason}\nWith CI=true, a skipped test fails."
+    report.longrepr = f"{reason}\nIn `make test`, and with CI=true, a skipped test fails."
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
-    if IN_CI:
+    if IN_CI or suites.current.get() is suites.Suite.MAIN:
         fail_if_skipped(report)
     return report
 

@@ -1,7 +1,7 @@
 """Each fault in the catalogue, docs/faults.md, has a test that refers to it.
 
-A test refers to a fault with `fault 12` in its docstring or in the id of a parameter. `faults 2, 67` and
-`faults 25 to 28` refer to several.
+A test refers to a fault with `fault 12` in its docstring or in the id of a parameter.
+`faults 2, 67` and `faults 25 to 28` refer to several.
 """
 
 from __future__ import annotations
@@ -103,8 +103,10 @@ def referring_tests() -> dict[str, set[str]]:
 
 @cache
 def page() -> dict[str, tuple[str, str, set[str]]]:
-    """Return the rows of docs/faults.md by the fault's number. Each has the event, the verdict and the
-    linked test files."""
+    """Return the rows of docs/faults.md by the fault's number.
+
+    Each has the event, the verdict and the linked test files.
+    """
     found = {}
     for line in PAGE.read_text().splitlines():
         cells = [cell.strip() for cell in line.strip("|").split("|")]
@@ -146,7 +148,8 @@ def test_tests_refer_to_existing_faults() -> None:
 
 
 def test_references_are_understood() -> None:
-    """A docstring can refer to single faults, lists and ranges, and the numbers may end in a letter."""
+    """A docstring can refer to single faults, lists and ranges, and the numbers may end in a
+    letter."""
     assert rows_in(
         "Fault 2: x, faults 25 to 27 and 36b; faults 3, 4 and 5, fault 20, fault 21"
     ) == {

@@ -1,4 +1,5 @@
-"""The project's own files: pinned dependencies, make targets, licence, built package and the CI script."""
+"""The project's own files: pinned dependencies, make targets, licence, built package and the CI
+script."""
 
 from __future__ import annotations
 
@@ -36,7 +37,8 @@ def locked(name: str = "dev") -> dict[str, str]:
 
 
 def test_lock_pins_every_entry_with_hashes() -> None:
-    """Each entry in `dev.txt` has an exact version and at least one SHA-256 hash, and nothing else."""
+    """Each entry in `dev.txt` has an exact version and at least one SHA-256 hash, and nothing
+    else."""
     entries = locked()
     assert entries
     for name, line in entries.items():
@@ -47,14 +49,18 @@ def test_lock_pins_every_entry_with_hashes() -> None:
 
 
 def test_lock_contains_all_requirements() -> None:
-    """`dev.txt` has an entry for each requirement in `dev.in`. If this test fails, run `make lock`."""
+    """`dev.txt` has an entry for each requirement in `dev.in`.
+
+    If this test fails, run `make lock`.
+    """
     lines = (ROOT / "requirements/dev.in").read_text().splitlines()
     required = {canonical(line) for line in lines if line.strip() and not line.startswith("#")}
     assert required <= locked().keys()
 
 
 def test_requirements_name_no_registry() -> None:
-    """The requirements do not say where packages come from, because that is up to pip's own settings."""
+    """The requirements do not say where packages come from, because that is up to pip's own
+    settings."""
     for file in (ROOT / "requirements").iterdir():
         text = file.read_text()
         for option in ("://", "index-url", "find-links", "trusted-host", "--index", "git+", " @ "):
@@ -125,7 +131,10 @@ def test_every_test_has_a_docstring() -> None:
 
 @pytest.fixture(scope="module")
 def built(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Build the wheel and the source archive from a copy of the project. Return the folder with both."""
+    """Build the wheel and the source archive from a copy of the project.
+
+    Return the folder with both.
+    """
     built = tmp_path_factory.mktemp("built")
     copy = built / "source"
     copy.mkdir()
@@ -222,7 +231,8 @@ exit 0
         again = f"make {fails} ARGS=-n0 --last-failed --last-failed-no-failures=none"
         rest = [] if status else expected[done:]
         expected = expected[:done] + ([again] if fails != "check" else []) + rest
-    # As root on Debian, `.ci/run` may call `make python` first, to check whether Python is installed.
+    # As root on Debian, `.ci/run` may call `make python` first, to check whether Python is
+    # installed.
     assert [line for line in log if line != "make python"] == expected
     assert ("failed at first" in ran.stdout) == (times == 1 and fails != "check")
 

@@ -1,4 +1,5 @@
-"""Secrets in text from outside are masked in every spelling, and no mask gives a secret away (fault 68)."""
+"""Secrets in text from outside are masked in every spelling, and no mask gives a secret away (fault
+68)."""
 
 from __future__ import annotations
 
@@ -69,7 +70,8 @@ def escapes_of(character: str) -> list[str]:
 
 @given(st.text("kZ7 +/=<>'\"üß€😀", min_size=3, max_size=20), st.data())
 def test_any_mix_of_escapes(rest: str, data: st.DataObject) -> None:
-    """A secret is masked whichever of its characters a server escapes, and however it does so (fault 68)."""
+    """A secret is masked whichever of its characters a server escapes, and however it does so
+    (fault 68)."""
     secret = f"Q{rest}"
     repeated = "".join(data.draw(st.sampled_from(escapes_of(c))) for c in secret)
     with Secrets((secret,)):
@@ -91,7 +93,8 @@ def test_any_mix_of_escapes(rest: str, data: st.DataObject) -> None:
     ],
 )
 def test_escapes_in_escapes(secret: str, repeated: str) -> None:
-    """A secret is masked behind several encoders, and if it contains something that looks like an escape."""
+    """A secret is masked behind several encoders, and if it contains something that looks like an
+    escape."""
     with Secrets((secret,)):
         assert printable(f'{{"key":"{repeated}"}}') == '{"key":"***"}'
 
@@ -164,7 +167,10 @@ def test_a_part_of_a_secret(text: str, shown: str) -> None:
     ],
 )
 def test_a_mask_never_reveals_a_common_password(login: str, text: str) -> None:
-    """Everybody knows the usual messages of servers. So a word in them stays, even if it is the password."""
+    """Everybody knows the usual messages of servers.
+
+    So a word in them stays, even if it is the password.
+    """
     target = parse(f"postgresql://{login}@db/shop")
     assert isinstance(target, Target)
     with Leaf(target, True, 0.0, True).secrets:
@@ -172,7 +178,8 @@ def test_a_mask_never_reveals_a_common_password(login: str, text: str) -> None:
 
 
 def test_the_name_shows_all_but_the_password() -> None:
-    """Only the password is masked in a target, even if other parts of the target are equal to it."""
+    """Only the password is masked in a target, even if other parts of the target are equal to
+    it."""
     target = parse("postgresql://postgres:postgres@postgres/postgres")
     masked = "postgresql://postgres:***@postgres:5432/postgres"
     assert (str(target), repr(target)) == (masked, f"Target('{masked}')")

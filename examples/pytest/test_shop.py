@@ -1,7 +1,7 @@
 """Tests of a service, with a fixture that waits until the service is ready.
 
-The fixture starts a web server on a free port. Instead of sleeping for a fixed time, it waits until the
-page loads. If the page never loads, the test fails with the reason.
+The fixture starts a web server on a free port. Instead of sleeping for a fixed time, it waits until
+the page loads. If the page never loads, the test fails with the reason.
 """
 
 from __future__ import annotations

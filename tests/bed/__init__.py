@@ -20,6 +20,6 @@
 | `facts`       | facts about each protocol, for the tests that all protocols share        |
 | `fixtures`    | pytest fixtures for all of these                                         |
 
-Each server, network and process is a context manager that cleans up after itself. If the machine lacks a
-program or a permission, pytest skips the tests that need it, and prints the reason.
+Each server, network and process is a context manager that cleans up after itself. If the machine
+lacks a program or a permission, pytest skips the tests that need it, and prints the reason.
 """

@@ -20,7 +20,8 @@ class Ask(Protocol):
 
 
 def probe(text: str, names: Shared, timeout: float = 5.0) -> Verdict:
-    """Make one attempt on a target and return the verdict, even if the probe raises it as an exception."""
+    """Make one attempt on a target and return the verdict, even if the probe raises it as an
+    exception."""
     leaf = grammar.parse(text)
     assert isinstance(leaf, Target)
     return verdict_on(leaf, Attempt(clock.monotonic() + timeout, names))

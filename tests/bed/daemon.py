@@ -1,8 +1,8 @@
 """`Daemon(*argv)`: a server program that runs during a test.
 
-`log` contains the server's output. `pause()` makes the server hang, and `resume()` lets it continue.
-`stop()` ends the server, and `start()` starts it again. `wait_until(check)` waits until `check()` is
-true. It fails if the program ends, or after a timeout.
+`log` contains the server's output. `pause()` makes the server hang, and `resume()` lets it
+continue. `stop()` ends the server, and `start()` starts it again. `wait_until(check)` waits until
+`check()` is true. It fails if the program ends, or after a timeout.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
-from tests.bed.process import Wrapper, need
+from tests.bed.process import Wrapper, dies_with_parent
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -56,7 +56,7 @@ class Daemon:
 
     def start(self) -> None:
         """Start the program, or start it again after `stop`."""
-        words = [need("setpriv", "util-linux"), "--pdeathsig", "KILL"]
+        words = dies_with_parent("KILL")
         for wrapper in self._inside:
             words += wrapper.prefix
         self._popen = subprocess.Popen(
@@ -67,8 +67,9 @@ class Daemon:
             stderr=self._log,
             start_new_session=True,
         )
-        # The kernel clears the death signal if the server changes its user, and children do not inherit it.
-        # So a guard kills the whole group when its input closes, which happens when this process dies.
+        # The kernel clears the death signal if the server changes its user, and children do not
+        # inherit it. So a guard kills the whole group when its input closes, which happens when
+        # this process dies.
         self._end_guard()
         self._guard = subprocess.Popen(
             ["/bin/sh", "-c", f"read _; kill -KILL -{self._popen.pid}"],
@@ -110,11 +111,13 @@ class Daemon:
         os.killpg(self._popen.pid, number)
 
     def pause(self) -> None:
-        """Suspend all threads of the program. When this method returns, the program no longer accepts
-        connections or sends replies."""
+        """Suspend all threads of the program.
+
+        When this method returns, the program no longer accepts connections or sends replies.
+        """
         self.signal(signal.SIGSTOP)
-        # The kernel suspends one thread after the other. Until the last one is suspended, the server may
-        # still send a reply.
+        # The kernel suspends one thread after the other. Until the last one is suspended, the
+        # server may still send a reply.
         self.wait_until(lambda: self._states() == {"T"})
 
     def resume(self) -> None:

@@ -23,8 +23,8 @@ class Lie:
     """A change to a server's recorded reply, after which the server no longer meets the target's
     requirements.
 
-    The gate must then report `cause`, and must not open. It must also stay closed if other parts of the
-    replies change at random (tests/fuzz/test_inputs.py).
+    The gate must then report `cause`, and must not open. It must also stay closed if other parts of
+    the replies change at random (tests/fuzz/test_inputs.py).
     """
 
     original: bytes
@@ -38,8 +38,8 @@ class Lie:
 class Facts:
     """The facts about one protocol.
 
-    The keys of `lies` are the names of recordings. Each recording needs an entry. Only
-    a recording named `NAME-tls` may have none: it then uses the entries of the recording without TLS.
+    The keys of `lies` are the names of recordings. Each recording needs an entry. Only a recording
+    named `NAME-tls` may have none: it then uses the entries of the recording without TLS.
     """
 
     # The names and versions of the servers that the tests run, like "MariaDB 10.11".
@@ -49,8 +49,8 @@ class Facts:
     lies: Mapping[str, tuple[Lie, ...]] = field(default_factory=dict)
     # The parts of a target, like "#queue=x", that the gate can check only after it has logged in.
     needs_login: tuple[str, ...] = ()
-    # The words for the URL's path in error messages, like "a database". Empty if the gate can check the
-    # path without a login.
+    # The words for the URL's path in error messages, like "a database". Empty if the gate can check
+    # the path without a login.
     path: str = ""
     # True if the probe uses the URL's path. Otherwise, a path must be a mistake.
     uses_path: bool = False
@@ -75,8 +75,10 @@ def folder_of(scheme: str) -> str:
 
 
 def facts_of(scheme: str) -> Facts:
-    """Return the facts about a scheme's protocol or service. Return empty facts if it has no folder in the
-    tests."""
+    """Return the facts about a scheme's protocol or service.
+
+    Return empty facts if it has no folder in the tests.
+    """
     return all_facts().get(folder_of(scheme), Facts())
 
 
@@ -95,8 +97,11 @@ def protocol_of(scheme: str) -> str:
 
 
 def check_version(scheme: str, server: str) -> None:
-    """Fail unless the protocol's facts list this server. `server` is its name and version, like "MariaDB
-    10.11.19". The documentation lists the same servers."""
+    """Fail unless the protocol's facts list this server.
+
+    `server` is its name and version, like "MariaDB 10.11.19". The documentation lists the same
+    servers.
+    """
     listed = facts_of(scheme).tested
     assert any(
         server == name or server.startswith((f"{name}.", f"{name}-", f"{name}+")) for name in listed

@@ -7,12 +7,12 @@
 | `Cgroup(cpu=0.05)`          | the program gets at most 5% of one CPU                      |
 | `Cgroup(pids=20)`           | the program has at most 20 processes and threads            |
 
-Use a `Cgroup` as a context manager, and start the program within its `with` block. `group.peak` is the
-group's highest memory use. `group.stat(...)` reads a number from the group's files. The machine must
-have cgroup v1.
+Use a `Cgroup` as a context manager, and start the program within its `with` block. `group.peak` is
+the group's highest memory use. `group.stat(...)` reads a number from the group's files. The machine
+must have cgroup v1.
 
-If process 1 does not handle a signal, the kernel drops the signal. If SIGKILL ends process 1, the exit
-status is that of `unshare`, which is 1 instead of 137.
+If process 1 does not handle a signal, the kernel drops the signal. If SIGKILL ends process 1, the
+exit status is that of `unshare`, which is 1 instead of 137.
 """
 
 from __future__ import annotations
@@ -42,8 +42,10 @@ class Pid1:
 
     @property
     def prefix(self) -> list[str]:
-        """The first part of a command line that runs a program in this environment. The program's own
-        command line follows."""
+        """The first part of a command line that runs a program in this environment.
+
+        The program's own command line follows.
+        """
         need_root("a pid namespace")
         unshare = need("unshare", "util-linux")
         return [unshare, "--pid", "--fork", "--mount-proc", "--kill-child"]
@@ -110,8 +112,10 @@ class Cgroup:
 
     @property
     def prefix(self) -> list[str]:
-        """The first part of a command line that runs a program in this environment. The program's own
-        command line follows."""
+        """The first part of a command line that runs a program in this environment.
+
+        The program's own command line follows.
+        """
         script = 'for f in {}; do echo $$ > "$f/cgroup.procs" || exit 125; done; exec "$@"'
         folders = " ".join(shlex.quote(str(folder)) for folder in self.folders.values())
         return ["/bin/sh", "-c", script.format(folders), "sh"]
@@ -122,6 +126,7 @@ class Cgroup:
         return int((self.folders["memory"] / "memory.max_usage_in_bytes").read_text())
 
     def stat(self, kind: str, file: str, field: str) -> int:
-        """Return a number from a file of the group, like `stat("cpu", "cpu.stat", "nr_throttled")`."""
+        """Return a number from a file of the group, like `stat("cpu", "cpu.stat",
+        "nr_throttled")`."""
         lines = (self.folders[kind] / file).read_text().splitlines()
         return next(int(line.split()[1]) for line in lines if line.split()[0] == field)

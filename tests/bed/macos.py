@@ -1,8 +1,9 @@
 """Run the package as on macOS, in a process on this machine.
 
-The line of code that `pretend` returns must come first in the process. Then the process lacks everything that Python has only on Linux, by the type checker's description of the standard library.
-`pretend_macos` also imitates how the kernel of macOS differs. This finds calls that fail on a Mac. It does not prove that
-everything works there.
+The line of code that `pretend` returns must come first in the process. Then the process lacks
+everything that Python has only on Linux, by the type checker's description of the standard library.
+`pretend_macos` also imitates how the kernel of macOS differs. This finds calls that fail on a Mac.
+It does not prove that everything works there.
 """
 
 from __future__ import annotations
@@ -17,7 +18,8 @@ import mypy
 
 STUBS = Path(mypy.__file__).parent / "typeshed/stdlib"
 MODULES = ("_socket", "errno", "os/__init__", "select", "signal", "time")
-# The oldest version of Python that the project supports. Later ones have more of these names on macOS.
+# The oldest version of Python that the project supports. Later ones have more of these names on
+# macOS.
 OLDEST = (3, 11)
 PRETEND = Path(__file__).with_name("pretend_macos.py")
 
@@ -37,7 +39,8 @@ def defined(statements: list[ast.stmt], platform: str) -> Iterator[str]:
 
 
 def only_on_linux(other: str = "darwin") -> list[str]:
-    """Return the names in the standard library that exist on Linux, but not on the other platform."""
+    """Return the names in the standard library that exist on Linux, but not on the other
+    platform."""
     found: set[str] = set()
     for module in MODULES:
         tree = ast.parse((STUBS / f"{module}.pyi").read_text()).body
@@ -46,7 +49,8 @@ def only_on_linux(other: str = "darwin") -> list[str]:
 
 
 def pretend(folder: Path) -> str:
-    """Return a line of Python code that makes the rest of a script run as on macOS. It needs a file in this folder.
+    """Return a line of Python code that makes the rest of a script run as on macOS. It needs a file
+    in this folder.
 
     On a Mac, return an empty text.
     """

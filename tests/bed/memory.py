@@ -4,12 +4,13 @@ A `Script` contains everything that the servers send, in one piece of bytes:
 
     close<next connection>first reply<next reply>second reply<next connection>...
 
-The first word says what the servers do after their last byte: `close`, `reset` or `hang`. Each connection gets
-the next part of the script, whatever the client sends. Nothing waits, because the clock is simulated: a
-thousand attempts take a few seconds. TLS is simulated too, so the script contains the decrypted data.
+The first word says what the servers do after their last byte: `close`, `reset` or `hang`. Each
+connection gets the next part of the script, whatever the client sends. Nothing waits, because the
+clock is simulated: a thousand attempts take a few seconds. TLS is simulated too, so the script
+contains the decrypted data.
 
-A DNS server in memory copies the ID and the question of each query. The script contains the rest of its answer:
-ten bytes of the header, and the records.
+A DNS server in memory copies the ID and the question of each query. The script contains the rest of
+its answer: ten bytes of the header, and the records.
 """
 
 from __future__ import annotations
@@ -45,7 +46,8 @@ CLOSE, RESET, HANG = b"close", b"reset", b"hang"
 TIMEOUT = 5.0
 # An attempt may end this many simulated seconds after its deadline.
 LATE = 2.0
-# The simulated clock advances a little whenever somebody reads it. So a loop that only checks the time ends.
+# The simulated clock advances a little whenever somebody reads it. So a loop that only checks the
+# time ends.
 TICK = 1e-5
 
 
@@ -59,7 +61,10 @@ def script_of(recording: Recording, end: bytes = CLOSE) -> bytes:
 
 
 class MemorySocket:
-    """The client's side of a connection to a server in memory. It has the methods of a socket that the gate uses."""
+    """The client's side of a connection to a server in memory.
+
+    It has the methods of a socket that the gate uses.
+    """
 
     family = socket.AF_INET
 

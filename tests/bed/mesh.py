@@ -3,15 +3,16 @@
     with Mesh() as mesh, Server(hang, host=SERVER, place=mesh.network) as server:
         mesh.pod.inside(lambda: probe(server.address, Shared()))
 
-`mesh.pod` and `mesh.network` are `World`s, joined by a cable. The network has the addresses `SERVER`, `SERVER6`
-and `SILENT`, and drops all packets to `SILENT`.
+`mesh.pod` and `mesh.network` are `World`s, joined by a cable. The network has the addresses
+`SERVER`, `SERVER6` and `SILENT`, and drops all packets to `SILENT`.
 
-As in Istio, nftables redirects the pod's connections to port 15001. There, HAProxy accepts them and connects to
-the original destination. If that is not possible within 3 s, HAProxy closes the connection. Until
-`mesh.start_proxy()`, nothing listens on port 15001. The pod's connections to the port `EXCLUDED` bypass the proxy.
+As in Istio, nftables redirects the pod's connections to port 15001. There, HAProxy accepts them and
+connects to the original destination. If that is not possible within 3 s, HAProxy closes the
+connection. Until `mesh.start_proxy()`, nothing listens on port 15001. The pod's connections to the
+port `EXCLUDED` bypass the proxy.
 
-HAProxy cannot find the original destination of an IPv6 connection. So it always connects to the port `PORT6` of
-`SERVER6`.
+HAProxy cannot find the original destination of an IPv6 connection. So it always connects to the
+port `PORT6` of `SERVER6`.
 
 `Mesh(redirected=False)` has the same two networks, but no mesh.
 """
@@ -111,7 +112,8 @@ class Mesh:
         folder.chmod(0o755)
         (folder / "haproxy.cfg").write_text(HAPROXY)
         user = (f"--reuid={PROXY_USER}", f"--regid={PROXY_USER}", "--clear-groups")
-        # HAProxy does not start in a folder that its user must not read, such as a checkout in /root.
+        # HAProxy does not start in a folder that its user must not read, such as a checkout in
+        # /root.
         words = ("--chdir=/", "setpriv", *user, need("haproxy", "haproxy"), "-db", "-f")
         config = str(folder / "haproxy.cfg")
         proxy = self._exit.enter_context(Daemon("env", *words, config, inside=[self.pod]))

@@ -9,10 +9,11 @@ if TYPE_CHECKING:
 
 
 def reports(error: OperatorError, words: str) -> bool:
-    """Return True if the error contains this message, such as "#role= needs a user; add #user=NAME".
+    """Return True if the error contains this message, such as "#role= needs a user; add
+    #user=NAME".
 
-    A mistake consists of two parts: what is wrong, and what to write instead. `words` may contain both
-    parts, with a semicolon or a colon between them.
+    A mistake consists of two parts: what is wrong, and what to write instead. `words` may contain
+    both parts, with a semicolon or a colon between them.
     """
     return any(
         words in f"{mistake.wrong}{mark}{mistake.right}"

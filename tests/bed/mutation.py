@@ -1,8 +1,8 @@
 """Change a server's reply at random, as a hostile server would.
 
-`mutate` inserts long numbers, NUL bytes, halves of characters and other troublemakers. It also changes lengths, and
-deletes, repeats or swaps parts of the reply. In half of all cases, it corrects the lengths in front of the
-changed place, so that the client accepts the message around it.
+`mutate` inserts long numbers, NUL bytes, halves of characters and other troublemakers. It also
+changes lengths, and deletes, repeats or swaps parts of the reply. In half of all cases, it corrects
+the lengths in front of the changed place, so that the client accepts the message around it.
 """
 
 from __future__ import annotations
@@ -10,8 +10,9 @@ from __future__ import annotations
 import re
 from random import Random
 
-# A framing is the way in which a protocol tells the length of each message: the offset of the length in the
-# message, its size, its byte order, and what to add to it to get the size of the whole message.
+# A framing is the way in which a protocol tells the length of each message: the offset of the
+# length in the message, its size, its byte order, and what to add to it to get the size of the
+# whole message.
 _FRAMINGS = (
     *(
         (0, 4, "big", 4),
@@ -107,8 +108,8 @@ def replace(reply: bytes, start: int, end: int, new: bytes, *, fit: bool) -> byt
 
 
 def _lengths(reply: bytes, start: int, end: int) -> set[tuple[int, int, str]]:
-    """Return the position, the size and the byte order of each length that counts the bytes from `start` to
-    `end`."""
+    """Return the position, the size and the byte order of each length that counts the bytes from
+    `start` to `end`."""
     found = set()
     first, last = 0, len(reply)
     for framing in _FRAMINGS:
@@ -136,7 +137,8 @@ def _lengths(reply: bytes, start: int, end: int) -> set[tuple[int, int, str]]:
 
 
 def _messages(reply: bytes, framing: tuple[int, int, str, int]) -> list[tuple[int, int]]:
-    """Return the start and the end of each message, or nothing if the reply does not have this framing."""
+    """Return the start and the end of each message, or nothing if the reply does not have this
+    framing."""
     offset, size, order, more = framing
     found = []
     at = 0

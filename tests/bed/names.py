@@ -4,9 +4,9 @@ It listens on one port of 127.0.0.1 for both transports. It answers from its rec
 server. If a name does not exist, the answer is NXDOMAIN. If a name exists but has no record of the
 requested type, the answer is empty. Both answers contain an SOA record.
 
-A script overrides the records. It applies to an exact name, to all names below a suffix (`*.suffix`) or
-to all names (`*`), and to one type or all types. If several scripts match a query, the server uses the
-most specific one.
+A script overrides the records. It applies to an exact name, to all names below a suffix
+(`*.suffix`) or to all names (`*`), and to one type or all types. If several scripts match a query,
+the server uses the most specific one.
 
     with ScriptedDNS() as dns:
         dns.add("db.ns.svc.cluster.local", "A", "10.0.0.1", "10.0.0.2", ttl=5)
@@ -38,9 +38,9 @@ most specific one.
 If a script has several replies, each query gets the next one. The last one repeats.
 
 The server can also act like a cache. With `dns.caches = 1`, it remembers each denial for
-`dns.negative_ttl` seconds, and counts the TTL down in whole seconds. If you add the missing record, the
-server hides it until the denial expires. With `dns.caches = 3`, there are three caches behind one
-address, and queries reach them in turn.
+`dns.negative_ttl` seconds, and counts the TTL down in whole seconds. If you add the missing record,
+the server hides it until the denial expires. With `dns.caches = 3`, there are three caches behind
+one address, and queries reach them in turn.
 
 `dns.queries` lists every `Query` in order. `dns.malformed` lists every packet that is not a query.
 """
@@ -200,7 +200,10 @@ class ScriptedDNS:
                     del self._records[key]
 
     def script(self, name: str, *replies: Reply, rdtype: str = "*") -> None:
-        """Answer queries for a name with these replies in turn. `name` may also be `*.suffix` or `*`."""
+        """Answer queries for a name with these replies in turn.
+
+        `name` may also be `*.suffix` or `*`.
+        """
         assert replies, "a script needs a reply"
         for reply in replies:
             for record in reply.records:
@@ -374,8 +377,8 @@ class ScriptedDNS:
         return Reply(rcode, records=records, ttl=min(lowest, 60), soa=self.negative_ttl)
 
     def _owner(self, name: str) -> str:
-        """Return the name whose records answer a query for `name`: the name itself, or a wildcard that
-        matches it."""
+        """Return the name whose records answer a query for `name`: the name itself, or a wildcard
+        that matches it."""
         owners = {owner for owner, _ in self._records}
         if name in owners:
             return name

@@ -43,20 +43,19 @@ import dns.message
 import dns.query
 import dns.rcode
 import dns.update
-import pytest
 
 from tests.bed.daemon import Daemon
 from tests.bed.names import absolute
 from tests.bed.ports import free_port
-from tests.bed.process import need
+from tests.bed.process import need, need_cached
 
 if TYPE_CHECKING:
     from types import TracebackType
 
     from tests.bed.world import World
 
-# The test bed sends a query for this name to find out whether a server runs. No test uses or counts this
-# name.
+# The test bed sends a query for this name to find out whether a server runs. No test uses or counts
+# this name.
 ALIVE = "alive.bed.invalid."
 
 
@@ -125,8 +124,10 @@ class NameServer:
         return sorted(rdata.to_text() for rrset in answer for rdata in rrset)
 
     def count(self, name: str, rdtype: str | None = None) -> int:
-        """Count the queries for this name in the server's log. With `rdtype`, count only those for this
-        type."""
+        """Count the queries for this name in the server's log.
+
+        With `rdtype`, count only those for this type.
+        """
         wanted = absolute(name)
         found = re.finditer(self.query_line, self.daemon.log)
         return sum(
@@ -272,11 +273,7 @@ zone:
 
 def coredns() -> str:
     """Return the path of CoreDNS, or skip the test."""
-    cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
-    built = cache / "service-precheck" / "bin" / "coredns"
-    program = str(built) if built.exists() else shutil.which("coredns")
-    if program is None:
-        pytest.skip("needs coredns (built from its Go module into the cache folder)")
+    program = need_cached("coredns")
     return program
 
 
@@ -456,10 +453,13 @@ class Dnsmasq(NameServer):
 
 
 class ClusterDNS(NameServer):
-    """CoreDNS with its kubernetes plugin, as in a cluster. `upstream` answers for all other domains.
+    """CoreDNS with its kubernetes plugin, as in a cluster.
 
-    A small API server on 127.0.0.1 takes the place of the cluster. It has the namespaces `shop` and `dev`.
-    With `autopath`, CoreDNS tries the search list for its clients, because 127.0.0.1 is a pod in `shop`.
+    `upstream` answers for all other domains.
+
+    A small API server on 127.0.0.1 takes the place of the cluster. It has the namespaces `shop` and
+    `dev`. With `autopath`, CoreDNS tries the search list for its clients, because 127.0.0.1 is a
+    pod in `shop`.
     """
 
     query_line = CoreDNS.query_line
@@ -575,7 +575,8 @@ class ClusterDNS(NameServer):
             return
         events: queue.Queue[dict[str, Any]] = queue.Queue()
         with self._changed:
-            # CoreDNS may have read the list before the last change. An object that it knows does no harm.
+            # CoreDNS may have read the list before the last change. An object that it knows does no
+            # harm.
             for thing in self._lists[kind]:
                 events.put({"type": "ADDED", "object": thing | _VERSIONS[kind]})
             self._watches.append((kind, events))

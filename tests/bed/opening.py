@@ -18,11 +18,12 @@ LATE = 5.0
 
 
 def opened(gate: Gate, works: Callable[[], bool]) -> set[str]:
-    """Wait until the gate opens. Fail if it opens before a driver can use the service, or long after
-    that.
+    """Wait until the gate opens.
 
-    `works` makes one attempt with a driver, and returns True if it succeeds. If the gate writes JSON,
-    return the causes that it reported.
+    Fail if it opens before a driver can use the service, or long after that.
+
+    `works` makes one attempt with a driver, and returns True if it succeeds. If the gate writes
+    JSON, return the causes that it reported.
     """
     began = time.monotonic()
     while True:

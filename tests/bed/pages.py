@@ -1,13 +1,13 @@
 """HTTP servers for tests: a scripted one, and a proxy.
 
-`ScriptedHTTP` looks for an answer to the request's full target (`/path?query`), then to its path, then to
-`*`. If there is none, it sends 404. It closes the connection after each answer.
+`ScriptedHTTP` looks for an answer to the request's full target (`/path?query`), then to its path,
+then to `*`. If there is none, it sends 404. It closes the connection after each answer.
 
 If a target has several answers, each request gets the next one. The last answer repeats. With
 `cycle=True`, the server starts again with the first one instead.
 
-The server takes the arguments of `sockets.Server`: `host`, `path` (a Unix socket), `tls`, `place` and
-`opened`. `pages.requests` lists all requests. `Request.raw` contains all bytes of a request.
+The server takes the arguments of `sockets.Server`: `host`, `path` (a Unix socket), `tls`, `place`
+and `opened`. `pages.requests` lists all requests. `Request.raw` contains all bytes of a request.
 
     with ScriptedHTTP() as pages:
         pages.on("/healthz", page(500), page(200, b"ok"), cycle=True)
@@ -28,8 +28,8 @@ The server takes the arguments of `sockets.Server`: `host`, `path` (a Unix socke
 | `[b"HTTP/1.1 2", 0.5, b"00", HOLD]`| bytes, and pauses in seconds; `HOLD` waits for the client |
 | a function of the `Request`        | its result, which is any of the above                     |
 
-`Proxy` is an HTTP proxy. It supports CONNECT, and requests that contain a whole URL. It also lists its
-requests.
+`Proxy` is an HTTP proxy. It supports CONNECT, and requests that contain a whole URL. It also lists
+its requests.
 """
 
 from __future__ import annotations
@@ -70,8 +70,10 @@ class Request:
     body: bytes
 
     def header(self, name: str) -> str | None:
-        """Return the value of the first header with this name, or None if no header has it. The name may
-        be in upper or lower case."""
+        """Return the value of the first header with this name, or None if no header has it.
+
+        The name may be in upper or lower case.
+        """
         return next((value for key, value in self.headers if key.lower() == name.lower()), None)
 
 
@@ -112,7 +114,10 @@ def bomb(size: int) -> bytes:
 
 
 def giant(size: int) -> Answer:
-    """Return a response with a body of this size. The server generates the body while it sends it."""
+    """Return a response with a body of this size.
+
+    The server generates the body while it sends it.
+    """
 
     def parts(_request: Request) -> Iterator[bytes]:
         yield head(200, ("Content-Length", str(size)))
@@ -141,7 +146,10 @@ def slow(body: bytes, every: float = 1.0) -> Answer:
 
 
 def read_request(connection: Connection) -> Request | None:
-    """Return the next request on a connection. Return None if the client closes the connection instead."""
+    """Return the next request on a connection.
+
+    Return None if the client closes the connection instead.
+    """
     at = time.monotonic()
     raw = bytearray()
     while b"\r\n\r\n" not in raw:

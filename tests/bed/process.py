@@ -6,17 +6,17 @@
         gate.wait_output("refused")
         done = gate.wait()                      # Finished(status, stdout, stderr, seconds, ...)
 
-| argument of `Gate`         | effect                                                               |
-|----------------------------|----------------------------------------------------------------------|
-| `command=PIP`, `TOOLBOX`   | run pip's script, or `precheck`, instead of the fast start (`GATE`)  |
-| `command=[...]`            | run any program                                                      |
-| `inside=[world, cgroup]`   | run it in a `World`, with an `Etc`, in a `Cgroup`, or as `PID1`      |
-| `env={...}`                | add variables; by default there are only PATH and LANG               |
-| `stdin=`, `stdout=`, `...` | use this descriptor or file (default: no input, captured output)     |
-| `tty=(80, 24)`             | make stdout and stderr a terminal of this size                       |
-| `user=12345`               | use this user and group id                                           |
-| `metered=True`             | measure CPU time and peak memory, for `Finished`                     |
-| `defect=True`              | allow the gate to report a defect in itself                          |
+| argument of `Gate`         | effect                                                              |
+|----------------------------|---------------------------------------------------------------------|
+| `command=PIP`, `TOOLBOX`   | run pip's script, or `precheck`, instead of the fast start (`GATE`) |
+| `command=[...]`            | run any program                                                     |
+| `inside=[world, cgroup]`   | run it in a `World`, with an `Etc`, in a `Cgroup`, or as `PID1`     |
+| `env={...}`                | add variables; by default there are only PATH and LANG              |
+| `stdin=`, `stdout=`, `...` | use this descriptor or file (default: no input, captured output)    |
+| `tty=(80, 24)`             | make stdout and stderr a terminal of this size                      |
+| `user=12345`               | use this user and group id                                          |
+| `metered=True`             | measure CPU time and peak memory, for `Finished`                    |
+| `defect=True`              | allow the gate to report a defect in itself                         |
 
 | on a running gate                         | |
 |-------------------------------------------|------------------------------------------------------|
@@ -25,8 +25,9 @@
 | `wait_output(text)`, `wait(timeout)`      | fail after their timeout, and show all output        |
 | `fds()`, `threads()`, `signals("SigIgn")` | descriptors, thread names and signals, from /proc    |
 
-See `limits` and `world` for what a program can run `inside`, and `daemon` for servers. `need("knotd",
-"knot")` finds a program from Debian or skips the test. `need_cached("minio")` does the same for conda-forge.
+See `limits` and `world` for what a program can run `inside`, and `daemon` for servers.
+`need("knotd", "knot")` finds a program from Debian or skips the test. `need_cached("minio")` does
+the same for conda-forge.
 """
 
 from __future__ import annotations
@@ -50,6 +51,8 @@ from typing import IO, TYPE_CHECKING, Protocol, Self
 
 import pytest
 
+from tests.bed import suites
+from tests.bed.suites import Suite
 from tools.servers import debian
 from tools.servers.paths import cache
 
@@ -57,8 +60,6 @@ if TYPE_CHECKING:
     from types import TracebackType
 
 SOURCE = Path(__file__).parents[2] / "src"
-# The folders whose tests `make test` leaves out.
-OTHER_SUITES = {"cluster", "image", "real"}
 START = (
     "import sys; sys.path.insert(0, {path!r}); sys.argv[0] = {name!r}; "
     "from service_precheck.{module} import main; sys.exit(main())"
@@ -75,8 +76,8 @@ TOOLBOX = [
 ]
 PIP = [str(Path(sys.executable).with_name("service-precheck"))]
 
-# A child process starts with the peak memory of its parent. So a small process starts the program and
-# measures it.
+# A child process starts with the peak memory of its parent. So a small process starts the program
+# and measures it.
 METER = """
 import os, sys, _signal
 report = int(sys.argv[1])
@@ -102,29 +103,33 @@ DEFECT = "a defect in service-precheck"
 
 
 class Wrapper(Protocol):
-    """An environment in which a program can run. If there are several, the one with the lowest rank is
-    the outermost."""
+    """An environment in which a program can run.
+
+    If there are several, the one with the lowest rank is the outermost.
+    """
 
     rank: int
     new_pids: bool  # True if the program gets a new PID namespace, and so other process ids
 
     @property
     def prefix(self) -> list[str]:
-        """The first part of a command line that runs a program in this environment. The program's own
-        command line follows."""
+        """The first part of a command line that runs a program in this environment.
+
+        The program's own command line follows.
+        """
         ...
 
 
 def need(program: str, package: str) -> str:
     """Return the path of a program. If it is missing, skip the test and name its Debian package.
 
-    Fail if a main test needs a package that `make test` does not install, even if this machine has it. For a
+    Fail if the test's suite does not install the package, even if this machine has it. For a
     program that is not from Debian, use `need_cached`.
     """
-    file = Path(os.environ.get("PYTEST_CURRENT_TEST", "").partition("::")[0])
-    if file.name and OTHER_SUITES.isdisjoint(file.parts) and package not in debian.BASE:
+    suites.forbid_in_main(program)
+    if suites.current.get() is Suite.SYSTEM and package not in debian.BASE:
         pytest.fail(
-            f"`make test` does not install {package}; move this test to a folder named real,"
+            f"`make system-test` does not install {package}; move this test to a folder named real,"
             " or add the package to BASE in tools/servers/debian.py"
         )
     path = shutil.which(program, path=f"{os.environ.get('PATH', '')}:/usr/sbin:/sbin")
@@ -134,26 +139,36 @@ def need(program: str, package: str) -> str:
 
 
 def need_cached(program: str) -> str:
-    """Return the path of a server that `tools.servers` installs from conda-forge or builds with Go. If
-    it is missing, skip the test."""
+    """Return the path of a server that `tools.servers` installs from conda-forge or builds with Go.
+    If it is missing, skip the test."""
+    suites.forbid_in_main(program)
     path = cache() / "bin" / program
     if not path.exists():
-        pytest.skip(f"needs {program} (python -m tools.servers services)")
+        pytest.skip(f"needs {program} (python -m tools.servers base services)")
     return str(path)
 
 
 def need_root(why: str) -> None:
     """Skip the test unless it runs as root."""
+    suites.forbid_in_main("root")
     if os.geteuid() != 0:
         pytest.skip(f"needs root ({why})")
 
 
+def dies_with_parent(signal_name: str) -> list[str]:
+    """Return the start of a command line whose program gets this signal if the tests are killed."""
+    setpriv = shutil.which("setpriv")
+    return [setpriv, "--pdeathsig", signal_name] if setpriv else []
+
+
 @dataclass(frozen=True)
 class Finished:
-    """The result of a program that has ended. `status` is the exit status as a shell reports it. After
-    signal N, that is 128+N.
+    """The result of a program that has ended.
 
-    `seconds` is the run time. `cpu` (seconds) and `peak` (bytes) are measured only with `metered=True`.
+    `status` is the exit status as a shell reports it. After signal N, that is 128+N.
+
+    `seconds` is the run time. `cpu` (seconds) and `peak` (bytes) are measured only with
+    `metered=True`.
     """
 
     status: int
@@ -210,16 +225,15 @@ class Gate:
         death_signal = "TERM" if self._metered else "KILL"
         new_pids = any(wrapper.new_pids for wrapper in self._inside)
         assert not (new_pids and self._metered), "the meter would be process 1, not the program"
-        words = []
-        if sys.platform != "darwin":
-            words += [need("setpriv", "util-linux"), "--pdeathsig", death_signal]
+        words = dies_with_parent(death_signal)
         for wrapper in self._inside:
             words += wrapper.prefix
         if self._user is not None:
             need_root("another user")
             words += ["setpriv", f"--reuid={self._user}", f"--regid={self._user}"]
             words += ["--clear-groups", "--pdeathsig", death_signal]
-            # The interpreter may be in a folder that only root can read, such as root's home folder.
+            # The interpreter may be in a folder that only root can read, such as root's home
+            # folder.
             words += ["--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search"]
         report, pass_fds = -1, []
         if self._metered:
@@ -301,8 +315,10 @@ class Gate:
         return int(line)
 
     def _child_in_namespace(self) -> int | None:
-        """Return the process id that the program has outside its PID namespace. The program is the child
-        process whose id inside the namespace is 1."""
+        """Return the process id that the program has outside its PID namespace.
+
+        The program is the child process whose id inside the namespace is 1.
+        """
         with contextlib.suppress(OSError):
             children = Path(f"/proc/{self._popen.pid}/task/{self._popen.pid}/children")
             for child in children.read_text().split():
@@ -351,8 +367,10 @@ class Gate:
         return f"{shlex.join(self.argv)}\nstdout:\n{self.stdout}\nstderr:\n{self.stderr}"
 
     def wait_output(self, text: str, timeout: float = 30.0, *, after: int = 0) -> None:
-        """Wait until the program has written `text`. Ignore the first `after` characters of its output.
-        Fail after `timeout` seconds."""
+        """Wait until the program has written `text`.
+
+        Ignore the first `after` characters of its output. Fail after `timeout` seconds.
+        """
         with self._changed:
             found = self._changed.wait_for(
                 lambda: text in self.stdout[after:] or text in self.stderr[after:], timeout
@@ -405,8 +423,8 @@ class Gate:
         """Return the signals that the program blocks (`SigBlk`), ignores (`SigIgn`) or handles
         (`SigCgt`).
 
-        The result leaves out signals 32 and 33, which belong to the C library. Every program that GNU
-        make starts ignores these two, because make uses posix_spawn(3).
+        The result leaves out signals 32 and 33, which belong to the C library. Every program that
+        GNU make starts ignores these two, because make uses posix_spawn(3).
         """
         mask = int(self.status_line(field), 16)
         return {number for number in range(1, 65) if mask >> (number - 1) & 1} - {32, 33}

@@ -2,30 +2,31 @@
 
     .venv/bin/python -m tests.bed.recording mysql 'mysql://root@{place}/shop#role=primary' 127.0.0.1:3306
 
-This makes one attempt on the target, through a proxy in front of the server. If the target is ready, it
-writes `tests/protocols/mysql/recorded/mysql.json`. `steady_random` replaces all random numbers with
-constants, so that the client sends the same data each time.
+This makes one attempt on the target, through a proxy in front of the server. If the target is
+ready, it writes `tests/protocols/mysql/recorded/mysql.json`. `steady_random` replaces all random
+numbers with constants, so that the client sends the same data each time.
 
-Tests of hostile servers replay the recording. They cut it short, slow it down or change it. So record a simple
-exchange that uses most of the protocol.
+Tests of hostile servers replay the recording. They cut it short, slow it down or change it. So
+record a simple exchange that uses most of the protocol.
 
-The first argument is the recording's name. Name the first recording like the protocol's test folder. Add
-a suffix for each further one, as in `mysql-replica`. Make the first recording without TLS.
+The first argument is the recording's name. Name the first recording like the protocol's test
+folder. Add a suffix for each further one, as in `mysql-replica`. Make the first recording without
+TLS.
 
 If connections start with TLS, as with `rediss` or the flag `#tls`, you need no recording with TLS.
 `in_tls` derives one from the first recording, and names it `SCHEME-tls`.
 
-If the scheme starts TLS within a connection (STARTTLS), add `#tls=off` to the first recording's target.
-Then make a second recording named `NAME-tls`, even if the scheme also has a TLS variant:
+If the scheme starts TLS within a connection (STARTTLS), add `#tls=off` to the first recording's
+target. Then make a second recording named `NAME-tls`, even if the scheme also has a TLS variant:
 
     .venv/bin/python -m tests.bed.recording mysql-tls 'mysql://root@{place}/shop#ca={ca}' 127.0.0.1:3306
 
-Write `{ca}` as it is: it becomes the file with the authority's certificate. The recording contains the
-decrypted data, after a step that marks the start of TLS. For `kube`, write `{kubeconfig}` for a file with
-the server's address.
+Write `{ca}` as it is: it becomes the file with the authority's certificate. The recording contains
+the decrypted data, after a step that marks the start of TLS. For `kube`, write `{kubeconfig}` for a
+file with the server's address.
 
-Some servers, like Kafka's brokers, send their own address to the client. The replay replaces the port
-in this address with its own port, so that the client connects to the replay again.
+Some servers, like Kafka's brokers, send their own address to the client. The replay replaces the
+port in this address with its own port, so that the client connects to the replay again.
 """
 
 from __future__ import annotations
@@ -56,8 +57,8 @@ from tests.bed.tls import TLS, Authority, Certificate
 
 FOLDER = Path(__file__).parents[1] / "protocols"
 
-# One step of an exchange: the sender ("client" or "server") and the data. ("tls", b"") marks the start
-# of TLS.
+# One step of an exchange: the sender ("client" or "server") and the data. ("tls", b"") marks the
+# start of TLS.
 Step = tuple[str, bytes]
 BEGIN_TLS: Step = ("tls", b"")
 # The beginning of a client's first TLS record (RFC 8446 section 5.1).
@@ -125,8 +126,8 @@ class Recording:
         return entries[name]
 
     def in_tls(self) -> Recording | None:
-        """Return a recording of the same exchange over TLS. Return None if connections of this scheme
-        cannot start with TLS."""
+        """Return a recording of the same exchange over TLS. Return None if connections of this
+        scheme cannot start with TLS."""
         plain, _, rest = self.target.partition("://")
         secure = f"{plain}s" if f"{plain}s" in schemes.BUILT_IN else plain
         if secure == plain and self.scheme.option("tls") is not TLS_FIRST:
@@ -187,8 +188,10 @@ def all_recordings() -> list[Recording]:
 
 
 def at(text: str, place: str, authority: Authority, token: str = "recorded-token") -> str:
-    """Replace the placeholders in a recording's target. `place` is the address of the new server, whose
-    certificate comes from `authority`."""
+    """Replace the placeholders in a recording's target.
+
+    `place` is the address of the new server, whose certificate comes from `authority`.
+    """
     if "{kubeconfig}" in text:
         cluster = {"server": f"https://{place}", "certificate-authority": str(authority.file)}
         kubeconfig = {
@@ -220,8 +223,10 @@ def play(
     every: float = 0,
     patience: float | None = None,
 ) -> Iterator[str]:
-    """Start a server that replays a recording, and return a target that leads to it. `replay` explains
-    the other arguments."""
+    """Start a server that replays a recording, and return a target that leads to it.
+
+    `replay` explains the other arguments.
+    """
     with Server(replay(recording, change, every, patience, shown(authority))) as server:
         yield at(recording.target, server.address, authority)
 
@@ -233,13 +238,14 @@ def replay(
     patience: float | None = None,
     tls: TLS | None = None,
 ) -> Behaviour:
-    """Return a behaviour for `Server` that replays the server's part of a recording. Each client gets
-    the next connection of the recording.
+    """Return a behaviour for `Server` that replays the server's part of a recording.
 
-    `change` edits everything that the server sends. It receives the data of all connections in one piece,
-    and may make this data shorter or longer. If `every` is set, the server sends one byte every `every`
-    seconds. Wherever the recorded client sent data, the server waits for data from the new client. If
-    none arrives for `patience` seconds, the server closes the connection.
+    Each client gets the next connection of the recording.
+
+    `change` edits everything that the server sends. It receives the data of all connections in one
+    piece, and may make this data shorter or longer. If `every` is set, the server sends one byte
+    every `every` seconds. Wherever the recorded client sent data, the server waits for data from
+    the new client. If none arrives for `patience` seconds, the server closes the connection.
     """
     data = change(recording.server_bytes())
     turns = iter(_steps_with(recording, data))
@@ -267,8 +273,8 @@ def replay(
                         return
             elif not connection.write(part):
                 return
-        # Read the rest of the client's data. Otherwise the kernel would reset the connection instead of
-        # closing it.
+        # Read the rest of the client's data. Otherwise the kernel would reset the connection
+        # instead of closing it.
         with contextlib.suppress(OSError):
             connection.socket.shutdown(socket.SHUT_WR)
         connection.socket.settimeout(0.05)
@@ -297,8 +303,10 @@ def _steps_with(recording: Recording, data: bytes) -> Iterator[list[Step]]:
 
 
 def _receive(connection: Connection, size: int, patience: float | None) -> bool:
-    """Wait until the client has sent `size` bytes or stops sending. Return False if it sends nothing at
-    all."""
+    """Wait until the client has sent `size` bytes or stops sending.
+
+    Return False if it sends nothing at all.
+    """
     received = 0
     while received < size:
         # The first byte may take a while. The rest of the message follows at once.
@@ -330,8 +338,10 @@ def steady_random() -> Iterator[None]:
 
 
 def record(name: str, text: str, host: str, port: int, token: str = "") -> Recording:
-    """Make one attempt on a target, and record it with a proxy in front of `host`. Fail if the target
-    is not ready."""
+    """Make one attempt on a target, and record it with a proxy in front of `host`.
+
+    Fail if the target is not ready.
+    """
     connections: list[list[Step]] = []
     errors: list[OSError] = []
     with (
@@ -389,7 +399,10 @@ def _forward_all(
 def _forward(
     connection: Connection, server: socket.socket, steps: list[Step], port: int, tls: TLS
 ) -> None:
-    """Forward data in both directions until one side closes. If the client starts TLS, use it on both sides."""
+    """Forward data in both directions until one side closes.
+
+    If the client starts TLS, use it on both sides.
+    """
     # Use TLS 1.2, because TLS 1.3 would send additional messages.
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE

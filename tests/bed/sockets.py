@@ -1,7 +1,7 @@
 """Servers on real sockets. Each test chooses exactly how they misbehave.
 
-`Server(behaviour)` listens on a free port of 127.0.0.1. For each connection, it runs the behaviour in a
-thread. A test can read the received data even after the server has stopped.
+`Server(behaviour)` listens on a free port of 127.0.0.1. For each connection, it runs the behaviour
+in a thread. A test can read the received data even after the server has stopped.
 
 | behaviour              | what the client experiences                                       |
 |------------------------|-------------------------------------------------------------------|
@@ -58,15 +58,18 @@ class Place(Protocol):
 
 
 def make_socket(place: Place | None, family: int, kind: int) -> socket.socket:
-    """Return a new socket in the network `place`. If `place` is None, use the machine's own network."""
+    """Return a new socket in the network `place`.
+
+    If `place` is None, use the machine's own network.
+    """
     return socket.socket(family, kind) if place is None else place.socket(family, kind)
 
 
 class Connection:
     """One accepted connection. The server's behaviour uses it, and a test can inspect it.
 
-    `at` and `ended_at` are monotonic times in seconds. `received` contains all data that was read from
-    the client, and `peer` is the client's address and port.
+    `at` and `ended_at` are monotonic times in seconds. `received` contains all data that was read
+    from the client, and `peer` is the client's address and port.
     """
 
     def __init__(
@@ -81,8 +84,10 @@ class Connection:
         self._stopping = stopping
 
     def read(self, size: int = 65536) -> bytes:
-        """Return the next data from the client. Return b"" if the client has closed the connection, or
-        if the server stops."""
+        """Return the next data from the client.
+
+        Return b"" if the client has closed the connection, or if the server stops.
+        """
         try:
             data = self.socket.recv(size)
         except OSError:
@@ -176,7 +181,10 @@ def answer(ask: bytes, reply: bytes, then: Behaviour = hang) -> Behaviour:
 
 
 class Server:
-    """A listening socket with a thread for each connection. See the tables in the module's docstring."""
+    """A listening socket with a thread for each connection.
+
+    See the tables in the module's docstring.
+    """
 
     def __init__(
         self,

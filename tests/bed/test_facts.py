@@ -19,6 +19,7 @@ def test_the_protocol_of_a_scheme(scheme: str, protocol: str) -> None:
 
 @pytest.mark.parametrize("protocol", ["http", "grpc"])
 def test_a_new_service_needs_only_its_line(protocol: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The line in `BUILT_IN` is enough to find the protocol of a service in that protocol's folder."""
+    """The line in `BUILT_IN` is enough to find the protocol of a service in that protocol's
+    folder."""
     monkeypatch.setitem(schemes.BUILT_IN, "new", f"{protocol}.new")
     assert protocol_of("new") == protocol

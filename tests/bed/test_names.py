@@ -42,8 +42,8 @@ def values(response: dns.message.Message) -> list[str]:
 
 
 def test_records_work_over_udp_and_tcp(names: ScriptedDNS) -> None:
-    """The server answers from its records over UDP and TCP. It remembers which of the two each query
-    used."""
+    """The server answers from its records over UDP and TCP. It remembers which of the two each
+    query used."""
     names.add("db.example", "A", "192.0.2.1", "192.0.2.2", ttl=7)
     response = ask(names, "DB.example")
     assert values(response) == ["192.0.2.1", "192.0.2.2"]
@@ -57,8 +57,8 @@ def test_records_work_over_udp_and_tcp(names: ScriptedDNS) -> None:
 
 
 def test_missing_names_and_missing_types_differ(names: ScriptedDNS) -> None:
-    """If a name does not exist, the answer is NXDOMAIN. If a name has no records of the requested type,
-    the answer is empty (faults 26, 27)."""
+    """If a name does not exist, the answer is NXDOMAIN. If a name has no records of the requested
+    type, the answer is empty (faults 26, 27)."""
     names.add("a.b.example", "A", "192.0.2.1")
     missing = ask(names, "c.example")
     assert missing.rcode() == dns.rcode.NXDOMAIN
@@ -71,8 +71,11 @@ def test_missing_names_and_missing_types_differ(names: ScriptedDNS) -> None:
 
 
 def test_aliases(names: ScriptedDNS) -> None:
-    """The server's answer contains the whole chain of aliases. If the chain leads to a name that does
-    not exist, the answer is NXDOMAIN. A loop of aliases does not hang the server (fault 30)."""
+    """The server's answer contains the whole chain of aliases.
+
+    If the chain leads to a name that does not exist, the answer is NXDOMAIN. A loop of aliases does
+    not hang the server (fault 30).
+    """
     names.add("www.example", "CNAME", "web.example")
     assert ask(names, "www.example").rcode() == dns.rcode.NXDOMAIN
     names.add("web.example", "A", "192.0.2.9")
@@ -93,8 +96,10 @@ def test_wildcards(names: ScriptedDNS) -> None:
 
 
 def test_scripts_take_turns_and_have_ranks(names: ScriptedDNS) -> None:
-    """The script for an exact name overrides one for a suffix. A script for one type overrides one for
-    all types (faults 25, 36c)."""
+    """The script for an exact name overrides one for a suffix.
+
+    A script for one type overrides one for all types (faults 25, 36c).
+    """
     names.add("a.example", "A", "192.0.2.1")
     names.script("*.example", Reply("REFUSED"))
     names.script("a.example", Reply("SERVFAIL"), RECORDS)
@@ -125,8 +130,8 @@ def test_silence_and_delay(names: ScriptedDNS) -> None:
 
 
 def test_truncated_answers(names: ScriptedDNS) -> None:
-    """The server truncates an answer if the script says so, or if the answer is too long for UDP. The
-    complete answer is available over TCP (fault 29)."""
+    """The server truncates an answer if the script says so, or if the answer is too long for UDP.
+    The complete answer is available over TCP (fault 29)."""
     names.script("cut.example", Reply(records=[("A", "192.0.2.1")], truncated=True))
     names.add("long.example", "A", *(f"192.0.2.{number}" for number in range(60)))
     for name, count in (("cut.example", 1), ("long.example", 60)):
@@ -159,7 +164,10 @@ def test_a_forged_answer_and_then_the_real_one(names: ScriptedDNS, forgery: Repl
 
 
 def test_edns(names: ScriptedDNS) -> None:
-    """If a query has an OPT record, the answer has one too. A script can remove it from the answer."""
+    """If a query has an OPT record, the answer has one too.
+
+    A script can remove it from the answer.
+    """
     assert ask(names, "a.example").edns == 0
     assert ask(names, "a.example", edns=0).edns == -1
     names.script("a.example", Reply("FORMERR", edns=False))
@@ -175,8 +183,10 @@ def test_closing_a_tcp_connection(names: ScriptedDNS) -> None:
 
 
 def test_one_cache(names: ScriptedDNS) -> None:
-    """When the server acts as one cache, it hides a new record until the cached denial expires. Until
-    then, the denial's TTL counts down (fault 36e)."""
+    """When the server acts as one cache, it hides a new record until the cached denial expires.
+
+    Until then, the denial's TTL counts down (fault 36e).
+    """
     names.caches = 1
     names.negative_ttl = 1
     begun = time.monotonic()
@@ -191,8 +201,10 @@ def test_one_cache(names: ScriptedDNS) -> None:
 
 
 def test_several_caches(names: ScriptedDNS) -> None:
-    """When the server acts as two caches, they answer queries in turn. Each cache has its own TTL for a
-    denial."""
+    """When the server acts as two caches, they answer queries in turn.
+
+    Each cache has its own TTL for a denial.
+    """
     names.caches = 2
     names.negative_ttl = 100
     ttls = [ask(names, "a.example").authority[0].ttl for _ in range(4)]

@@ -1,4 +1,5 @@
-"""Tests for the real DNS servers: they start, change their records, and deny names in their own ways."""
+"""Tests for the real DNS servers: they start, change their records, and deny names in their own
+ways."""
 
 from __future__ import annotations
 
@@ -19,8 +20,8 @@ Zoned = Authoritative | Dnsmasq
 
 @pytest.mark.parametrize("kind", [Bind, Knot, CoreDNS])
 def test_an_authoritative_server(enter: Enter, kind: type[Authoritative]) -> None:
-    """The server denies a missing name with the right TTL. It knows the name after `add`, and denies it
-    again after `remove`."""
+    """The server denies a missing name with the right TTL. It knows the name after `add`, and
+    denies it again after `remove`."""
     server = enter(kind("ns.svc.cluster.local", negative_ttl=17))
     name = "db.ns.svc.cluster.local"
     missing = server.ask(name)
@@ -69,8 +70,10 @@ def test_knot_counts_types(enter: Enter) -> None:
 
 
 def test_unbound_caches_denials(enter: Enter, names: ScriptedDNS) -> None:
-    """Unbound repeats a cached denial and counts its TTL down. When the TTL has passed, it sends the
-    next query to its upstream server (fault 36e)."""
+    """Unbound repeats a cached denial and counts its TTL down.
+
+    When the TTL has passed, it sends the next query to its upstream server (fault 36e).
+    """
     server = enter(Unbound(names.address))
     names.script("late.example", Reply("NXDOMAIN", soa=3), Reply(records=[("A", "192.0.2.1")]))
     begun = time.monotonic()
@@ -87,7 +90,8 @@ def test_unbound_caches_denials(enter: Enter, names: ScriptedDNS) -> None:
 
 
 def test_dnsmasq_forwards_and_caches(enter: Enter, names: ScriptedDNS) -> None:
-    """dnsmasq forwards the first query for another zone, and answers the next one from its cache."""
+    """dnsmasq forwards the first query for another zone, and answers the next one from its
+    cache."""
     names.add("a.elsewhere", "A", "192.0.2.1", ttl=300)
     server = enter(Dnsmasq("example", upstream=names.address))
     for _ in range(3):

@@ -1,4 +1,7 @@
-"""Tests for the scripted HTTP server and the proxy. The client comes from Python's standard library."""
+"""Tests for the scripted HTTP server and the proxy.
+
+The client comes from Python's standard library.
+"""
 
 from __future__ import annotations
 
@@ -49,8 +52,10 @@ def raw(pages: ScriptedHTTP, path: str) -> bytes:
 
 
 def test_answers_take_turns(pages: ScriptedHTTP) -> None:
-    """Each request gets the next answer, and the last one repeats. The server keeps all bytes of each
-    request."""
+    """Each request gets the next answer, and the last one repeats.
+
+    The server keeps all bytes of each request.
+    """
     pages.on("/a", page(503), page(200, b"ok"))
     assert [get(pages, "/a?x=1", {"Authorization": "Basic eDp5"})[0] for _ in range(3)] == [
         503,
@@ -91,7 +96,8 @@ def test_large_responses(pages: ScriptedHTTP) -> None:
 
 
 def test_other_responses(pages: ScriptedHTTP) -> None:
-    """The client follows a redirect, reads a chunked body and finds a Retry-After header (fault 24)."""
+    """The client follows a redirect, reads a chunked body and finds a Retry-After header (fault
+    24)."""
     pages.on("/from", redirect("/to"))
     pages.on("/to", chunked(b"one", b"two"))
     pages.on("/busy", later(7))

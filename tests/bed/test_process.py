@@ -1,5 +1,7 @@
-"""Tests for running programs: their output, limits, measurements and signals. No program outlives its
-test."""
+"""Tests for running programs: their output, limits, measurements and signals.
+
+No program outlives its test.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +18,7 @@ import pytest
 
 from tests.bed.daemon import Daemon
 from tests.bed.limits import PID1, Cgroup
-from tests.bed.process import Gate, need, need_cached
+from tests.bed.process import Gate, need, need_cached, need_root
 from tools.servers.paths import link
 
 PYTHON = [sys.executable, "-I", "-S", "-c"]
@@ -24,20 +26,31 @@ WAITER = ["/bin/sh", "-c", 'trap "exit 7" TERM; echo up; while :; do sleep 0.01;
 
 
 def test_a_cached_program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A test finds a program that `tools.servers` has installed. Until then, it names the command."""
+    """A test finds a program that `tools.servers` has installed.
+
+    Until then, it names the command.
+    """
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    with pytest.raises(pytest.skip.Exception, match=r"python -m tools\.servers services"):
+    with pytest.raises(pytest.skip.Exception, match=r"python -m tools\.servers base services"):
         need_cached("server")
     link("server", Path(sys.executable))
     assert Path(need_cached("server")).samefile(sys.executable)
 
 
-def test_a_package_of_another_suite(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A main test cannot use a program that only happens to be installed. A service test can."""
+def test_a_main_test_needs_nothing() -> None:
+    """A main test can use neither root nor a program that only happens to be installed."""
+    with pytest.raises(pytest.fail.Exception, match="must not need sh"):
+        need("sh", "util-linux")
+    with pytest.raises(pytest.fail.Exception, match="must not need root"):
+        need_root("a namespace")
+
+
+@pytest.mark.system
+def test_a_package_of_another_suite() -> None:
+    """A system test can use only the packages that its suite installs."""
     with pytest.raises(pytest.fail.Exception, match="does not install redis-server; move"):
         need("sh", "redis-server")
-    monkeypatch.setenv("PYTEST_CURRENT_TEST", "tests/monitor/real/test_a.py::test_a (call)")
-    assert Path(need("sh", "redis-server")).name == "sh"
+    assert Path(need("sh", "util-linux")).name == "sh"
 
 
 def test_output_and_exit_status() -> None:
@@ -55,8 +68,10 @@ def test_environment() -> None:
 
 
 def test_signals() -> None:
-    """A program can handle SIGTERM and choose its own exit status. If SIGTERM kills the program, the exit
-    status is 143, as in a shell."""
+    """A program can handle SIGTERM and choose its own exit status.
+
+    If SIGTERM kills the program, the exit status is 143, as in a shell.
+    """
     with Gate(command=WAITER) as gate:
         gate.wait_output("up")
         assert signal.SIGTERM in gate.signals("SigCgt")
@@ -108,7 +123,8 @@ def test_terminal() -> None:
 
 
 def test_metering() -> None:
-    """The measured memory and CPU time are those of the program alone, without those of the tests."""
+    """The measured memory and CPU time are those of the program alone, without those of the
+    tests."""
     measured = {}
     for name, script in {
         "small": "pass",
@@ -141,8 +157,8 @@ def test_another_user() -> None:
 
 
 def test_pid_1() -> None:
-    """If the program is process 1, the kernel ignores SIGTERM, unless the program handles the signal
-    (fault 46b)."""
+    """If the program is process 1, the kernel ignores SIGTERM, unless the program handles the
+    signal (fault 46b)."""
     with Gate(command=["sleep", "1000"], inside=[PID1]) as gate:
         assert gate.status_line("NSpid").split()[-1] == "1"
         while gate.status_line("Name") != "sleep":
@@ -177,7 +193,8 @@ def test_cpu_limit() -> None:
 
 
 def test_process_limit() -> None:
-    """When a program has as many threads as its cgroup allows, it cannot start another one (fault 10b)."""
+    """When a program has as many threads as its cgroup allows, it cannot start another one (fault
+    10b)."""
     script = "import _thread, time\nfor _ in range(9): _thread.start_new_thread(time.sleep, (9,))"
     with Cgroup(pids=4) as group, Gate(script, command=PYTHON, inside=[group]) as gate:
         done = gate.wait()
@@ -186,8 +203,10 @@ def test_process_limit() -> None:
 
 
 def test_daemon() -> None:
-    """A test can read a daemon's log, and stop and restart the daemon. If the daemon ends on its own,
-    `wait_until` fails."""
+    """A test can read a daemon's log, and stop and restart the daemon.
+
+    If the daemon ends on its own, `wait_until` fails.
+    """
     with Daemon("/bin/sh", "-c", "echo hello; exec sleep 1000") as daemon:
         daemon.wait_until(lambda: "hello" in daemon.log)
         daemon.stop()
@@ -199,7 +218,8 @@ def test_daemon() -> None:
 
 
 def test_a_daemon_ends_with_a_killed_test_run() -> None:
-    """This also applies to a server that loses its death signal, as it does when it changes its user."""
+    """This also applies to a server that loses its death signal, as it does when it changes its
+    user."""
     script = (
         "import time\n"
         "from tests.bed.daemon import Daemon\n"
@@ -222,7 +242,10 @@ def test_a_daemon_ends_with_a_killed_test_run() -> None:
 
 
 def test_fixtures(gate: Callable[..., Gate], folder: Path) -> None:
-    """The fixture `gate` starts a program. The path in `folder` is short enough for Unix sockets."""
+    """The fixture `gate` starts a program.
+
+    The path in `folder` is short enough for Unix sockets.
+    """
     started = gate(command=WAITER, cwd=folder)
     started.wait_output("up")
     assert started.proc("cwd").readlink() == folder.resolve()

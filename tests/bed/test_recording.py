@@ -40,7 +40,10 @@ def test_a_server_that_is_down_is_named() -> None:
 def test_starttls_does_not_replace_the_tls_variant(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A protocol may have both. The recording of the variant has no `#tls`, which its scheme lacks."""
+    """A protocol may have both.
+
+    The recording of the variant has no `#tls`, which its scheme lacks.
+    """
     monkeypatch.setattr(recording, "FOLDER", tmp_path)
     greeting = ("server", b"hello")
     Recording("redis", "redis://{place}#tls=off#key=a", [[greeting]]).save()

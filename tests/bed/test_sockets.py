@@ -118,7 +118,10 @@ def test_ipv6() -> None:
 
 
 def test_unix_socket(tmp_path: Path) -> None:
-    """The file of a Unix socket does not exist before `open`. The server deletes it when it stops."""
+    """The file of a Unix socket does not exist before `open`.
+
+    The server deletes it when it stops.
+    """
     path = tmp_path / "s"
     with Server(say(b"u"), path=path, opened=False) as server:
         assert not path.exists()

@@ -1,5 +1,7 @@
-"""Tests for the certificates: each one has exactly the flaw that a test needs. The client comes from
-Python's standard library."""
+"""Tests for the certificates: each one has exactly the flaw that a test needs.
+
+The client comes from Python's standard library.
+"""
 
 from __future__ import annotations
 
@@ -35,8 +37,8 @@ def test_a_good_certificate(authority: Authority) -> None:
 
 
 def test_expired_or_not_valid_yet(authority: Authority) -> None:
-    """The client refuses an expired certificate, and one that is not valid yet, with different errors
-    (fault 11)."""
+    """The client refuses an expired certificate, and one that is not valid yet, with different
+    errors (fault 11)."""
     assert "expired" in refusal(authority, authority.issue(days=-1))
     assert "not yet valid" in refusal(authority, authority.issue(starts=1))
 

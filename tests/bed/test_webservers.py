@@ -1,4 +1,7 @@
-"""Tests for the real web servers, nginx and uvicorn. The client comes from Python's standard library."""
+"""Tests for the real web servers, nginx and uvicorn.
+
+The client comes from Python's standard library.
+"""
 
 from __future__ import annotations
 

@@ -135,7 +135,8 @@ def test_a_world_without_ipv4() -> None:
 
 
 def test_files_in_etc(world: World) -> None:
-    """A program uses the name server in its own resolv.conf, even through the C library (fault 33)."""
+    """A program uses the name server in its own resolv.conf, even through the C library (fault
+    33)."""
     getent = need("getent", "libc-bin")
     with (
         ScriptedDNS(host=FOUR, port=53, place=world) as dns,
@@ -154,7 +155,10 @@ def test_files_in_etc(world: World) -> None:
 
 
 def test_missing_files() -> None:
-    """A program can run without a resolv.conf. The machine's own file does not change (fault 32)."""
+    """A program can run without a resolv.conf.
+
+    The machine's own file does not change (fault 32).
+    """
     mine = Path("/etc/resolv.conf").exists()
     with Etc(None) as etc:
         listed = run("-a", "/etc", command=["ls"], inside=[etc]).stdout.split()
@@ -174,8 +178,10 @@ def test_a_name_server_without_a_world() -> None:
 
 
 def test_everything_together(world: World) -> None:
-    """A program can run as process 1 in a private network, with its own files and limits. It still sees
-    the machine's cgroups."""
+    """A program can run as process 1 in a private network, with its own files and limits.
+
+    It still sees the machine's cgroups.
+    """
     script = "cat /etc/hosts; echo $$; ls /sys/fs/cgroup; cat /proc/1/cgroup"
     with Cgroup(memory=64 << 20) as group, Etc(hosts="here\n") as etc:
         inside: list[Wrapper] = [PID1, group, etc, world]

@@ -12,14 +12,15 @@
 | `client(name)`                     | a client can use with `TLS(..., demand=authority)`        |
 | any of them with `chain=True`      | comes from an intermediate authority                      |
 
-`authority.file` is the root certificate as a PEM file. `authority.directory` is a folder that contains
-the root certificate, for OpenSSL's `-CApath`. `chain` and `key` of a certificate are the paths of two PEM
-files.
+`authority.file` is the root certificate as a PEM file. `authority.directory` is a folder that
+contains the root certificate, for OpenSSL's `-CApath`. `chain` and `key` of a certificate are the
+paths of two PEM files.
 
-Any server of `sockets` or `pages` accepts `TLS(certificate)`, like `Server(echo, tls=TLS(cert))`. You can
-replace `tls.certificate` at any time, for all later handshakes. `alpn`, `demand`, `minimum` and `maximum`
-set what the server supports and requires. `tls.failures`, `tls.seen` and `tls.names` list the errors, the
-connections and the requested names. For a server that hangs during the handshake, use `Server(hang)`.
+Any server of `sockets` or `pages` accepts `TLS(certificate)`, like `Server(echo, tls=TLS(cert))`.
+You can replace `tls.certificate` at any time, for all later handshakes. `alpn`, `demand`, `minimum`
+and `maximum` set what the server supports and requires. `tls.failures`, `tls.seen` and `tls.names`
+list the errors, the connections and the requested names. For a server that hangs during the
+handshake, use `Server(hang)`.
 """
 
 from __future__ import annotations
@@ -35,11 +36,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
-import pytest
 import trustme
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
+
+from tests.bed.process import need
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -82,11 +84,10 @@ class Authority:
     @property
     def directory(self) -> Path:
         """A folder for OpenSSL's `-CApath`. The root certificate's file name is its hash."""
-        if shutil.which("openssl") is None:
-            pytest.skip("needs openssl (Debian package openssl)")
+        openssl = need("openssl", "openssl")
         folder = self.folder / "hashed"
         if not folder.exists():
-            command = ["openssl", "x509", "-noout", "-hash", "-in", str(self.file)]
+            command = [openssl, "x509", "-noout", "-hash", "-in", str(self.file)]
             digest = subprocess.run(command, check=True, capture_output=True, text=True).stdout
             folder.mkdir()
             shutil.copy(self.file, folder / f"{digest.strip()}.0")
@@ -95,7 +96,10 @@ class Authority:
     def issue(
         self, *names: str, days: float = 90, starts: float = -30, chain: bool = False
     ) -> Certificate:
-        """Return a server certificate. It is valid from `starts` to `days`, both in days from now."""
+        """Return a server certificate.
+
+        It is valid from `starts` to `days`, both in days from now.
+        """
         now = datetime.datetime.now(datetime.UTC)
         issuer = self._intermediate if chain else self._root
         issued = issuer.issue_cert(
@@ -109,7 +113,8 @@ class Authority:
     def issue_without_san(
         self, name: str, usage: x509.ObjectIdentifier = x509.OID_SERVER_AUTH
     ) -> Certificate:
-        """Return a server certificate without a subject alternative name (SAN), as old tools create them."""
+        """Return a server certificate without a subject alternative name (SAN), as old tools create
+        them."""
         key = ec.generate_private_key(ec.SECP256R1())
         issuer = x509.load_pem_x509_certificate(self._root.cert_pem.bytes())
         signer = serialization.load_pem_private_key(self._root.private_key_pem.bytes(), None)
@@ -197,7 +202,8 @@ class TLS:
                 connection.socket, server_side=True, do_handshake_on_connect=False
             )
             connection.socket = channel
-            # `wrap_socket` detaches the old socket, so a server that has just stopped may have missed it.
+            # `wrap_socket` detaches the old socket, so a server that has just stopped may have
+            # missed it.
             if connection.wait(0):
                 return False
             channel.do_handshake()
@@ -217,7 +223,8 @@ def handshake(
     certificate: Certificate | None = None,
     alpn: tuple[str, ...] = (),
 ) -> ssl.SSLSocket:
-    """Connect with Python's own TLS client, which verifies the server, and return the connection."""
+    """Connect with Python's own TLS client, which verifies the server, and return the
+    connection."""
     context = ssl.create_default_context(cafile=None if authority is None else authority.file)
     if certificate is not None:
         context.load_cert_chain(certificate.chain, certificate.key)

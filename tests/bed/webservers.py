@@ -3,8 +3,8 @@
     with Nginx("location = /ok { return 200 fine; }", certificate=authority.issue()) as nginx:
         nginx.url, nginx.https_url, nginx.socket     # one server with three addresses
 
-`locations` is the content of its `server` block. `files=` and `write()` put files into its folder, which is
-also its document root:
+`locations` is the content of its `server` block. `files=` and `write()` put files into its folder,
+which is also its document root:
 
 | `locations`                                                          | the server returns          |
 |----------------------------------------------------------------------|-----------------------------|
@@ -17,8 +17,8 @@ also its document root:
 
 `nginx.requests()` returns the lines of its access log, like `GET /ok 200`.
 
-`Asgi(app)` runs an ASGI application with uvicorn. `Health()` is such an application: it returns 503 and
-`{"status": "DOWN"}`. After `health.ready = True`, it returns 200 and `{"status": "UP"}`.
+`Asgi(app)` runs an ASGI application with uvicorn. `Health()` is such an application: it returns 503
+and `{"status": "DOWN"}`. After `health.ready = True`, it returns 200 and `{"status": "UP"}`.
 """
 
 from __future__ import annotations
@@ -181,7 +181,10 @@ class Health:
 
 
 class Asgi:
-    """Run an ASGI application with uvicorn, in a thread. With `path`, it listens on a Unix socket."""
+    """Run an ASGI application with uvicorn, in a thread.
+
+    With `path`, it listens on a Unix socket.
+    """
 
     def __init__(
         self,

@@ -6,8 +6,8 @@
         run("mysql-0.mysql", inside=[world, etc])
 
 A `World(...)` has only a loopback interface, with the given addresses, 127.0.0.1 and ::1. No route
-leads to other networks. `World("fd00::1", ipv4=False)` has no IPv4 at all. Pass a world to servers as
-`place`, and to programs in `inside`. Creating a `World` needs root.
+leads to other networks. `World("fd00::1", ipv4=False)` has no IPv4 at all. Pass a world to servers
+as `place`, and to programs in `inside`. Creating a `World` needs root.
 
 | fault                                    | what a client in this network experiences            |
 |------------------------------------------|------------------------------------------------------|
@@ -21,18 +21,19 @@ leads to other networks. `World("fd00::1", ipv4=False)` has no IPv4 at all. Pass
 If a fault has a port, it applies to TCP, unless you set `protocol="udp"`. Over IPv6, a rejected TCP
 connection fails only after a second, because the kernel ignores the first ICMP message.
 
-`world.inside(call)` runs a function in the network and returns its result. `world.connect(host, port)`
-returns a TCP connection from inside the network.
+`world.inside(call)` runs a function in the network and returns its result.
+`world.connect(host, port)` returns a TCP connection from inside the network.
 
 `Etc(resolv_conf, hosts)` replaces these two files in /etc for a program. Pass None to hide a file.
-`etc.write("hosts", text)` changes a file while programs run. You can use an `Etc` without a `World`. The
-DNS server in its resolv.conf can then have an address from `ports.loopback_address()`.
+`etc.write("hosts", text)` changes a file while programs run. You can use an `Etc` without a
+`World`. The DNS server in its resolv.conf can then have an address from `ports.loopback_address()`.
 
-With a `Pod()` in `inside`, a program has its own /dev/shm, and the variable by which programs notice that they run in
-Kubernetes. Programs in the same `Pod` share the folder, like the containers of a pod.
+With a `Pod()` in `inside`, a program has its own /dev/shm, and the variable by which programs
+notice that they run in Kubernetes. Programs in the same `Pod` share the folder, like the containers
+of a pod.
 
-With `HUNG` in `inside`, the folder /mnt is on a file system that never replies, like NFS without its server.
-A program that opens a file there waits forever, and only SIGKILL ends it.
+With `HUNG` in `inside`, the folder /mnt is on a file system that never replies, like NFS without
+its server. A program that opens a file there waits forever, and only SIGKILL ends it.
 """
 
 from __future__ import annotations
@@ -92,8 +93,10 @@ def resolv_conf(*servers: str, search: Sequence[str] = (), options: str = "") ->
 
 
 def inside(network: str, call: Callable[[], T]) -> T:
-    """Run `call` in the network namespace that this file represents, and return its result. The call
-    runs in a new thread."""
+    """Run `call` in the network namespace that this file represents, and return its result.
+
+    The call runs in a new thread.
+    """
     results: list[T] = []
     errors: list[BaseException] = []
 
@@ -132,7 +135,8 @@ class World:
         self._ip = need("ip", "iproute2")
         nft = need("nft", "nftables")
         self._nsenter = need("nsenter", "util-linux")
-        # The first `ip netns add` on a machine mounts /run/netns. Two processes must not do that at once.
+        # The first `ip netns add` on a machine mounts /run/netns. Two processes must not do that at
+        # once.
         with open(Path(tempfile.gettempdir(), "service-precheck-bed.lock"), "w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             self._remove_orphans()
@@ -189,8 +193,10 @@ class World:
         return [self._nsenter, f"--net=/run/netns/{self.name}", "--"]
 
     def inside(self, call: Callable[[], T]) -> T:
-        """Run `call` in this network and return its result. Sockets and threads that it creates stay in
-        the network."""
+        """Run `call` in this network and return its result.
+
+        Sockets and threads that it creates stay in the network.
+        """
         return inside(f"/run/netns/{self.name}", call)
 
     def socket(self, family: int, kind: int) -> Channel:
@@ -219,7 +225,8 @@ class World:
     def reject(
         self, host: str, port: int | None = None, how: str = HOST, protocol: str | None = None
     ) -> None:
-        """Reject all packets to this address, or only those to one port, with ICMP or a TCP reset."""
+        """Reject all packets to this address, or only those to one port, with ICMP or a TCP
+        reset."""
         protocol = "tcp" if how == RESET else protocol
         rejection = REJECTIONS[6 if ":" in host else 4, how]
         self._rule(host, port, protocol, f"reject with {rejection}")
@@ -265,7 +272,8 @@ class Etc:
                 os.mknod(self._folder / "upper" / name, stat.S_IFCHR, os.makedev(0, 0))
             else:
                 self.write(name, text)
-                # The new file needs a mount point. If the machine has no such file, create an empty one.
+                # The new file needs a mount point. If the machine has no such file, create an empty
+                # one.
                 (self._folder / "upper" / name).touch()
         return self
 
@@ -290,7 +298,8 @@ class Etc:
         command line follows."""
         folder = shlex.quote(str(self._folder))
         upper = f"lowerdir=/etc,upperdir={folder}/upper,workdir={folder}/scratch/$$"
-        # Each mount empties its work folder, so programs that start at the same time cannot share one.
+        # Each mount empties its work folder, so programs that start at the same time cannot share
+        # one.
         steps = [f"mkdir -p {folder}/scratch/$$", f"mount -t overlay -o {upper} overlay /etc"]
         steps += [
             f"mount --bind {folder}/files/{name} /etc/{name}"
@@ -324,8 +333,10 @@ class Pod:
 
     @property
     def prefix(self) -> list[str]:
-        """The first part of a command line that runs a program in this pod. The program's own command line
-        follows."""
+        """The first part of a command line that runs a program in this pod.
+
+        The program's own command line follows.
+        """
         unshare = [need("unshare", "util-linux"), "--mount", "--propagation", "private"]
         mount = f"mount --bind {shlex.quote(str(self.shared))} /dev/shm"
         script = f'{mount} && export KUBERNETES_SERVICE_HOST=10.96.0.1 && exec "$@"'
@@ -335,7 +346,8 @@ class Pod:
 class Hung:
     """A mount namespace in which the file system of /mnt never replies. See the module's docstring.
 
-    The program inherits the descriptor from which a FUSE server would read the requests, and ignores it.
+    The program inherits the descriptor from which a FUSE server would read the requests, and
+    ignores it.
     """
 
     rank = 16
@@ -343,8 +355,10 @@ class Hung:
 
     @property
     def prefix(self) -> list[str]:
-        """The first part of a command line that runs a program with this file system. The program's own
-        command line follows."""
+        """The first part of a command line that runs a program with this file system.
+
+        The program's own command line follows.
+        """
         need_root("a mount namespace")
         unshare = [need("unshare", "util-linux"), "--mount", "--propagation", "private"]
         options = "fd=9,rootmode=40000,user_id=0,group_id=0,allow_other"

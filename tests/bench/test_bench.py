@@ -21,7 +21,7 @@ from bench.monitor import Program
 from bench.results import Goal, Row, as_json, from_json, table
 from bench.rivals import PORT, WAIT4X, Field
 from bench.signals import flooded
-from tests.bed.process import need_root
+from tests.bed.process import need, need_root
 from tests.bed.world import Etc
 
 ROOT = Path(__file__).parents[2]
@@ -31,8 +31,7 @@ MIB = 1 << 20
 
 @pytest.fixture(autouse=True)
 def _interpreter() -> None:
-    if not Path(PYTHON).exists():
-        pytest.skip(f"needs {PYTHON} (Debian package python3)")
+    need(PYTHON, "python3")
 
 
 def python(program: str) -> list[str]:

@@ -6,7 +6,6 @@ from __future__ import annotations
 import os
 import pty
 import select
-import shutil
 import subprocess
 import sys
 import time
@@ -21,7 +20,7 @@ from service_precheck.core import remedies
 from service_precheck.targets import schemes
 from service_precheck.targets.command_line import VERBS
 from service_precheck.targets.target import COMMON
-from tests.bed.process import TOOLBOX, run
+from tests.bed.process import TOOLBOX, need, run
 
 TIMEOUT_SECONDS = 30.0
 SHELLS = ("bash", "zsh")
@@ -54,9 +53,7 @@ def typing(shell: str, folder: Path) -> Iterator[Callable[[str], str]]:
 
     Yield a function that types a line, presses Tab and returns the result.
     """
-    program = shutil.which(shell)
-    if program is None:
-        pytest.skip(f"needs {shell}")
+    program = need(shell, shell)
     file = folder / f"start.{shell}"
     file.write_text(f"{DUMP[shell]}\n{script(shell)}\nprintf 'rea''dy\\n'\n")
     plain = ["--norc", "--noprofile"] if shell == "bash" else ["-f"]

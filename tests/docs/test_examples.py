@@ -83,8 +83,8 @@ def secrets(folder: Path) -> dict[str, str]:
 
 @pytest.mark.parametrize("folder", STORIES, ids=lambda folder: folder.name)
 def test_you_can_apply_all_files_of_a_story_together(folder: Path) -> None:
-    """The documented command, `sed ... *.yaml | kubectl apply`, applies all objects in all files of an
-    example."""
+    """The documented command, `sed ... *.yaml | kubectl apply`, applies all objects in all files of
+    an example."""
     files = sorted(folder.glob("*.yaml"))
     joined = yaml.safe_load_all("".join(path.read_text() for path in files))
     assert list(joined) == [each for path in files for each in objects(path)]
@@ -104,7 +104,8 @@ def test_you_can_use_another_namespace(folder: Path, page: str) -> None:
 
 
 def test_host_names_have_svc_after_the_namespace() -> None:
-    """Without `.svc`, the documented commands create names like `mysql.shop`, which a stranger may own."""
+    """Without `.svc`, the documented commands create names like `mysql.shop`, which a stranger may
+    own."""
     files = [*EXAMPLES.glob("kubernetes/**/*.yaml"), *EXAMPLES.glob("kubernetes/**/targets")]
     assert [path for path in files if re.search(r"\w\.namespace(?!\.svc)", path.read_text())] == []
 
@@ -148,8 +149,8 @@ def test_manifests_are_valid(path: Path, tmp_path: Path) -> None:
     containers = gates(path)
     assert containers
     for container in containers:
-        # By default, Kubernetes always pulls an image without a tag. That would fail, because the gate's
-        # image is not in any registry.
+        # By default, Kubernetes always pulls an image without a tag. That would fail, because the
+        # gate's image is not in any registry.
         assert container["imagePullPolicy"] == "IfNotPresent"
         assert "command" not in container
         command = as_in_the_pod(path, container["args"], tmp_path)
@@ -177,7 +178,8 @@ def test_hardened_examples_are_restricted(name: str) -> None:
 def test_monitor_example() -> None:
     """The gate, the sidecar and the monitor on its own read the same targets.
 
-    The sidecar comes last, and also watches the app. The page about the monitor shows the same sidecar.
+    The sidecar comes last, and also watches the app. The page about the monitor shows the same
+    sidecar.
     """
     folder = EXAMPLES / "kubernetes" / "monitor"
     things = [thing for path in sorted(folder.glob("*.yaml")) for thing in objects(path)]
@@ -204,7 +206,8 @@ def test_monitor_example() -> None:
 
 
 def test_airflow_waits_for_the_migration_of_its_own_version() -> None:
-    """After the README's command for an upgrade, no gate waits for the old Job or the old schema."""
+    """After the README's command for an upgrade, no gate waits for the old Job or the old
+    schema."""
     folder = EXAMPLES / "kubernetes" / "airflow"
     (script,) = re.findall(r"^sed -i ('.*') \*", (folder / "README.md").read_text(), re.MULTILINE)
     text = subprocess.check_output(f"sed {script} *.yaml", shell=True, cwd=folder, text=True)
@@ -234,7 +237,8 @@ def test_airflow_workers_have_a_monitor(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("story", ["mysql/shop.yaml", "zookeeper/names.yaml"])
 def test_names_manifests_run(story: str, enter: Enter) -> None:
-    """The gates of two examples wait until all names resolve, and then exit with status 0 (fault 26)."""
+    """The gates of two examples wait until all names resolve, and then exit with status 0 (fault
+    26)."""
     (container,) = gates(EXAMPLES / "kubernetes" / story)
     args = container["args"]
     world = enter(World("10.96.0.10"))
@@ -298,7 +302,8 @@ def test_lint_jobs(name: str, stack: str, status: int, tmp_path: Path) -> None:
 
 
 def test_python_image_example(tmp_path: Path) -> None:
-    """The example Dockerfile starts the gate with valid arguments, and the example app answers requests."""
+    """The example Dockerfile starts the gate with valid arguments, and the example app answers
+    requests."""
     folder = EXAMPLES / "python-image"
     words: dict[str, list[str]] = {}
     for line in (folder / "Dockerfile").read_text().splitlines():

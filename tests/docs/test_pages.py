@@ -1,4 +1,5 @@
-"""Tests of the documentation: its links and commands work, and so do the steps in CONTRIBUTING.md."""
+"""Tests of the documentation: its links and commands work, and so do the steps in
+CONTRIBUTING.md."""
 
 from __future__ import annotations
 
@@ -65,7 +66,10 @@ def test_readme_starts_with_a_demo() -> None:
 
 def test_toolbox_verbs_on_pages_exist() -> None:
     """If a page mentions `precheck VERB`, then `precheck --help` lists this verb."""
-    start = "import sys; sys.path.insert(0, 'src'); from service_precheck.cli.precheck import main; sys.exit(main())"
+    start = (
+        "import sys; sys.path.insert(0, 'src'); from service_precheck.cli.precheck import main; "
+        "sys.exit(main())"
+    )
     done = subprocess.run(
         [sys.executable, "-c", start, "--help"],
         cwd=ROOT,
@@ -115,7 +119,10 @@ def contribution(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def in_contribution(copy: Path, *words: str) -> str:
-    """Run Python in the copy of the project, and return its output. Fail if the exit status is not 0."""
+    """Run Python in the copy of the project, and return its output.
+
+    Fail if the exit status is not 0.
+    """
     # The coverage report is about the project, not about its copy.
     inherited = {name: value for name, value in os.environ.items() if "COVERAGE" not in name}
     done = subprocess.run(

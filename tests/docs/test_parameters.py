@@ -12,7 +12,8 @@ from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import leaves
 from tests.docs.test_tables import DOCS, PACKAGE
 
-# Each URL ends where another parameter can follow. The gate reads some parameters only in some of these forms.
+# Each URL ends where another parameter can follow. The gate reads some parameters only in some of
+# these forms.
 URLS = {
     "amqp": ("amqp://mq?", "amqps://mq?", "pyamqp://mq?"),
     "mongodb": ("mongodb://db/?", "mongodb+srv://db.example.net/?"),
@@ -44,7 +45,8 @@ def names_in_code(protocol: str) -> set[str]:
 
 
 def is_known(url: str, name: str) -> bool:
-    """Return True if the gate rejects a parameter, or accepts it without the note about unknown ones."""
+    """Return True if the gate rejects a parameter, or accepts it without the note about unknown
+    ones."""
     try:
         targets = leaves(parse(f"{url}{name}=1"))
     except OperatorError:

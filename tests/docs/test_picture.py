@@ -19,7 +19,10 @@ RECORDING = [(0.0, "$ service-precheck redis://cache\r\n"), (0.3, WAITING), (1.4
 
 
 def lines(picture: str) -> list[list[list[str]]]:
-    """Return the frames of the picture. Each frame is a list of lines, and each line is a list of texts."""
+    """Return the frames of the picture.
+
+    Each frame is a list of lines, and each line is a list of texts.
+    """
     found = []
     for frame in ET.fromstring(picture).iterfind(f".//{{{SVG}}}g[@transform]"):
         rows: dict[str, list[str]] = {}
@@ -30,8 +33,10 @@ def lines(picture: str) -> list[list[list[str]]]:
 
 
 def test_picture_replays_a_recording() -> None:
-    """The picture has one frame for each recorded state of the screen. Without animation, it shows the last
-    frame."""
+    """The picture has one frame for each recorded state of the screen.
+
+    Without animation, it shows the last frame.
+    """
     picture = draw(frames(RECORDING))
     command = ["$ service-precheck redis://cache"]
     assert lines(picture) == [

@@ -24,7 +24,8 @@ def documents(path: Path) -> Iterator[tuple[int, str]]:
 
 
 def targets(node: yaml.Node | None) -> Iterator[yaml.ScalarNode]:
-    """Yield the arguments of all containers with a gate or a monitor that are not options or paths."""
+    """Yield the arguments of all containers with a gate or a monitor that are not options or
+    paths."""
     if isinstance(node, yaml.SequenceNode):
         for one in node.value:
             yield from targets(one)

@@ -16,9 +16,11 @@ from tools import docs_tables
 PAGES = sorted((DOCS / "schemes").glob("*.md"))
 page_by_page = pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 TARGET = re.compile(r"(?:[a-z0-9+]+://|(?:all|any|quorum|atleast|not)\()\S")
-# In sentences, `http://HOST:PORT` and `kube://shop/pod#selector=...` show a pattern, not a real target.
+# In sentences, `http://HOST:PORT` and `kube://shop/pod#selector=...` show a pattern, not a real
+# target.
 PATTERN = re.compile(r"\b[A-Z]{4,}\b|\.\.\.|…")
-# The first targets are examples of mistakes. The last one needs the package in examples/custom-scheme.
+# The first targets are examples of mistakes. The last one needs the package in
+# examples/custom-scheme.
 INVALID = {
     *("kube://pod/A_b", "clickhouse://clickhouse:9000", "s3://uploads", "s3://uploads/orders/"),
     "smtp://mail.shop.svc:25",
@@ -106,13 +108,13 @@ def causes_on(page: Path) -> set[str]:
     "page", [page for page in PAGES if schemes_of(page)], ids=lambda page: page.stem
 )
 def test_causes_match_the_code(page: Path) -> None:
-    """The page about a scheme lists all causes that are specific to the scheme, and only causes that can
-    occur."""
+    """The page about a scheme lists all causes that are specific to the scheme, and only causes
+    that can occur."""
     listed = causes_on(page)
     own: set[str] = set()
     known = set(OF_CONNECTIONS)
-    # The pages refer to these three tables. Causes such as `protocol` also occur without TLS, so the table of
-    # `tls` does not cover them.
+    # The pages refer to these three tables. Causes such as `protocol` also occur without TLS, so
+    # the table of `tls` does not cover them.
     shared = causes_on(DOCS / "schemes/tcp.md") | causes_on(DOCS / "schemes/dns.md")
     shared |= {cause for cause in causes_on(DOCS / "schemes/tls.md") if cause.startswith("tls-")}
     for name in schemes_of(page):
@@ -131,7 +133,8 @@ def test_causes_match_the_code(page: Path) -> None:
 
 
 def test_suggestions_are_on_their_page() -> None:
-    """The page about services without a scheme lists exactly the targets that error messages suggest."""
+    """The page about services without a scheme lists exactly the targets that error messages
+    suggest."""
     text = (DOCS / "schemes/others.md").read_text()
     rows = re.findall(r"^\| [\w ]+ \| `([^`]+)` \|", text, re.MULTILINE)
     assert rows

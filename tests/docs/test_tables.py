@@ -40,11 +40,15 @@ def test_tables_are_up_to_date(capsys: pytest.CaptureFixture[str]) -> None:
 def test_outdated_pages_are_found_and_updated(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """The check fails if a table is outdated. Without `--check`, the program updates the table instead."""
+    """The check fails if a table is outdated.
+
+    Without `--check`, the program updates the table instead.
+    """
     page = tmp_path / "docs/page.md"
     page.parent.mkdir()
     page.write_text(
-        "before\n<!-- sidecar -->\n<!-- options:tcp -->\nstale\n<!-- end -->\nafter `<!-- causes -->`\n"
+        "before\n<!-- sidecar -->\n<!-- options:tcp -->\nstale\n<!-- end -->\n"
+        "after `<!-- causes -->`\n"
     )
     assert docs_tables.main(["--check"], page.parent) == 1
     assert "page.md: outdated" in capsys.readouterr().out
@@ -136,8 +140,8 @@ def test_verbs_are_on_the_page_and_in_the_help() -> None:
 
 
 def test_every_cause_has_an_explanation() -> None:
-    """The code and the page about causes explain each cause once, in whole sentences and in the same
-    order."""
+    """The code and the page about causes explain each cause once, in whole sentences and in the
+    same order."""
     assert tuple(remedies.ADVICE) == tuple(Cause)
     for advice in remedies.ADVICE.values():
         for text in (advice.meaning, advice.remedy):

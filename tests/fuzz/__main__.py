@@ -2,10 +2,10 @@
 
     python -m tests.fuzz [--minutes N] [HARNESS...]
 
-This runs each harness in a process of its own, one after the other. The fuzzer (Atheris, which contains
-libFuzzer) measures which lines an input reaches, and changes the inputs that reach new ones. It keeps them in
-`build/fuzz`, where the next run continues. Each input that breaks the code goes to `tests/fuzz/found`, and
-`test_inputs.py` runs it from then on.
+This runs each harness in a process of its own, one after the other. The fuzzer (Atheris, which
+contains libFuzzer) measures which lines an input reaches, and changes the inputs that reach new
+ones. It keeps them in `build/fuzz`, where the next run continues. Each input that breaks the code
+goes to `tests/fuzz/found`, and `test_inputs.py` runs it from then on.
 """
 
 from __future__ import annotations
@@ -29,7 +29,8 @@ if TYPE_CHECKING:
 
 FOUND = Path(__file__).with_name("found")
 KNOWN = Path("build", "fuzz")
-# An input fails if it takes longer than this many seconds, or if the process needs more than this many MiB.
+# An input fails if it takes longer than this many seconds, or if the process needs more than this
+# many MiB.
 SLOW, LARGE = 20, 1024
 LONGEST = 65_536
 
@@ -45,7 +46,7 @@ def main() -> int:
     arguments = parser.parse_args()
     if arguments.one:
         fuzz(arguments.harness[0], int(arguments.minutes * 60))
-    from tests.fuzz.harnesses import HARNESSES
+    from tests.fuzz.harnesses import HARNESSES  # noqa: PLC0415 only for a fuzzing process
 
     names = arguments.harness or list(HARNESSES)
     before = set(FOUND.glob("*/*"))
@@ -68,13 +69,13 @@ def main() -> int:
 
 def fuzz(name: str, seconds: int) -> None:
     """Run one harness for some seconds, then exit."""
-    import atheris
+    import atheris  # noqa: PLC0415 only for a fuzzing process
 
     with atheris.instrument_imports(include=["service_precheck"], enable_loader_override=False):
         package = importlib.import_module("service_precheck")
         for module in pkgutil.walk_packages(package.__path__, "service_precheck."):
             importlib.import_module(module.name)
-    from tests.fuzz.harnesses import HARNESSES
+    from tests.fuzz.harnesses import HARNESSES  # noqa: PLC0415 only for a fuzzing process
 
     harness = HARNESSES[name]
     known, found = KNOWN / name, FOUND / name
@@ -103,7 +104,8 @@ def fuzz(name: str, seconds: int) -> None:
 
 
 def _collecting(harness: Harness, folder: Path) -> Callable[[bytes], None]:
-    """Return a function that runs a harness, and stores one input for each place where the code fails."""
+    """Return a function that runs a harness, and stores one input for each place where the code
+    fails."""
     places = set()
 
     def run(data: bytes) -> None:

@@ -1,4 +1,5 @@
-"""What servers send, besides the recorded exchanges: other exchanges, and the errors of each protocol."""
+"""What servers send, besides the recorded exchanges: other exchanges, and the errors of each
+protocol."""
 
 from __future__ import annotations
 
@@ -61,7 +62,8 @@ WIDGET = {
     "metadata": {"name": "a", "generation": 1},
     "status": {"conditions": [{"type": "Ready", "status": "True", "reason": "Up"}]},
 }
-# The target, and what the server sends on each connection. Each exchange ends with the verdict "ready".
+# The target, and what the server sends on each connection. Each exchange ends with the verdict
+# "ready".
 EXCHANGES: dict[str, tuple[str, *tuple[bytes, ...]]] = {
     "http": (
         "http://{place}/a?b=c#contains=up#json=db[0].state:UP#redirects=any",
@@ -234,7 +236,8 @@ def _record(kind: int, data: bytes) -> bytes:
 
 # What a DNS server sends after the ID of its answer, without the question.
 ANSWERS = (
-    # "No such name" with an SOA record, no records, an alias with an address, and two IPv6 addresses.
+    # "No such name" with an SOA record, no records, an alias with an address, and two IPv6
+    # addresses.
     b"\x81\x83\0\1\0\0\0\1\0\0" + _record(message.SOA, b"\0\0" + bytes(16) + b"\0\0\0\5"),
     b"\x81\x80\0\1\0\0\0\0\0\0",
     b"\x81\x80\0\1\0\2\0\0\0\0"

@@ -1,12 +1,13 @@
 """The code that the fuzzer tests. Each harness runs one part of it on any input.
 
-An input is a file in `found/NAME`, or what the fuzzer makes of the seeds. A harness raises an exception if the
-code does, unless the code promises that exception.
+An input is a file in `found/NAME`, or what the fuzzer makes of the seeds. A harness raises an
+exception if the code does, unless the code promises that exception.
 """
 
 from __future__ import annotations
 
 import atexit
+import contextlib
 import functools
 import math
 from collections.abc import Callable, Iterable
@@ -42,7 +43,8 @@ from tests.fuzz.exchanges import ANSWERS, ERRORS, EXCHANGES, KUBECONFIGS
 
 @dataclass(frozen=True)
 class Harness:
-    """A part of the code: `run` tests it on an input, and `change` makes a new input from a known one."""
+    """A part of the code: `run` tests it on an input, and `change` makes a new input from a known
+    one."""
 
     name: str
     run: Callable[[bytes], object]
@@ -106,8 +108,8 @@ def _probes() -> Iterable[Harness]:
     exchanges = {
         recording.name: (recording.target, script_of(recording), recording.port)
         for recording in all_recordings()
-        # The same exchange over TLS would run the same code, because the servers in memory have no TLS.
-        # Only MySQL's probe checks the certificate itself.
+        # The same exchange over TLS would run the same code, because the servers in memory have no
+        # TLS. Only MySQL's probe checks the certificate itself.
         if not recording.name.endswith("-tls") or recording.name == "mysql-tls"
     }
     for name, (text, *connections) in EXCHANGES.items():
@@ -140,10 +142,8 @@ def _files(raw: bytes) -> None:
 
 
 def _dns_message(raw: bytes) -> None:
-    try:
+    with contextlib.suppress(message.BadMessage):
         message.decode(raw, 0x1234, "a.example", message.A).values("a.example", message.A)
-    except message.BadMessage:
-        pass
 
 
 def _json(raw: bytes) -> None:
@@ -158,10 +158,8 @@ def _json(raw: bytes) -> None:
 
 
 def _selector(raw: bytes) -> None:
-    try:
+    with contextlib.suppress(ValueError):
         check_selector(raw.decode("utf-8", "replace"))
-    except ValueError:
-        pass
 
 
 def _duration(raw: bytes) -> None:
@@ -174,7 +172,10 @@ def _duration(raw: bytes) -> None:
 
 
 def _kubeconfig(raw: bytes) -> None:
-    """Read a kubeconfig file, and start TLS with its settings. Never run the plugin that it may name."""
+    """Read a kubeconfig file, and start TLS with its settings.
+
+    Never run the plugin that it may name.
+    """
     path = _authority().folder / "kubeconfig"
     path.write_bytes(raw)
     attempt = Attempt(math.inf, Shared())
@@ -238,7 +239,10 @@ PARSERS = (
         "resolv-conf",
         _files,
         (
-            b"search a.svc.cluster.local svc.cluster.local\nnameserver fd00::1%lo\noptions ndots:5 use-vc\n",
+            (
+                b"search a.svc.cluster.local svc.cluster.local\nnameserver fd00::1%lo\n"
+                b"options ndots:5 use-vc\n"
+            ),
             b"127.0.0.1 localhost a.b. # c\nfe80::1%lo d\n",
         ),
     ),
@@ -247,9 +251,7 @@ PARSERS = (
         _dns_message,
         (
             bytes.fromhex(
-                "1234818000010002000100000161076578616d706c650000010001c00c000500010000003c00040162c00e"
-                "c027000100010000003c00040a000001c00e0006000100000e10001601610162000000000100000e10"
-                "00000e100000003c0000003c"
+                "1234818000010002000100000161076578616d706c650000010001c00c000500010000003c00040162c00ec027000100010000003c00040a000001c00e0006000100000e10001601610162000000000100000e1000000e100000003c0000003c"
             ),
         ),
     ),

@@ -92,7 +92,8 @@ def test_seeds_are_ready(name: str) -> None:
 def is_skipped(lie: Lie, script: bytes) -> bool:
     """Return True if a reply before the lie starts with `lie.unless`.
 
-    A lie that the probe did not read still counts otherwise: a probe that stops too soon is ready early.
+    A lie that the probe did not read still counts otherwise: a probe that stops too soon is ready
+    early.
     """
     before = script.rpartition(lie.changed)[0].replace(NEXT_CONNECTION, NEXT_REPLY)
     earlier = before.split(NEXT_REPLY)[1:-1]
@@ -117,8 +118,8 @@ def test_skipped_lies(unless: bytes, replies: tuple[bytes, ...], skipped: bool) 
 
 @pytest.mark.parametrize("recording", RECORDED, ids=lambda recording: recording.name)
 def test_never_ready_early(recording: Recording) -> None:
-    """If a server reports the opposite of what the target requires, no other change to its replies makes the
-    target ready."""
+    """If a server reports the opposite of what the target requires, no other change to its replies
+    makes the target ready."""
     harness, random = HARNESSES[recording.name], Random(recording.name)
     for lie in recording.lies():
         script = harness.seeds[0].replace(lie.original, lie.changed)
@@ -130,7 +131,8 @@ def test_never_ready_early(recording: Recording) -> None:
                 verdict = harness.run(changed)
                 assert isinstance(verdict, Verdict)
                 assert not verdict.ready, (
-                    f"after random changes, the probe is ready ({verdict.seen}) although the replies contain {lie}; "
-                    "make its check stricter. If an earlier reply rightly skips this step, set the lie's "
-                    f"`unless` to the start of that reply. The replies: {changed!r}"
+                    f"after random changes, the probe is ready ({verdict.seen}) although the "
+                    f"replies contain {lie}; make its check stricter. If an earlier reply rightly "
+                    "skips this step, set the lie's `unless` to the start of that reply. "
+                    f"The replies: {changed!r}"
                 )

@@ -1,4 +1,5 @@
-"""Replies that are as long as we accept, and full of values that take up much more memory than they have bytes.
+"""Replies that are as long as we accept, and full of values that take up much more memory than they
+have bytes.
 
 The gate must work with 16 MiB of memory, and needs 10 MiB of it for itself (fault 40).
 """
@@ -93,7 +94,8 @@ def mysql_rows() -> bytes:
     ],
 )
 def test_memory_for_a_long_reply(name: str, replaced: tuple[int, int], reply: bytes) -> None:
-    """However a server fills its replies, the probe needs only a few times as much memory (fault 40)."""
+    """However a server fills its replies, the probe needs only a few times as much memory (fault
+    40)."""
     harness = HARNESSES[name]
     _, *connections = harness.seeds[0].split(NEXT_CONNECTION)
     connection, at = replaced

@@ -1,4 +1,7 @@
-"""Try URLs of databases with the drivers of applications, and with the gate. Both must get the same result."""
+"""Try URLs of databases with the drivers of applications, and with the gate.
+
+Both must get the same result.
+"""
 
 from __future__ import annotations
 
@@ -43,8 +46,8 @@ def java(urls: list[str]) -> dict[str, bool]:
 
 def sqlalchemy_works(url: str) -> bool:
     """Return True if SQLAlchemy can run a query with the driver that a URL names."""
-    # After a refused login, asyncpg may still be closing its socket when the event loop ends. Collect this
-    # socket now, or its warning would fail a later test.
+    # After a refused login, asyncpg may still be closing its socket when the event loop ends.
+    # Collect this socket now, or its warning would fail a later test.
     with warnings.catch_warnings(action="ignore", category=ResourceWarning):
         works = _query_works(url)
         gc.collect()

@@ -6,8 +6,8 @@
         seen = stack.seen()                         # {"cache": FirstSuccess(begun, ended, failed), ...}
         stack.stop()
 
-For each service, a separate process calls the driver every few milliseconds until a call succeeds. All
-times come from the monotonic clock, which is the same for all processes.
+For each service, a separate process calls the driver every few milliseconds until a call succeeds.
+All times come from the monotonic clock, which is the same for all processes.
 """
 
 from __future__ import annotations
@@ -145,7 +145,10 @@ class Stack:
         return path
 
     def begin(self, draw: random.Random) -> None:
-        """Start each server at a random time within `SPREAD` seconds. Return after the last start."""
+        """Start each server at a random time within `SPREAD` seconds.
+
+        Return after the last start.
+        """
         starts: list[Callable[[], object]] = [
             *(self.primary.launch, self.replica.launch, self.cache.start),
             *(server.start for server in self.ensemble.servers),

@@ -1,7 +1,7 @@
 """Tests of what proves that a target is gone, which `not(...)` waits for.
 
-A server that still answers is not gone, whatever it answers. `real/test_absence.py` has the tests with real
-databases.
+A server that still answers is not gone, whatever it answers. `real/test_absence.py` has the tests
+with real databases.
 """
 
 from __future__ import annotations
@@ -58,8 +58,10 @@ def test_value_that_cannot_be_compared_is_not_gone(pages: ScriptedHTTP, tmp_path
 
 
 def test_missing_text_is_gone(pages: ScriptedHTTP) -> None:
-    """If a target requires a text or a value, a page without it proves that it is gone. A page that the gate
-    cannot read proves nothing."""
+    """If a target requires a text or a value, a page without it proves that it is gone.
+
+    A page that the gate cannot read proves nothing.
+    """
     pages.on("/", page(200, b'{"role": "replica"}'))
     pages.on("/error", page(200, b"<h1>Please wait</h1>"))
     pages.on("/zip", page(200, b"\x1f\x8b", ("Content-Encoding", "gzip")))
@@ -82,7 +84,8 @@ def test_encoded_page_is_not_gone(pages: ScriptedHTTP) -> None:
 
 
 def test_last_page_of_a_redirect_counts(pages: ScriptedHTTP) -> None:
-    """A redirect to a missing page proves that the page is gone, unless the target allows no redirects."""
+    """A redirect to a missing page proves that the page is gone, unless the target allows no
+    redirects."""
     pages.on("/old", redirect("/new"))
     pages.on("/new", page(404))
     assert is_gone(f"{pages.url}/old")
@@ -96,8 +99,10 @@ def test_redirect_to_a_closed_port_is_not_gone(pages: ScriptedHTTP) -> None:
 
 
 def test_proxy_that_is_down_proves_nothing(enter: Enter, pages: ScriptedHTTP) -> None:
-    """If the proxy in `proxy` refuses connections, nobody knows whether the page exists. If the proxy cannot
-    reach the server, the proxy may be the problem."""
+    """If the proxy in `proxy` refuses connections, nobody knows whether the page exists.
+
+    If the proxy cannot reach the server, the proxy may be the problem.
+    """
     assert not is_gone(f"{pages.url}/#proxy=http://127.0.0.1:{free_port()}")
     proxy = enter(Proxy())
     for scheme in ("http", "https"):
@@ -119,7 +124,10 @@ def test_untrusted_certificate_is_not_gone(enter: Enter, authority: Authority) -
 
 
 def test_server_that_closes_connections_is_not_gone(enter: Enter) -> None:
-    """A proxy without a backend accepts connections and closes them. The server behind it may only restart."""
+    """A proxy without a backend accepts connections and closes them.
+
+    The server behind it may only restart.
+    """
     server = enter(Server(lambda connection: None))
     for scheme in ("tcp", "redis", "postgresql", "etcd", "mongodb", "kafka", "cassandra"):
         assert not is_gone(f"{scheme}://{server.address}")
@@ -147,7 +155,10 @@ def test_every_member_of_etcd_must_be_gone(enter: Enter) -> None:
 
 
 def test_all_addresses_must_be_gone(world: World, enter: Enter) -> None:
-    """A name may have several addresses. If only one of them refuses connections, the target is not gone."""
+    """A name may have several addresses.
+
+    If only one of them refuses connections, the target is not gone.
+    """
     etc = enter(Etc(hosts="127.0.0.1 db\n10.53.0.2 db\n"))
     silent, open_port, closed = (free_port(place=world) for _ in range(3))
     world.drop("10.53.0.2", silent)
@@ -162,8 +173,10 @@ def test_all_addresses_must_be_gone(world: World, enter: Enter) -> None:
 
 
 def test_name_that_only_the_cluster_denies(world: World, enter: Enter) -> None:
-    """The cluster's DNS server denies its own names. But the DNS server for all other names is down, so the
-    name as written may still exist."""
+    """The cluster's DNS server denies its own names.
+
+    But the DNS server for all other names is down, so the name as written may still exist.
+    """
     dns = enter(ScriptedDNS(host="10.53.0.2", port=53, place=world))
     dns.script("db.example.com", Reply("SERVFAIL"))
     search = ["shop.svc.cluster.local", "svc.cluster.local", "cluster.local"]
@@ -180,12 +193,16 @@ def test_name_that_only_the_cluster_denies(world: World, enter: Enter) -> None:
     [("exit 1", True), ("exit 3", True), ("no-such-program", False), ("kill -9 $$", False)],
 )
 def test_command_must_finish(script: str, gone: bool) -> None:
-    """A command proves with its exit status that something is gone. But it must have finished its check."""
+    """A command proves with its exit status that something is gone.
+
+    But it must have finished its check.
+    """
     assert is_gone(f"exec:///bin/sh#arg=-c#arg={script}") is gone
 
 
 def test_files(tmp_path: Path) -> None:
-    """A file is gone if it does not exist, or does not have the text, the size or the age in the target."""
+    """A file is gone if it does not exist, or does not have the text, the size or the age in the
+    target."""
     path = tmp_path / "state"
     assert is_gone(f"file://{path}")
     path.write_text("replica")

@@ -14,6 +14,7 @@ from service_precheck.protocols.file import MAX_JSON_BYTES, MAX_SEARCH_BYTES
 from service_precheck.targets import grammar
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
+from tests.bed.process import need_root
 from tests.bed.sockets import Server, say
 
 
@@ -210,8 +211,7 @@ def test_an_unreadable_path_is_local(tmp_path: Path, ask: Ask) -> None:
     assert ask(f"file:///{'x' * 300}").cause == "local"
     assert ask(f"file://{tmp_path}/loop").cause == "local"
     assert ask(f"file://{tmp_path}/loop#absent").cause == "local"
-    if os.geteuid() != 0:
-        pytest.skip("needs root, to probe as another user")
+    need_root("another user")
     tmp_path.chmod(0o755)
     for parent in tmp_path.parents[:2]:
         parent.chmod(0o755)

@@ -21,7 +21,8 @@ from tests.net.dns.simulated import Set
 
 SEARCH = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local")
 OVER_TLS = {name for name in schemes.BUILT_IN if getattr(schemes.load(name), "plain", "")}
-# The client sends the server's name only in these protocols, and with the TLS variant of any scheme.
+# The client sends the server's name only in these protocols, and with the TLS variant of any
+# scheme.
 NAMED = OVER_TLS | {
     name for name in schemes.BUILT_IN if protocol_of(name) in ("http", "grpc", "tls")
 }
@@ -29,7 +30,8 @@ NAMED = OVER_TLS | {
 GREETED = {name for name in schemes.BUILT_IN if protocol_of(name) == "grpc"} | {
     one.scheme.name for one in all_recordings() if one.connections[0][0][0] == "server"
 }
-# An empty SETTINGS frame of HTTP/2. A gRPC client sends its request after it. Other clients reject it.
+# An empty SETTINGS frame of HTTP/2. A gRPC client sends its request after it. Other clients reject
+# it.
 SETTINGS = b"\0\0\0\4\0\0\0\0\0"
 
 
@@ -41,8 +43,11 @@ def pod(names: ScriptedDNS) -> Shared:
     "scheme", sorted(schemes.BUILT_IN.keys() - {"unix", "file", "exec", "kube"})
 )
 def test_every_scheme_accepts_a_final_dot(names: ScriptedDNS, scheme: str) -> None:
-    """The gate looks up only the name as written. It sends the name to the server without the dot, because
-    many servers and certificates contain only that form."""
+    """The gate looks up only the name as written.
+
+    It sends the name to the server without the dot, because many servers and certificates contain
+    only that form.
+    """
 
     def read_request(connection: Connection) -> None:
         """Read until the client has sent the name, or anything if it never sends the name."""
@@ -72,8 +77,10 @@ def test_every_scheme_accepts_a_final_dot(names: ScriptedDNS, scheme: str) -> No
 def test_a_redirect_to_the_same_host_without_the_dot(
     names: ScriptedDNS, pages: ScriptedHTTP
 ) -> None:
-    """Servers redirect to their name without the dot. This is still the same origin, and the gate still looks
-    up only the name as written."""
+    """Servers redirect to their name without the dot.
+
+    This is still the same origin, and the gate still looks up only the name as written.
+    """
     names.add("example.com", "A", "127.0.0.1")
     pages.on("/", redirect(f"http://example.com:{pages.port}/login"))
     pages.on("/login", page())

@@ -1,4 +1,5 @@
-"""Hosts that a server lists, and not the operator: a sentinel's primary, brokers, members of a set."""
+"""Hosts that a server lists, and not the operator: a sentinel's primary, brokers, members of a
+set."""
 
 from __future__ import annotations
 
@@ -35,8 +36,10 @@ def sentinel(host: str, port: int) -> Behaviour:
 def test_the_log_names_a_host_before_it_gets_the_login(
     enter: Enter, gate: Callable[..., Gate], output: str
 ) -> None:
-    """A sentinel lists a server, and the gate logs in there, as clients do. The log names this server
-    although it never replies, and does so only once (fault 36i)."""
+    """A sentinel lists a server, and the gate logs in there, as clients do.
+
+    The log names this server although it never replies, and does so only once (fault 36i).
+    """
     primary = enter(Server(hang))
     first = enter(Server(sentinel("localhost", primary.port)))
     target = f"redis://:first-secret@127.0.0.1:{first.port}#sentinel=main#attempt-timeout=500ms"
@@ -58,8 +61,11 @@ def test_the_log_names_a_host_before_it_gets_the_login(
 
 
 def test_a_final_dot_applies_to_listed_hosts(names: ScriptedDNS, enter: Enter) -> None:
-    """Nobody can add a final dot to a name that a server lists. So the dot of the target's own host applies
-    to the names in its domain, too. A stranger's server in another domain gets no login."""
+    """Nobody can add a final dot to a name that a server lists.
+
+    So the dot of the target's own host applies to the names in its domain, too. A stranger's server
+    in another domain gets no login.
+    """
     names.add("redis.example.com", "A", "127.0.0.1")
     names.add("redis-0.redis.dev", "A", "203.0.113.66")
     names.add("shop.svc.cluster.local", "TXT", '"a namespace"')
@@ -79,7 +85,8 @@ def test_a_final_dot_applies_to_listed_hosts(names: ScriptedDNS, enter: Enter) -
 
 
 def test_the_login_of_a_proxy_after_a_redirect(names: ScriptedDNS, enter: Enter) -> None:
-    """The proxy still gets its login after a redirect to another server, so its address must stay private."""
+    """The proxy still gets its login after a redirect to another server, so its address must stay
+    private."""
     moved = b"HTTP/1.1 302 Found\r\nLocation: http://b.example/\r\nContent-Length: 0\r\n\r\n"
     proxy = enter(Server(answer(b"\r\n\r\n", moved)))
     replies = (Reply(records=[("A", address)]) for address in ("127.0.0.1", "203.0.113.66"))
@@ -93,8 +100,11 @@ def test_the_login_of_a_proxy_after_a_redirect(names: ScriptedDNS, enter: Enter)
 
 
 def test_listed_names_do_not_fill_the_memory(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A server can list new hosts without end. The resolver remembers only the last ones, but never forgets
-    the names in the targets (fault 36h)."""
+    """A server can list new hosts without end.
+
+    The resolver remembers only the last ones, but never forgets the names in the targets (fault
+    36h).
+    """
     clock = Clock(monkeypatch)
     zone = Zone(clock, lambda *_: denial(None))
     resolver = make_resolver(zone, *SEARCH)

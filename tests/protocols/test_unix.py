@@ -12,6 +12,7 @@ import pytest
 
 from tests.bed.asking import Ask
 from tests.bed.fixtures import Enter
+from tests.bed.process import need_root
 from tests.bed.sockets import Connection, Server, close, hang, reset, say
 from tests.bed.webservers import Nginx
 
@@ -85,8 +86,7 @@ def test_a_path_without_a_listening_stream_socket(folder: Path, ask: Ask) -> Non
 def test_an_unusable_path_is_local(folder: Path, ask: Ask) -> None:
     """If the path is too long, or this user may not open its folder, the cause is `local`."""
     assert ask(f"unix:///{'x' * 200}").cause == "local"
-    if os.geteuid() != 0:
-        pytest.skip("needs root, to probe as another user")
+    need_root("another user")
     inner = folder / "inner"
     inner.mkdir(mode=0o700)
     (inner / "s").touch()

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
 BASE = (
+    "bash",
     "bind9",
     "bind9-dnsutils",
     "ca-certificates",
@@ -33,6 +34,7 @@ BASE = (
     "openssl",
     "procps",
     "prometheus",
+    "python3",
     "runc",
     "strace",
     "tmux",

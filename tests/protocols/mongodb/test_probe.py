@@ -6,6 +6,7 @@ The tests with real servers are in `real/`, those with scripted members of repli
 
 from __future__ import annotations
 
+import contextlib
 import struct
 from typing import Any
 
@@ -78,10 +79,8 @@ def test_undecoded_types() -> None:
 def test_any_bytes(raw: bytes) -> None:
     """If the decoder gets bytes that are not a document, it raises ValueError and no other
     exception."""
-    try:
+    with contextlib.suppress(ValueError):
         bson.decode(raw)
-    except ValueError:
-        pass
 
 
 @given(st.dictionaries(NAMES, RECEIVED, max_size=5), st.data())
@@ -91,10 +90,8 @@ def test_any_mutation(document: dict[str, object], data: st.DataObject) -> None:
     for _ in range(data.draw(st.integers(1, 4))):
         raw[data.draw(st.integers(0, len(raw) - 1))] = data.draw(st.integers(0, 255))
     for mutated in (raw, raw[:-1], raw + b"\0"):
-        try:
+        with contextlib.suppress(ValueError):
             bson.decode(bytes(mutated))
-        except ValueError:
-            pass
 
 
 def test_depth_is_bounded() -> None:

@@ -5,6 +5,7 @@ The folder `real` has the tests with real servers.
 
 from __future__ import annotations
 
+import contextlib
 import threading
 from binascii import b2a_base64
 from collections.abc import Callable
@@ -389,10 +390,8 @@ def test_lengths(number: int, after: bytes) -> None:
 def test_garbage_in_fields(payload: bytes) -> None:
     """If a function reads a field from random bytes, it returns a value or raises ValueError."""
     for read in ("length", "value", "until_nul", "rest"):
-        try:
+        with contextlib.suppress(ValueError):
             getattr(Fields(payload), read)()
-        except ValueError:
-            pass
 
 
 @pytest.mark.parametrize(

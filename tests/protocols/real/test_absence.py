@@ -22,8 +22,10 @@ pytestmark = [pytest.mark.xdist_group("absence"), pytest.mark.timeout(120)]
 
 
 def test_postgresql_that_starts(gate: Callable[..., Gate], ask: Ask) -> None:
-    """A standby without `hot_standby` replies to every client that it is starting. The gate opens only when
-    this server has stopped (fault 46f)."""
+    """A standby without `hot_standby` replies to every client that it is starting.
+
+    The gate opens only when this server has stopped (fault 46f).
+    """
     with PostgreSQL() as primary, primary.standby("hot_standby = off", awaited=False) as server:
         target = f"postgresql://{server.address}"
         server.wait_until(lambda: ask(target).cause == "starting")
@@ -36,7 +38,10 @@ def test_postgresql_that_starts(gate: Callable[..., Gate], ask: Ask) -> None:
 
 
 def test_redis_that_loads(gate: Callable[..., Gate], enter: Enter, ask: Ask) -> None:
-    """A server that loads its data refuses commands. The gate opens only when this server has stopped."""
+    """A server that loads its data refuses commands.
+
+    The gate opens only when this server has stopped.
+    """
     slow = ("--key-load-delay", "500", "--loading-process-events-interval-bytes", "1024")
     server = enter(Redis("--rdbcompression", "no", *slow))
     fill = "for i=1,4000 do redis.call('set','k'..i,string.rep('x',100)) end return 1"

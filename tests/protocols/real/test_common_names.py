@@ -1,8 +1,9 @@
-"""Certificates without a subject alternative name (SAN), which contain the server's name only as their common
-name (CN).
+"""Certificates without a subject alternative name (SAN), which contain the server's name only as
+their common name (CN).
 
-Some clients accept such a certificate and others do not. The gate decides as the usual clients of each
-protocol do, so these tests ask the clients themselves. `mysql/real/test_logins.py` has such a test for MySQL.
+Some clients accept such a certificate and others do not. The gate decides as the usual clients of
+each protocol do, so these tests ask the clients themselves. `mysql/real/test_logins.py` has such a
+test for MySQL.
 """
 
 from __future__ import annotations
@@ -35,7 +36,8 @@ def accepts(
 ) -> bool:
     """Return True if a client sends a request after the TLS handshake.
 
-    With `asks_first`, the client first asks whether the server supports TLS, as in PostgreSQL's protocol.
+    With `asks_first`, the client first asks whether the server supports TLS, as in PostgreSQL's
+    protocol.
     """
     requests_sent: queue.Queue[bool] = queue.Queue()
 
@@ -115,8 +117,8 @@ CLIENTS: dict[str, Callable[[int, str], object]] = {
 def test_the_gate_decides_as_the_client_does(
     scheme: str, enter: Enter, authority: Authority, ask: Ask
 ) -> None:
-    """The gate accepts a certificate without a SAN only if a usual client of the protocol accepts it
-    (fault 12)."""
+    """The gate accepts a certificate without a SAN only if a usual client of the protocol accepts
+    it (fault 12)."""
     secured = TLS(authority.issue_without_san("localhost"), alpn=("h2", "http/1.1"))
     ca = str(authority.file)
     verdicts = []

@@ -1,6 +1,7 @@
 """Tests of services that have no scheme of their own, with real servers.
 
-They test the examples in the documentation, and the targets that the gate suggests for such services.
+They test the examples in the documentation, and the targets that the gate suggests for such
+services.
 """
 
 from __future__ import annotations
@@ -33,8 +34,8 @@ pytestmark = [pytest.mark.xdist_group("others"), pytest.mark.timeout(120)]
 def example(*swaps: tuple[str, str]) -> str:
     """Find the example in the documentation that contains the text `swaps[0][0]`.
 
-    Each pair in `swaps` consists of a documented text and its replacement. Return the example with all
-    replacements.
+    Each pair in `swaps` consists of a documented text and its replacement. Return the example with
+    all replacements.
     """
     (text,) = re.findall(rf"['`]([^'`\n]*{swaps[0][0]}[^'`\n]*)['`]", PAGE.read_text())
     assert isinstance(text, str)
@@ -44,9 +45,8 @@ def example(*swaps: tuple[str, str]) -> str:
 
 
 def here(address: str, port: int) -> tuple[str, str]:
-    """Return a pair for `example`: an address from the documentation, and the address on this machine that
-    replaces it.
-    """
+    """Return a pair for `example`: an address from the documentation, and the address on this
+    machine that replaces it."""
     return address, f"127.0.0.1:{port}"
 
 
@@ -140,7 +140,10 @@ def test_ssh(mail: int, tmp_path: Path, ask: Ask) -> None:
 
 
 def test_a_scheme_from_a_package(mail: int, tmp_path: Path) -> None:
-    """The example package adds a scheme for mail servers. The scheme works with a real mail server."""
+    """The example package adds a scheme for mail servers.
+
+    The scheme works with a real mail server.
+    """
     information = tmp_path / "precheck_smtp-1.dist-info"
     information.mkdir()
     (information / "METADATA").write_text(
@@ -208,7 +211,8 @@ def test_suggestion_for_memcached(ask: Ask) -> None:
 
 
 def test_suggestion_for_mqtt(ask: Ask, tmp_path: Path) -> None:
-    """The suggested target is ready if the broker accepts clients, and not if it requires a login."""
+    """The suggested target is ready if the broker accepts clients, and not if it requires a
+    login."""
     port, guarded = free_port(), free_port()
     settings = tmp_path / "mosquitto.conf"
     settings.write_text(
@@ -224,7 +228,8 @@ def test_suggestion_for_mqtt(ask: Ask, tmp_path: Path) -> None:
 
 
 def test_suggestion_for_ldap(ask: Ask, tmp_path: Path) -> None:
-    """The suggested target is ready if the server accepts an anonymous login, and not if it refuses that."""
+    """The suggested target is ready if the server accepts an anonymous login, and not if it refuses
+    that."""
     settings = tmp_path / "slapd.conf"
     for line, cause in (("", None), ("disallow bind_anon\n", "unexpected-body")):
         settings.write_text(f"pidfile {tmp_path}/pid\n{line}")

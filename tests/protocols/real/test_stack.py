@@ -1,4 +1,7 @@
-"""One gate waits for eight servers that start in random order. It must not open before all drivers work."""
+"""One gate waits for eight servers that start in random order.
+
+It must not open before all drivers work.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +28,10 @@ MEMORY = 16 << 20
 
 @pytest.fixture(scope="module")
 def stack() -> Iterator[Stack]:
-    """Return the eight servers of the example. Their data exists, but the servers are not running yet."""
+    """Return the eight servers of the example.
+
+    Their data exists, but the servers are not running yet.
+    """
     with Stack() as made:
         yield made
 
