@@ -54,7 +54,7 @@ def rows_in(text: str) -> set[str]:
 
 def _is_left_out(function: ast.FunctionDef) -> bool:
     """Return True if a test is always skipped, or is allowed to fail."""
-    decorators = " ".join(ast.unparse(one) for one in function.decorator_list)
+    decorators = " ".join(ast.unparse(decorator) for decorator in function.decorator_list)
     return "mark.skip(" in decorators or "mark.xfail" in decorators or "skipif(True" in decorators
 
 

@@ -119,7 +119,7 @@ def _lengths(reply: bytes, start: int, end: int) -> set[tuple[int, int, str]]:
                 first, last = begin, finish
         if found:
             break
-    text = next((one for one in _TEXT.finditer(reply, first, last) if one.end() >= end), None)
+    text = next((match for match in _TEXT.finditer(reply, first, last) if match.end() >= end), None)
     begin, finish = text.span() if text is not None and text.start() <= start else (start, end)
     for at in {*range(first, min(first + 48, start)), *range(max(first, begin - 8), begin)}:
         for size, order in ((4, "big"), (4, "little"), (2, "big"), (1, "big")):

@@ -76,7 +76,7 @@ if TYPE_CHECKING:
     from types import TracebackType
 
 Record = tuple[str, str] | tuple[str, str, str]
-LONGEST_CHAIN = 16
+MAX_ALIASES = 16
 
 
 @dataclass(frozen=True)
@@ -355,7 +355,7 @@ class ScriptedDNS:
                 return Reply(rcode, soa=(int(left), self.negative_ttl))
         records: list[Record] = []
         name, lowest = query.name, 1 << 31
-        while len(records) < LONGEST_CHAIN:
+        while len(records) < MAX_ALIASES:
             owner = self._owner(name)
             aliases, ttl = self._records.get((owner, "CNAME"), ([], 0))
             values, own_ttl = self._records.get((owner, query.rdtype), ([], 0))

@@ -15,7 +15,7 @@ They listen on a free port of 127.0.0.1, unless you set `host`, `port` or `place
 |--------------------------------------------------|----------------------------------------------|
 | `address`                                        | `(host, port)`                               |
 | `add(name, type, *values)`, `remove(name, type)` | change records at once (not Unbound)         |
-| `negative_ttl=30`                                | MINIMUM of the SOA; in Unbound, an upper limit |
+| `negative_ttl=30`                                | the SOA's MINIMUM; in Unbound, an upper limit |
 | `ask(name, type)`                                | dnspython's answer from this server          |
 | `count(name, type)`                              | the number of queries in its log (not Knot)  |
 | `daemon`                                         | its `daemon.Daemon`, to pause or stop it     |
@@ -551,12 +551,12 @@ class ClusterDNS(NameServer):
         full = f"{name}.svc.cluster.local"
         self.daemon.wait_until(lambda: self.ask(full).rcode() == dns.rcode.NOERROR)
 
-    def _create(self, kind: str, thing: dict[str, Any]) -> None:
+    def _create(self, kind: str, manifest: dict[str, Any]) -> None:
         with self._changed:
-            self._lists[kind].append(thing)
+            self._lists[kind].append(manifest)
             for watched, events in self._watches:
                 if watched == kind:
-                    events.put({"type": "ADDED", "object": thing | _VERSIONS[kind]})
+                    events.put({"type": "ADDED", "object": manifest | _VERSIONS[kind]})
 
     def _reply(self, handler: BaseHTTPRequestHandler) -> None:
         path, _, query = handler.path.partition("?")
@@ -577,8 +577,8 @@ class ClusterDNS(NameServer):
         with self._changed:
             # CoreDNS may have read the list before the last change. An object that it knows does no
             # harm.
-            for thing in self._lists[kind]:
-                events.put({"type": "ADDED", "object": thing | _VERSIONS[kind]})
+            for manifest in self._lists[kind]:
+                events.put({"type": "ADDED", "object": manifest | _VERSIONS[kind]})
             self._watches.append((kind, events))
         handler.send_header("Transfer-Encoding", "chunked")
         handler.end_headers()

@@ -1,6 +1,6 @@
 """Record what a probe and a real server send each other, and replay it later.
 
-    .venv/bin/python -m tests.bed.recording mysql 'mysql://root@{place}/shop#role=primary' 127.0.0.1:3306
+    python -m tests.bed.recording mysql 'mysql://root@{place}/shop#role=primary' 127.0.0.1:3306
 
 This makes one attempt on the target, through a proxy in front of the server. If the target is
 ready, it writes `tests/protocols/mysql/recorded/mysql.json`. `steady_random` replaces all random
@@ -19,7 +19,7 @@ If connections start with TLS, as with `rediss` or the flag `#tls`, you need no 
 If the scheme starts TLS within a connection (STARTTLS), add `#tls=off` to the first recording's
 target. Then make a second recording named `NAME-tls`, even if the scheme also has a TLS variant:
 
-    .venv/bin/python -m tests.bed.recording mysql-tls 'mysql://root@{place}/shop#ca={ca}' 127.0.0.1:3306
+    python -m tests.bed.recording mysql-tls 'mysql://root@{place}/shop#ca={ca}' 127.0.0.1:3306
 
 Write `{ca}` as it is: it becomes the file with the authority's certificate. The recording contains
 the decrypted data, after a step that marks the start of TLS. For `kube`, write `{kubeconfig}` for a

@@ -48,7 +48,7 @@ def test_starttls_does_not_replace_the_tls_variant(
     greeting = ("server", b"hello")
     Recording("redis", "redis://{place}#tls=off#key=a", [[greeting]]).save()
     Recording("redis-tls", "redis://{place}#ca={ca}", [[greeting, BEGIN_TLS]]).save()
-    assert {one.name: one.target for one in all_recordings()} == {
+    assert {recorded.name: recorded.target for recorded in all_recordings()} == {
         "redis": "redis://{place}#tls=off#key=a",
         "redis-tls": "redis://{place}#ca={ca}",
         "rediss-tls": "rediss://{place}#key=a#ca={ca}",

@@ -6,14 +6,14 @@
 `locations` is the content of its `server` block. `files=` and `write()` put files into its folder,
 which is also its document root:
 
-| `locations`                                                          | the server returns          |
-|----------------------------------------------------------------------|-----------------------------|
-| `location = /x { return 204; }`                                      | any status                  |
-| `location = /x { return 302 http://other.example/; }`                | a redirect                  |
-| `location = /x { try_files /up =503; }`                              | 503 until `write("up", "")` |
-| `location /in { auth_basic x; auth_basic_user_file users; root .; }` | 401; `files={"users": "u:{PLAIN}p"}`|
-| `location /gone { proxy_pass http://127.0.0.1:PORT; }`               | 502 if PORT refuses         |
-| `location /slow { proxy_pass ...; proxy_read_timeout 300ms; }`       | 504 if PORT hangs           |
+| `locations`                                                    | the server returns          |
+|----------------------------------------------------------------|-----------------------------|
+| `location = /x { return 204; }`                                | any status                  |
+| `location = /x { return 302 http://other.example/; }`          | a redirect                  |
+| `location = /x { try_files /up =503; }`                        | 503 until `write("up", "")` |
+| `location /in { auth_basic x; auth_basic_user_file users; }`   | 401; put `users` in `files` |
+| `location /gone { proxy_pass http://127.0.0.1:PORT; }`         | 502 if PORT refuses         |
+| `location /slow { proxy_pass ...; proxy_read_timeout 300ms; }` | 504 if PORT hangs           |
 
 `nginx.requests()` returns the lines of its access log, like `GET /ok 200`.
 

@@ -51,11 +51,11 @@ def gates(path: Path) -> list[dict[str, Any]]:
     """Return the gates in a manifest. These are the init containers and Jobs with the gate's image,
     except sidecars."""
     found = []
-    for thing in objects(path):
-        spec = thing.get("spec", {})
+    for resource in objects(path):
+        spec = resource.get("spec", {})
         pod = spec.get("template", {}).get("spec", spec)
         containers = pod.get("initContainers", [])
-        if thing["kind"] == "Job":
+        if resource["kind"] == "Job":
             containers += pod["containers"]
         found += [c for c in containers if c["image"] == IMAGE and "restartPolicy" not in c]
     return found
@@ -66,9 +66,9 @@ def as_in_the_pod(
 ) -> Request:
     """Parse the gate's arguments as in a pod. Write the files from the manifest's ConfigMaps to
     `folder`."""
-    for thing in objects(path):
-        if thing["kind"] == "ConfigMap":
-            for name, text in thing["data"].items():
+    for resource in objects(path):
+        if resource["kind"] == "ConfigMap":
+            for name, text in resource["data"].items():
                 (folder / name).write_text(text)
     # Kubernetes turns `$$` into `$`.
     words = [a.replace("/needs/", f"{folder}/").replace("$$", "$") for a in arguments]
@@ -77,8 +77,10 @@ def as_in_the_pod(
 
 def secrets(folder: Path) -> dict[str, str]:
     """Return the keys and values of all Secrets in an example."""
-    things = [thing for path in folder.glob("*.yaml") for thing in objects(path)]
-    return {key: text for thing in things for key, text in thing.get("stringData", {}).items()}
+    resources = [resource for path in folder.glob("*.yaml") for resource in objects(path)]
+    return {
+        key: text for resource in resources for key, text in resource.get("stringData", {}).items()
+    }
 
 
 @pytest.mark.parametrize("folder", STORIES, ids=lambda folder: folder.name)
@@ -87,7 +89,7 @@ def test_you_can_apply_all_files_of_a_story_together(folder: Path) -> None:
     an example."""
     files = sorted(folder.glob("*.yaml"))
     joined = yaml.safe_load_all("".join(path.read_text() for path in files))
-    assert list(joined) == [each for path in files for each in objects(path)]
+    assert list(joined) == [resource for path in files for resource in objects(path)]
 
 
 @pytest.mark.parametrize("folder", STORIES, ids=lambda folder: folder.name)
@@ -163,7 +165,7 @@ def test_manifests_are_valid(path: Path, tmp_path: Path) -> None:
 def test_hardened_examples_are_restricted(name: str) -> None:
     """These examples meet the requirements of the Pod Security level "restricted"."""
     path = EXAMPLES / "kubernetes" / name
-    (deployment,) = [thing for thing in objects(path) if thing["kind"] == "Deployment"]
+    (deployment,) = [resource for resource in objects(path) if resource["kind"] == "Deployment"]
     pod = deployment["spec"]["template"]["spec"]
     assert pod["securityContext"]["runAsNonRoot"] is True
     assert pod["securityContext"]["seccompProfile"]["type"] == "RuntimeDefault"
@@ -182,13 +184,13 @@ def test_monitor_example() -> None:
     sidecar.
     """
     folder = EXAMPLES / "kubernetes" / "monitor"
-    things = [thing for path in sorted(folder.glob("*.yaml")) for thing in objects(path)]
+    resources = [resource for path in sorted(folder.glob("*.yaml")) for resource in objects(path)]
     pods = {
-        thing["metadata"]["name"]: thing["spec"]["template"]["spec"]
-        for thing in things
-        if thing["kind"] == "Deployment"
+        resource["metadata"]["name"]: resource["spec"]["template"]["spec"]
+        for resource in resources
+        if resource["kind"] == "Deployment"
     }
-    (needs,) = [thing["data"] for thing in things if thing["kind"] == "ConfigMap"]
+    (needs,) = [resource["data"] for resource in resources if resource["kind"] == "ConfigMap"]
     gate, sidecar = pods["shop"]["initContainers"]
     (alone,) = pods["monitor"]["containers"]
     shared = understand([], needs).root.members
@@ -214,13 +216,13 @@ def test_airflow_waits_for_the_migration_of_its_own_version() -> None:
     assert set(re.findall(r"apache/airflow:(\S+)", text)) == {"X.Y.Z"}
     assert set(re.findall(r"migrate-[\w-]+", text)) == {"migrate-X-Y-Z"}
     waiting = []
-    for thing in yaml.safe_load_all(text):
-        pod = thing.get("spec", {}).get("template", {}).get("spec")
-        if pod and thing["kind"] != "Job" and "airflow" in pod["containers"][0]["image"]:
+    for resource in yaml.safe_load_all(text):
+        pod = resource.get("spec", {}).get("template", {}).get("spec")
+        if pod and resource["kind"] != "Job" and "airflow" in pod["containers"][0]["image"]:
             job, schema, *_ = pod["initContainers"][0]["args"]
             assert job.startswith("kube://job/migrate-X-Y-Z#")
             assert schema.endswith("version_num = 'REVISION'")
-            waiting.append(thing["metadata"]["name"])
+            waiting.append(resource["metadata"]["name"])
     assert sorted(waiting) == ["api-server", "dag-processor", "scheduler", "worker"]
 
 
@@ -232,7 +234,7 @@ def test_airflow_workers_have_a_monitor(tmp_path: Path) -> None:
     targets = as_in_the_pod(
         path, sidecar["args"], tmp_path, monitor.SYNTAX.read_targets
     ).root.members
-    assert [each.option("on-lost") for each in targets] == ["stay", "stay", "stay", "leave"]
+    assert [target.option("on-lost") for target in targets] == ["stay", "stay", "stay", "leave"]
 
 
 @pytest.mark.parametrize("story", ["mysql/shop.yaml", "zookeeper/names.yaml"])

@@ -27,8 +27,8 @@ def targets(node: yaml.Node | None) -> Iterator[yaml.ScalarNode]:
     """Yield the arguments of all containers with a gate or a monitor that are not options or
     paths."""
     if isinstance(node, yaml.SequenceNode):
-        for one in node.value:
-            yield from targets(one)
+        for child in node.value:
+            yield from targets(child)
     elif isinstance(node, yaml.MappingNode):
         fields = {key.value: value for key, value in node.value}
         image = fields.get("image")

@@ -52,13 +52,15 @@ def in_sentences(text: str) -> list[str]:
 def test_targets_are_valid(page: Path) -> None:
     """All targets on the page are valid, except for examples of mistakes."""
     text = page.read_text()
-    for one in (*in_blocks(text), *in_sentences(text)):
-        if one in INVALID:
+    for example in (*in_blocks(text), *in_sentences(text)):
+        if example in INVALID:
             with pytest.raises(OperatorError):
-                grammar.parse(one)
-                pytest.fail(f"{one} is valid now; for a new scheme, see step 6 in CONTRIBUTING.md")
+                grammar.parse(example)
+                pytest.fail(
+                    f"{example} is valid now; for a new scheme, see step 6 in CONTRIBUTING.md"
+                )
         else:
-            grammar.parse(one)
+            grammar.parse(example)
 
 
 def schemes_of(page: Path) -> list[str]:
@@ -91,7 +93,7 @@ def test_page_has_examples(name: str) -> None:
     page = docs_tables.page_of(name, DOCS)
     assert page
     shown = in_blocks((DOCS / "schemes" / page).read_text())
-    assert any(one.startswith(f"{name}://") for one in shown), (
+    assert any(example.startswith(f"{name}://") for example in shown), (
         f"add an example with {name}:// to {page}"
     )
     assert len(shown) >= 2

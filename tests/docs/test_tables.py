@@ -194,9 +194,9 @@ OF_CONNECTIONS = {
 PACKAGE = Path(schemes.__file__).parents[1]
 # The causes in these modules are already in OF_CONNECTIONS.
 SHARED = {
-    *("__init__.py", "errors.py", "model.py", "signals.py"),
-    *("net/__init__.py", "net/dns", "net/mesh.py", "net/stream.py", "net/tls.py"),
-    *("targets/__init__.py", "targets/security.py", "targets/values.py"),
+    *("core/", "net/dns", "net/mesh.py", "net/tls.py"),
+    *("net/attempt.py", "net/connect.py", "net/sockets.py", "net/stream.py"),
+    *("targets/target.py", "targets/security.py", "targets/values.py"),
 }
 
 
@@ -210,16 +210,13 @@ def causes_in(module: Path, seen: set[Path]) -> set[str]:
     if module in seen:
         return set()
     seen.add(module)
-    tree = ast.parse(module.read_text())
-    found = {
-        node.value
-        for node in ast.walk(tree)
-        if isinstance(node, ast.Constant) and node.value in tuple(Cause)
-    }
-    for node in ast.walk(tree):
-        if not isinstance(node, ast.ImportFrom) or not node.level:
+    source = module.read_text()
+    found = {Cause[name].value for name in re.findall(r"\bCause\.([A-Z_]+)", source)}
+    for node in ast.walk(ast.parse(source)):
+        if not isinstance(node, ast.ImportFrom):
             continue
-        base = module.parents[node.level - 1].joinpath(*(node.module or "").split("."))
+        folder = module.parent if node.level else PACKAGE.parent
+        base = folder.joinpath(*(node.module or "").split("."))
         for path in (base, *(base / alias.name for alias in node.names)):
             file = path.with_suffix(".py")
             if not file.exists():

@@ -32,7 +32,7 @@ KNOWN = Path("build", "fuzz")
 # An input fails if it takes longer than this many seconds, or if the process needs more than this
 # many MiB.
 SLOW, LARGE = 20, 1024
-LONGEST = 65_536
+MAX_INPUT_BYTES = 65_536
 
 
 def main() -> int:
@@ -94,7 +94,11 @@ def fuzz(name: str, seconds: int) -> None:
     atheris.Setup(
         [
             *(name, str(known), f"-max_total_time={seconds}", f"-timeout={SLOW}"),
-            *(f"-rss_limit_mb={LARGE}", f"-max_len={LONGEST}", f"-artifact_prefix={found}/"),
+            *(
+                f"-rss_limit_mb={LARGE}",
+                f"-max_len={MAX_INPUT_BYTES}",
+                f"-artifact_prefix={found}/",
+            ),
             "-print_final_stats=1",
         ],
         _collecting(harness, found),
@@ -113,7 +117,8 @@ def _collecting(harness: Harness, folder: Path) -> Callable[[bytes], None]:
             harness.run(data)
         except Exception as error:
             place = [
-                (one.filename, one.lineno) for one in traceback.extract_tb(error.__traceback__)
+                (frame.filename, frame.lineno)
+                for frame in traceback.extract_tb(error.__traceback__)
             ]
             if place[-1] not in places:
                 places.add(place[-1])

@@ -91,7 +91,7 @@ def _text_at(text: str, place: str) -> str:
 
 def _change_script(errors: tuple[bytes, ...], script: bytes, random: Random) -> bytes:
     """Change a reply in a script, or replace it with one of the protocol's `errors`."""
-    connections = [one.split(NEXT_REPLY) for one in script.split(NEXT_CONNECTION)]
+    connections = [part.split(NEXT_REPLY) for part in script.split(NEXT_CONNECTION)]
     replies = random.choice(connections[1:] or connections)
     at = random.randrange(len(replies))
     if errors and random.random() < 0.3:

@@ -28,7 +28,7 @@ FOUND = Path(__file__).with_name("found")
 NEW = 300
 # The number of changes to each reply that reports the opposite of what the target requires.
 LIES = 100
-RECORDED = [one for one in all_recordings() if not one.name.endswith("-tls")]
+RECORDED = [recording for recording in all_recordings() if not recording.name.endswith("-tls")]
 
 
 @pytest.fixture
@@ -79,7 +79,7 @@ def test_new_inputs(name: str, run: Run) -> None:
     run(try_all)
 
 
-@pytest.mark.parametrize("name", sorted(HARNESSES.keys() - {one.name for one in PARSERS}))
+@pytest.mark.parametrize("name", sorted(HARNESSES.keys() - {parser.name for parser in PARSERS}))
 def test_seeds_are_ready(name: str) -> None:
     """Each new input starts from an exchange that reaches the end of the probe."""
     harness = HARNESSES[name]

@@ -1,7 +1,7 @@
 """Replies that are as long as we accept, and full of values that take up much more memory than they
 have bytes.
 
-The gate must work with 16 MiB of memory, and needs 10 MiB of it for itself (fault 40).
+The gate must stay within its memory limit, even with several such targets (fault 40).
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from tests.bed.memory import CLOSE, NEXT_CONNECTION, NEXT_REPLY
 from tests.fuzz.exchanges import page
 from tests.fuzz.harnesses import HARNESSES
 
-MOST = 5 << 20
+MAX_BYTES = 5 << 20
 
 
 def names(count: int) -> Iterator[str]:
@@ -62,7 +62,9 @@ def cassandra_columns() -> bytes:
 
 def mysql_rows() -> bytes:
     def packets(payloads: Iterable[bytes]) -> bytes:
-        return b"".join(len(one).to_bytes(3, "little") + b"\1" + one for one in payloads)
+        return b"".join(
+            len(payload).to_bytes(3, "little") + b"\1" + payload for payload in payloads
+        )
 
     columns = (bytes(4) + bytes((len(name),)) + name.encode() for name in names(MAX_COLUMNS))
     rows = [b"\xfb" * MAX_COLUMNS] * 900
@@ -110,4 +112,4 @@ def test_memory_for_a_long_reply(name: str, replaced: tuple[int, int], reply: by
     finally:
         tracemalloc.stop()
     # The servers in memory keep two copies of the script.
-    assert peak - 2 * len(script) < MOST, verdict
+    assert peak - 2 * len(script) < MAX_BYTES, verdict

@@ -3,7 +3,7 @@
     with Stack() as stack:                          # creates the data; the end stops all servers
         targets = stack.targets(tmp_path)           # the example's targets, with these addresses
         stack.begin(random.Random())                # starts each server at a random time
-        seen = stack.seen()                         # {"cache": FirstSuccess(begun, ended, failed), ...}
+        seen = stack.seen()                         # {"cache": FirstSuccess(...), ...}
         stack.stop()
 
 For each service, a separate process calls the driver every few milliseconds until a call succeeds.
@@ -136,7 +136,7 @@ class Stack:
             "catalogue.shop.svc": self.page.url.removeprefix("http://"),
             "/run/secrets/mysql": str(secret),
             "/run/secrets/redis": str(secret),
-            **dict(zip(hosts, (one.place for one in self.ensemble.servers), strict=True)),
+            **dict(zip(hosts, (server.place for server in self.ensemble.servers), strict=True)),
         }.items():
             assert name in text, name
             text = text.replace(name, replacement)
@@ -267,7 +267,7 @@ def _keep_session(place: str) -> bool:
 
 def _send_messages(place: str) -> None:
     # Import the driver only here, because the import takes a third of a second.
-    from tests.protocols.kafka.driver import kafka
+    from tests.protocols.kafka.driver import kafka  # noqa: PLC0415
 
     # If the broker is down, the driver would retry for a while. A plain connection fails at once.
     host, port = place.split(":")

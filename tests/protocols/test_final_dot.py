@@ -28,7 +28,9 @@ NAMED = OVER_TLS | {
 }
 # The clients of these schemes wait for data from the server.
 GREETED = {name for name in schemes.BUILT_IN if protocol_of(name) == "grpc"} | {
-    one.scheme.name for one in all_recordings() if one.connections[0][0][0] == "server"
+    recording.scheme.name
+    for recording in all_recordings()
+    if recording.connections[0][0][0] == "server"
 }
 # An empty SETTINGS frame of HTTP/2. A gRPC client sends its request after it. Other clients reject
 # it.

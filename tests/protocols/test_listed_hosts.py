@@ -27,7 +27,7 @@ SEARCH = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local")
 def sentinel(host: str, port: int) -> Behaviour:
     """Return the behaviour of a sentinel that lists this host as the primary."""
     fields = ("ip", host, "port", str(port), "flags", "master")
-    reply = f"*{len(fields)}\r\n" + "".join(f"${len(one)}\r\n{one}\r\n" for one in fields)
+    reply = f"*{len(fields)}\r\n" + "".join(f"${len(field)}\r\n{field}\r\n" for field in fields)
     quorum = answer(b"CKQUORUM\r\n$4\r\nmain\r\n", b"+OK 3 usable Sentinels\r\n")
     return answer(b"MASTER\r\n$4\r\nmain\r\n", reply.encode(), quorum)
 

@@ -132,7 +132,7 @@ def test_ssh(mail: int, tmp_path: Path, ask: Ask) -> None:
         # This folder must exist. Normally, Debian's service file creates it at each start.
         Path("/run/sshd").mkdir(exist_ok=True)
     given = (f"Port={port}", "ListenAddress=127.0.0.1", f"HostKey={key}", "PidFile=none")
-    words = ("-D", "-e", "-f", "/dev/null", *(f"-o{each}" for each in given))
+    words = ("-D", "-e", "-f", "/dev/null", *(f"-o{option}" for option in given))
     with Daemon(need("sshd", "openssh-server"), *words) as server:
         server.wait_until(lambda: ask(text).ready)
     other = example(here("git.shop.svc:22", mail))

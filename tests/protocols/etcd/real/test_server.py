@@ -30,7 +30,7 @@ VERSIONS = pytest.mark.parametrize("which", [OLD, NEW], ids=["old", "new"])
 
 
 @pytest.fixture(scope="module", params=[OLD, NEW], ids=["old", "new"])
-def one(request: pytest.FixtureRequest) -> Iterator[Etcd]:
+def standalone(request: pytest.FixtureRequest) -> Iterator[Etcd]:
     """Return a single member that has the key /config/app."""
     with Etcd(request.param) as etcd:
         etcd.wait_serving()
@@ -79,98 +79,101 @@ def served(etcd: Etcd, timeout: float = 1.0) -> bool:
 # -- one member
 
 
-def test_versions(one: Etcd) -> None:
+def test_versions(standalone: Etcd) -> None:
     """The documentation lists the versions that these tests use."""
-    check_version("etcd", f"etcd {status(one)[2]}")
+    check_version("etcd", f"etcd {status(standalone)[2]}")
 
 
-def test_ready(one: Etcd, ask: Ask) -> None:
+def test_ready(standalone: Etcd, ask: Ask) -> None:
     """A member that serves linearizable reads is ready, and the verdict shows its version."""
-    verdict = ask(f"etcd://{one.place}")
-    assert served(one)
+    verdict = ask(f"etcd://{standalone.place}")
+    assert served(standalone)
     assert verdict.ready
-    assert verdict.seen == f"{one.place} serves linearizable reads (etcd {status(one)[2]})"
+    assert (
+        verdict.seen
+        == f"{standalone.place} serves linearizable reads (etcd {status(standalone)[2]})"
+    )
 
 
-def test_key(one: Etcd, ask: Ask) -> None:
+def test_key(standalone: Etcd, ask: Ask) -> None:
     """`key` waits for a key with exactly this name.
 
     A longer key that begins with the name is not enough.
     """
-    verdict = ask(f"etcd://{one.place}#key=/config/app")
+    verdict = ask(f"etcd://{standalone.place}#key=/config/app")
     assert verdict.ready
-    assert verdict.seen.startswith(f"{one.place} has the key /config/app (etcd 3.")
-    missing = ask(f"etcd://{one.place}#key=/config/ap")
+    assert verdict.seen.startswith(f"{standalone.place} has the key /config/app (etcd 3.")
+    missing = ask(f"etcd://{standalone.place}#key=/config/ap")
     assert missing.cause == "missing-object"
-    assert missing.seen == f"{one.place} has no key /config/ap"
+    assert missing.seen == f"{standalone.place} has no key /config/ap"
 
 
-def test_member_of_one(one: Etcd, ask: Ask) -> None:
+def test_member_of_one(standalone: Etcd, ask: Ask) -> None:
     """`member` also works with a single host, and the verdict confirms that it is a voting
     member."""
-    verdict = ask(f"etcd://{one.place}#member")
+    verdict = ask(f"etcd://{standalone.place}#member")
     assert verdict.ready
     assert verdict.seen.endswith(", is a voting member")
 
 
-def test_two_addresses_of_one_member(one: Etcd, ask: Ask) -> None:
+def test_two_addresses_of_one_member(standalone: Etcd, ask: Ask) -> None:
     """With `member`, a member does not count twice if two hosts lead to it."""
-    both = f"etcd://{one.place},localhost:{one.place.rpartition(':')[2]}"
+    both = f"etcd://{standalone.place},localhost:{standalone.place.rpartition(':')[2]}"
     assert ask(both).ready
     verdict = ask(f"{both}#member")
     assert verdict.cause == "not-ready"
     assert "are the same member" in verdict.seen
 
 
-def test_no_alarm(one: Etcd, ask: Ask) -> None:
+def test_no_alarm(standalone: Etcd, ask: Ask) -> None:
     """With `alarms`, the verdict reports that there is no alarm."""
-    verdict = ask(f"etcd://{one.place}#alarms")
+    verdict = ask(f"etcd://{standalone.place}#alarms")
     assert verdict.ready
     assert verdict.seen.endswith(", reports no alarm")
 
 
-def test_login_where_none_is_needed(one: Etcd, ask: Ask) -> None:
+def test_login_where_none_is_needed(standalone: Etcd, ask: Ask) -> None:
     """If the server has disabled authentication, a target with a login is ready, and etcdctl works
     too."""
-    verdict = ask(f"etcd://app:any-secret@{one.place}")
-    assert one.ctl("get", "x", "--user=app:any-secret").returncode == 0
+    verdict = ask(f"etcd://app:any-secret@{standalone.place}")
+    assert standalone.ctl("get", "x", "--user=app:any-secret").returncode == 0
     assert verdict.ready
     assert verdict.seen.endswith(", has authentication disabled")
 
 
-def test_no_harm(one: Etcd, ask: Ask) -> None:
+def test_no_harm(standalone: Etcd, ask: Ask) -> None:
     """Many attempts add no entry to the cluster's Raft log, and no warning to the server's log."""
 
     def ask_all() -> None:
         for options in ("", "#key=/config/app", "#alarms", "#member", "#key=/none"):
             for _ in range(30):
-                ask(f"etcd://{one.place}{options}")
+                ask(f"etcd://{standalone.place}{options}")
 
-    index = status(one)[7]
+    index = status(standalone)[7]
     ask_all()
-    assert status(one)[7] == index
+    assert status(standalone)[7] == index
     # etcdctl aborts its connections, which etcd logs some time later. After this restart, only the
     # probe connects.
-    one.stop()
-    before = len(one.log)
-    one.start()
-    one.wait_until(lambda: "serving client traffic" in one.log[before:])
-    one.wait_until(lambda: ask(f"etcd://{one.place}").ready)
-    lines = len(one.complaints)
+    standalone.stop()
+    before = len(standalone.log)
+    standalone.start()
+    standalone.wait_until(lambda: "serving client traffic" in standalone.log[before:])
+    standalone.wait_until(lambda: ask(f"etcd://{standalone.place}").ready)
+    lines = len(standalone.complaints)
     ask_all()
-    assert one.complaints[lines:] == []
+    assert standalone.complaints[lines:] == []
 
 
-def test_hangs(one: Etcd, ask: Ask) -> None:
+def test_hangs(standalone: Etcd, ask: Ask) -> None:
     """A server that hangs accepts connections but never replies. The cause is `no-reply`."""
-    one.pause()
+    standalone.pause()
     try:
-        verdict = ask(f"etcd://{one.place}", 0.5)
+        verdict = ask(f"etcd://{standalone.place}", 0.5)
     finally:
-        one.resume()
+        standalone.resume()
     assert verdict.cause == "no-reply"
     assert "until a majority of its cluster runs" in verdict.hint
-    assert ask(f"etcd://{one.place}").ready
+    assert ask(f"etcd://{standalone.place}").ready
 
 
 def test_another_grpc_server(ask: Ask) -> None:
@@ -343,10 +346,10 @@ def test_client_certificates(which: str, enter: Enter, ask: Ask, authority: Auth
         assert "majority" not in verdict.hint
 
 
-def test_tls_to_a_plain_port(one: Etcd, ask: Ask) -> None:
+def test_tls_to_a_plain_port(standalone: Etcd, ask: Ask) -> None:
     """If the target uses TLS and the port does not, the cause is `tls-plaintext` or `closed-early`
     (fault 15)."""
-    verdict = ask(f"etcd://{one.place}#tls", 2)
+    verdict = ask(f"etcd://{standalone.place}#tls", 2)
     assert verdict.cause in ("tls-plaintext", "closed-early"), verdict
 
 
@@ -462,24 +465,26 @@ def test_leader_hangs(which: str, enter: Enter, ask: Ask) -> None:
     leader.wait_until(lambda: ask(f"etcd://{leader.place},{follower.place}#member").ready)
 
 
-def test_two_clusters(one: Etcd, enter: Enter, ask: Ask) -> None:
+def test_two_clusters(standalone: Etcd, enter: Enter, ask: Ask) -> None:
     """With `member`, the hosts in a target must belong to one cluster.
 
     Without it, one working host is enough.
     """
     other = enter(Etcd(NEW, options=["--initial-cluster-token", "other"])).wait_serving()
-    verdict = ask(f"etcd://{one.place},{other.place}#member")
+    verdict = ask(f"etcd://{standalone.place},{other.place}#member")
     assert verdict.cause == "not-ready"
     assert f"but {other.place} to " in verdict.seen
-    assert ask(f"etcd://{other.place},{one.place}").ready
+    assert ask(f"etcd://{other.place},{standalone.place}").ready
 
 
-def test_member_needs_permission_with_several_hosts(guarded: Etcd, one: Etcd, ask: Ask) -> None:
+def test_member_needs_permission_with_several_hosts(
+    guarded: Etcd, standalone: Etcd, ask: Ask
+) -> None:
     """If a target has several hosts, `member` needs a user who may read.
 
     If etcd refuses the read, the reply does not contain the cluster's id.
     """
-    verdict = ask(f"etcd://{guarded.place},{one.place}#member")
+    verdict = ask(f"etcd://{guarded.place},{standalone.place}#member")
     assert verdict.cause == "auth-required"
 
 
