@@ -5,7 +5,8 @@ is quick if nothing is missing.
 
 | set        | for                                                                          |
 |------------|------------------------------------------------------------------------------|
-| `base`     | `make test`: DNS and web servers, network tools, a browser and a new Python  |
+| `base`     | `make system-test`: DNS and web servers, network tools and a browser         |
+| `python`   | `make newest-test`: the newest Python                                        |
 | `services` | `make services-test`: databases, caches and message queues                   |
 | `cluster`  | `make cluster-test`: Kubernetes, containerd, Helm, kustomize and images      |
 | `image`    | `make image-test` and `make release-dry-run`: registries and container tools |
