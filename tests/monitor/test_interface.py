@@ -208,16 +208,8 @@ def test_one_port_on_two_addresses() -> None:
             urlopen(f"http://{host}:{port}/livez", timeout=20).close()
 
 
-class App:
-    """A WSGI application."""
-
-    def __call__(self, environ: object, start_response: object) -> list[bytes]:
-        return []
-
-
 def test_types() -> None:
-    """The decorator `check` and the method `wrap` keep the types of functions and applications.
-    mypy checks this."""
+    """The decorator `check` keeps the types of functions. mypy checks this."""
     with closing(Monitor(TARGET)) as health:
 
         @health.check
@@ -230,9 +222,6 @@ def test_types() -> None:
 
         assert assert_type(plain(), int) == 1
         assert assert_type(asyncio.run(awaited()), int) == 2
-    with closing(Monitor(TARGET)) as health:
-        app = App()
-        assert assert_type(health.wrap(app), App) is app
 
 
 def test_a_read_after_wait_agrees_with_it() -> None:

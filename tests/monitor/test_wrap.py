@@ -36,8 +36,6 @@ class AsgiApplication:
 class WsgiApplication:
     """Answers each request with its path."""
 
-    color = "red"
-
     def __call__(
         self, environ: dict[str, Any], start_response: Callable[..., object]
     ) -> Iterable[bytes]:
@@ -104,9 +102,9 @@ def test_other_scopes_reach_the_application(health: Monitor, kind: str) -> None:
     `/livez`."""
 
     unused: Any = None
-    app = health.wrap(AsgiApplication())
+    app = AsgiApplication()
     scope = {"type": kind} | ({"path": "/livez"} if kind == "websocket" else {})
-    asyncio.run(app(scope, unused, unused))
+    asyncio.run(health.wrap(app)(scope, unused, unused))
     assert app.scopes == [scope]
 
 
@@ -119,16 +117,12 @@ def test_wsgi(health: Monitor) -> None:
     assert call(app, "/other") == ("200 OK", b"/other")
 
 
-def test_the_application_keeps_its_type_and_attributes(health: Monitor) -> None:
-    """You can still configure the application after `wrap`, and tools such as `fastapi run` find
-    it."""
-    original = WsgiApplication()
-    app = health.wrap(original)
-    assert app is original
-    assert isinstance(app, WsgiApplication)
-    app.color = "blue"
-    assert WsgiApplication.color == "red"
-    assert call(WsgiApplication(), "/livez") == ("200 OK", b"/livez")
+def test_an_unknown_application_stays_unchanged(health: Monitor) -> None:
+    """Only the result of `wrap` has the pages."""
+    app = WsgiApplication()
+    health.wrap(app)
+    assert type(app) is WsgiApplication
+    assert call(app, "/livez") == ("200 OK", b"/livez")
 
 
 def test_functions(health: Monitor) -> None:

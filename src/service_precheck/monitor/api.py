@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar, cast, overload
+from typing import TYPE_CHECKING, TypeVar, overload
 
 from service_precheck.core.errors import Masked, Mistake, OperatorError, closest
 from service_precheck.engine.state import ExitStatus, Outcome, State
@@ -24,13 +24,13 @@ from .health import Health
 from .runner import Runner
 from .settings import Settings, Site
 from .worker import Worker, wait_until
-from .wrap import wrapped
+from .wrap import App, FlaskApp, StarletteApp, wrapped
 
 if TYPE_CHECKING:
     from prometheus_client import Metric
 
 Function = TypeVar("Function", bound=Callable[[], object])
-Application = TypeVar("Application", bound=Callable[..., Any])
+FrameworkApp = TypeVar("FrameworkApp", bound=StarletteApp | FlaskApp)
 
 # In a restarted worker, `wait` waits at most this long for the first results.
 FIRST_RESULTS_SECONDS = 1.0
@@ -206,16 +206,24 @@ class Monitor:
             warn(f"another program uses {site}; the monitor serves its pages once the port is free")
         self._served = self._runner.worker, port, host, app
 
-    def wrap(self, app: Application) -> Application:
+    @overload
+    def wrap(self, app: FrameworkApp) -> FrameworkApp: ...
+
+    @overload
+    def wrap(self, app: App) -> App: ...
+
+    def wrap(self, app: App | StarletteApp | FlaskApp) -> object:
         """Start, and let an ASGI or WSGI application also answer `/livez` and `/readyz`.
 
-        Returns the application itself, or a new function if it is a function.
+        For FastAPI, Starlette and Flask, this adds a middleware and returns the same application.
+        For others, it returns a new one. Call it after adding other middleware, so that no rule
+        about hosts, logins or redirects applies to the two pages.
 
         Use this on platforms with a single port. In Kubernetes, use `serve`: it also answers while
         all workers of the application are busy.
         """
         self._has_wrapped = True
-        return cast("Application", wrapped(app, self.start, self.health))
+        return wrapped(app, self.start, self.health)
 
     def wait(self, timeout: float | None = None) -> Outcome:
         """Start to watch, and block until all targets are ready, like `service_precheck.wait`.
