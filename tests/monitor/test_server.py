@@ -341,3 +341,11 @@ def test_clients_leave_descriptors_for_the_application(monkeypatch: pytest.Monke
         assert slow[7].recv(1) == b""
         slow[8].sendall(b"GET /livez HTTP/1.0\r\n\r\n")
         assert received(slow[8]) == (200, b"pass\n")
+
+
+@pytest.mark.parametrize("space", [b" ", b"\t", b"\r\n "])
+def test_long_white_space_never_reaches_h11(space: bytes) -> None:
+    """If such a header were invalid, h11 would stop all threads of the application for seconds."""
+    with serving() as port:
+        status, _ = exchange(port, b"GET /livez HTTP/1.0\r\nX:%ba\r\n\r\n" % (space * 1000))
+    assert status == 400

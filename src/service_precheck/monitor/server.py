@@ -21,6 +21,7 @@ import h11
 
 from service_precheck.net import sockets
 from service_precheck.net.addresses import endpoint
+from service_precheck.net.http1 import LONG_WHITE_SPACE
 from service_precheck.report.output import write_traceback
 from service_precheck.system import clock
 
@@ -167,7 +168,7 @@ class Server:
         try:
             while (request := connection.next_event()) is h11.NEED_DATA:
                 yield selectors.EVENT_READ
-                connection.receive_data(sock.recv(CHUNK_BYTES))
+                _receive(connection, sock)
         except h11.RemoteProtocolError as error:
             reply = Reply(HTTPStatus(error.error_status_hint), b"the request is not valid\n")
             return [_head(connection, reply), reply.body]
@@ -202,6 +203,14 @@ class Server:
                 expires = now + min(MAX_REUSE_SECONDS, REUSE_FACTOR * (now - begun))
                 self._replies[path, openmetrics] = reply, expires
         return reply
+
+
+def _receive(connection: h11.Connection, sock: socket.socket) -> None:
+    """Pass more data to h11. Raises RemoteProtocolError if parsing it could take seconds."""
+    connection.receive_data(sock.recv(CHUNK_BYTES))
+    unparsed, _ = connection.trailing_data
+    if LONG_WHITE_SPACE.search(unparsed[-2 * CHUNK_BYTES :]):
+        raise h11.RemoteProtocolError("too much white space")
 
 
 def _head(connection: h11.Connection, reply: Reply) -> bytes:

@@ -36,7 +36,7 @@ MAX_SHOWN_CHARACTERS = 200
 # h11 takes quadratic time to reject a header with a long run of white space, and no deadline can
 # interrupt it. So it gets the data in small pieces, and we look for such runs between them.
 _READ_BYTES = 2048
-_LONG_WHITE_SPACE = re.compile(rb"(?<!\s)\s{512}")
+LONG_WHITE_SPACE = re.compile(rb"(?<!\s)\s{512}")
 
 _RESPONSE_START = b"HTTP/1."
 _HEADER_NAME = re.compile(r"[-!#$%&'*+.^_`|~0-9A-Za-z]+")
@@ -278,8 +278,7 @@ class _Exchange:
         try:
             while (event := self._h11.next_event()) is h11.NEED_DATA:
                 self._receive()
-        # A Content-Length with thousands of digits raises ValueError.
-        except (h11.RemoteProtocolError, ValueError) as error:
+        except h11.RemoteProtocolError as error:
             _, is_closed = self._h11.trailing_data
             if is_closed:
                 seen = f"{self._stream.peer} closed the connection before it sent {awaited}"
@@ -299,7 +298,7 @@ class _Exchange:
             raise self._invalid(f"more than {MAX_HEAD_BYTES >> 10} KiB of headers")
         if unparsed.count(b"\n") > MAX_HEADERS:
             raise self._invalid(f"more than {MAX_HEADERS} headers")
-        if _LONG_WHITE_SPACE.search(unparsed[-2 * _READ_BYTES :]):
+        if LONG_WHITE_SPACE.search(unparsed[-2 * _READ_BYTES :]):
             raise self._invalid("a header with too much white space")
         data = self._stream.read_some(_READ_BYTES)
         self._head_bytes += len(data)
