@@ -148,3 +148,20 @@ def test_importing_changes_no_signal_handler() -> None:
         "assert signal.getsignal(signal.SIGTERM) == signal.SIG_DFL"
     )
     subprocess.run([sys.executable, "-c", code], check=True)
+
+
+@pytest.mark.parametrize("redirection", ["2>&-", "2>/dev/full"])
+@pytest.mark.parametrize(("target", "status"), [("db:x", 2), ("redis://127.0.0.1?with=note", 0)])
+def test_unusable_standard_error_changes_no_status(
+    redirection: str, target: str, status: int
+) -> None:
+    """A mistake or a note that cannot be printed does not crash a verb."""
+    command = ["/bin/sh", "-c", f'exec "$@" {redirection}', "sh", *TOOLBOX]
+    assert run("explain", target, command=command).status == status
+
+
+def test_output_that_is_not_utf_8() -> None:
+    """A verb escapes the characters that the locale lacks."""
+    done = run("check", "file:///etc#name=café", command=TOOLBOX, env={"PYTHONIOENCODING": "ascii"})
+    assert (done.status, done.stderr) == (0, "")
+    assert "caf\\xe9" in done.stdout

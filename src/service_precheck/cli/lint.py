@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import sys
 from collections.abc import Mapping
 
 from service_precheck.core.errors import Mistake, OperatorError
@@ -15,6 +14,7 @@ from service_precheck.stack.lint.rules import ERROR, findings
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import TEXT, choice
 
+from .printing import print_error
 from .syntax import Syntax
 
 FORMATS = {"text": show.text, "json": show.as_json, "mermaid": show.mermaid}
@@ -49,11 +49,11 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     found = sorted(findings(graph), key=lambda finding: finding.level != ERROR)
     if count := len(manifests.templates):
         templates, them = ("1 template", "it") if count == 1 else (f"{count} templates", "them")
-        sys.stderr.write(
+        print_error(
             f"precheck lint: skipped {templates} of a Helm chart; to check {them}, run "
             "helm template . | precheck lint -\n"
         )
     for note in show.notes(graph):
-        sys.stderr.write(f"precheck lint: {escaped(note, show.MAX_LINE_LENGTH)}\n")
+        print_error(f"precheck lint: {escaped(note, show.MAX_LINE_LENGTH)}\n")
     print(*FORMATS[options["output"]](found, graph), sep="\n")
     return int(any(finding.level == ERROR for finding in found))

@@ -26,6 +26,7 @@ from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import Kind, Wrong
 
+from .printing import print_error
 from .syntax import Syntax
 
 
@@ -66,7 +67,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
         try:
             rules.append(_rule(target, namespace))
         except NotReady as error:
-            sys.stderr.write(
+            print_error(
                 f"precheck rbac: cannot look up the custom kind of {target.name}: "
                 f"{error.verdict.seen}\n"
                 "  hint: a Role needs the resource name of the kind, which only the API server "

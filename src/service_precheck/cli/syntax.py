@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Mapping
 from typing import NamedTuple
 
@@ -19,6 +18,7 @@ from service_precheck.targets.command_line import (
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Option
 
+from .printing import print_error
 from .sources import Request, read_request
 
 
@@ -65,7 +65,7 @@ class Syntax(NamedTuple):
         request = read_request(self.program, arguments, parsed, environment, probed=probed)
         for target in leaves(request.root):
             for note in target.notes:
-                sys.stderr.write(f"{self.program}: note: {target.name}: {escaped(note)}\n")
+                print_error(f"{self.program}: note: {target.name}: {escaped(note)}\n")
         return request
 
     def _parse(self, arguments: list[str], environment: Mapping[str, str]) -> Arguments:

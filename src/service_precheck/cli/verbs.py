@@ -7,7 +7,6 @@ function `run(arguments, environment)` that returns the exit status or raises Op
 from __future__ import annotations
 
 import io
-import os
 import sys
 from collections.abc import Mapping
 from contextlib import redirect_stdout
@@ -19,6 +18,7 @@ from service_precheck.system import signals
 from service_precheck.targets.command_line import VERBS
 
 from . import gate
+from .printing import print_error, print_result
 from .syntax import HelpRequested
 
 HELP = """\
@@ -35,8 +35,6 @@ verbs:
 """.format(verbs="\n".join(f"  {verb:12}{meaning}" for verb, meaning in VERBS.items()))
 # These verbs probe nothing.
 WINDOWS_VERBS = ("why", "lint", "causes")
-# 128 plus SIGPIPE, which Windows lacks.
-BROKEN_PIPE_STATUS = 141
 
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
@@ -45,12 +43,12 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
         case [] if "_ARGCOMPLETE" in environment:
             return int(import_module(".completion", __package__).complete())
         case []:
-            sys.stderr.write(HELP)
+            print_error(HELP)
             return ExitStatus.MISTAKE
         case ["-h"] | ["--help" | "help", *_]:
-            return _print_result(HELP, 0)
+            return print_result(HELP, 0)
         case ["--version"]:
-            return _print_result(f"precheck {gate.VERSION}\n", 0)
+            return print_result(f"precheck {gate.VERSION}\n", 0)
         case [verb, *rest] if verb in VERBS:
             return _run_verb(verb, rest, environment)
         case ["wait", *_]:
@@ -76,27 +74,15 @@ def _run_verb(verb: str, arguments: list[str], environment: Mapping[str, str]) -
         with redirect_stdout(io.StringIO()) as result:
             status = module.run(arguments, environment)
     except HelpRequested:
-        return _print_result(module.SYNTAX.parser().format_help(), 0)
+        return print_result(module.SYNTAX.parser().format_help(), 0)
     except OperatorError as error:
-        sys.stderr.writelines(f"precheck {verb}: {mistake}\n" for mistake in error.mistakes)
+        print_error("".join(f"precheck {verb}: {mistake}\n" for mistake in error.mistakes))
         return ExitStatus.MISTAKE
-    return _print_result(result.getvalue(), status)
-
-
-def _print_result(text: str, status: int) -> int:
-    """Print a text, and return the exit status. A full or closed output does not change it."""
-    try:
-        print(text, end="", flush=True)
-    except OSError as error:
-        # Otherwise, the interpreter would flush again when it exits, and report the error.
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
-        if isinstance(error, BrokenPipeError):
-            return BROKEN_PIPE_STATUS
-    return status
+    return print_result(result.getvalue(), status)
 
 
 def _refuse(message: str) -> int:
-    sys.stderr.write(f"precheck: {message}\n")
+    print_error(f"precheck: {message}\n")
     return ExitStatus.MISTAKE
 
 
