@@ -99,6 +99,9 @@ class MemorySocket:
             raise BrokenPipeError(errno.EPIPE, "")
         return len(data)
 
+    def shutdown(self, _how: int) -> None:
+        pass
+
     def close(self) -> None:
         self.closed = True
 

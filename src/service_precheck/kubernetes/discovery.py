@@ -11,13 +11,11 @@ seconds, even if many targets need that kind.
 
 from __future__ import annotations
 
-import threading
-
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
-from service_precheck.system import clock
+from service_precheck.system import clock, threads
 
 from .client import Client
 from .kinds import Kind, built_in
@@ -28,7 +26,7 @@ RETRY_SECONDS = 10.0
 _found: dict[tuple[str, int, str], Kind] = {}
 # The time of the last search for each missing kind, and the error that the search returned.
 _missing: dict[tuple[str, int, str], tuple[float, NotReady]] = {}
-_lock = threading.Lock()
+_lock = threads.ModuleLock()
 
 
 def kind_of(word: str, client: Client) -> Kind:

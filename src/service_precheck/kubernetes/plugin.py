@@ -23,7 +23,7 @@ from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.core.text import seconds
 from service_precheck.net import http1, json
 from service_precheck.net.attempt import CANCEL_CHECK_SECONDS, Attempt, Cancelled
-from service_precheck.system import clock
+from service_precheck.system import clock, threads
 from service_precheck.system.command import Command, keep_variables
 from service_precheck.system.environment import child_environment
 
@@ -232,6 +232,7 @@ class Plugin:
 
 
 _plugins: dict[tuple[str, tuple[str, ...], Environment], Plugin] = {}
+threads.after_fork(_plugins.clear)
 
 
 def plugin(path: str, arguments: tuple[str, ...], environment: Environment, hint: str) -> Plugin:

@@ -6,7 +6,8 @@ Paths and comparisons may also be written as in jq, JSONPath and kubectl.
 from __future__ import annotations
 
 import re
-import threading
+
+from service_precheck.system import threads
 
 from . import json
 
@@ -22,7 +23,7 @@ _END_OF_NAME = re.compile(r"(?<!\\)\.|[\[:=!<>]")
 _SPECIAL = "|*+%?(){},'\" "
 # A parsed document can take up 40 times as much memory as its text. So only one thread at a time
 # parses one.
-_parsing = threading.Lock()
+_parsing = threads.ModuleLock()
 
 
 class Rule:

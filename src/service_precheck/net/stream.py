@@ -8,6 +8,7 @@ operating system into causes, so that a probe contains only its protocol.
 from __future__ import annotations
 
 import errno
+import os
 import socket
 from contextlib import suppress
 from typing import TYPE_CHECKING, Self
@@ -57,6 +58,7 @@ class Stream:
         self, sock: socket.socket, peer: str, attempt: Attempt, accepted_before: int | None = None
     ) -> None:
         self._sock = sock
+        self._owner_pid = os.getpid()
         # How many connections this machine had accepted before we opened this one. None if unknown.
         self._accepted_before = accepted_before
         self._tls: TlsClient | None = None
@@ -110,9 +112,12 @@ class Stream:
 
     def close(self) -> None:
         """Close the connection. Read all data first, or the kernel resets the connection."""
-        if self._tls is not None:
+        # A fork of the application shares the socket. It must neither end it nor keep it open.
+        if os.getpid() == self._owner_pid:
             with suppress(OSError):
-                sockets.send(self._sock, self._tls.goodbye())
+                if self._tls is not None:
+                    sockets.send(self._sock, self._tls.goodbye())
+                self._sock.shutdown(socket.SHUT_WR)
         self._sock.close()
 
     def write(self, data: bytes) -> None:

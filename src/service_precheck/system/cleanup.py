@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 
-# At the exit, wait this long for a command that is just starting.
+# At the exit and before a fork, wait this long for a command that is just starting.
 START_TIMEOUT_SECONDS = 0.5
 # A killed process ends at once, unless it is stuck in the kernel.
 KILL_TIMEOUT_SECONDS = 1.0
@@ -34,10 +34,22 @@ class Registry:
         # Once this is True, no command may start, because nothing would kill it.
         self.exiting = False
 
+    def pause(self) -> None:
+        """Wait for a command that is starting, and let no other one start until `resume`."""
+        self.lock.acquire(timeout=START_TIMEOUT_SECONDS)
+
+    def resume(self) -> None:
+        """Undo `pause`, which may have timed out."""
+        with suppress(RuntimeError):
+            self.lock.release()
+
 
 registry = Registry()
 if sys.platform != "win32":
-    os.register_at_fork(after_in_child=registry.reset)
+    # If a forked child inherited the pipe on which `Popen` waits, the start would never end.
+    os.register_at_fork(
+        before=registry.pause, after_in_parent=registry.resume, after_in_child=registry.reset
+    )
 
 
 def remove_file(path: str) -> None:
@@ -50,8 +62,8 @@ def remove_file(path: str) -> None:
 def before_exit() -> None:
     """Kill all commands, let no new one start, and remove the temporary files."""
     registry.exiting = True
-    if registry.lock.acquire(timeout=START_TIMEOUT_SECONDS):
-        registry.lock.release()
+    registry.pause()
+    registry.resume()
     for kill in tuple(registry.commands.values()):
         kill()
     for path in tuple(registry.files):

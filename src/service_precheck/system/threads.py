@@ -7,7 +7,9 @@ stuck on a file system that hangs.
 from __future__ import annotations
 
 import math
+import os
 import queue
+import sys
 import threading
 import time
 from collections import deque
@@ -25,6 +27,29 @@ SIGNAL_CHECK_SECONDS = 0.1
 
 # The kernel's ids of the threads that have ended last. See `join_all`.
 _ended: deque[int] = deque(maxlen=256)
+
+
+def after_fork(reset: Callable[[], object]) -> None:
+    """Call a function in each forked child, in which the parent's other threads do not exist."""
+    if sys.platform != "win32":
+        os.register_at_fork(after_in_child=reset)
+
+
+class ModuleLock:
+    """A lock for the globals of a module. A forked child gets a new one, which nobody holds."""
+
+    def __init__(self) -> None:
+        self._renew()
+        after_fork(self._renew)
+
+    def __enter__(self) -> None:
+        self._lock.acquire()
+
+    def __exit__(self, *_: object) -> None:
+        self._lock.release()
+
+    def _renew(self) -> None:
+        self._lock = threading.Lock()
 
 
 def spawn(function: Callable[[], object], name: str) -> threading.Thread:
