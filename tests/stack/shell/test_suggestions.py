@@ -20,6 +20,9 @@ from tests.protocols.kube.documented import TRANSLATIONS
         ("for h in a b; do until nc -z $h 80; do echo no; sleep 1; done; done", "a:80 b:80"),
         ("while ! nc -z $(HOST) $PORT; do :; done", "$(HOST):$(PORT)"),
         ("while nc -z db 80; do :; done", "not(db:80)"),
+        ("while !</dev/tcp/db/80; do :; done", "db:80"),
+        ("while ! > /dev/tcp/db/80; do :; done", "db:80"),
+        ("nslookup db.$(cat /run/secrets/kubernetes.io/serviceaccount/namespace).svc", "db"),
         ("while [ ! -e /done ]; do :; done", "file:///done"),
         ("until psql $DATABASE_URL; do :; done", "$(DATABASE_URL)"),
         ("curl -fkL https://api", "https://api#insecure#redirects=any"),
@@ -101,6 +104,22 @@ def test_no_secrets(command: str) -> None:
 def test_targets_are_not_commands(arguments: str) -> None:
     """A mistake in ordinary arguments keeps its own message."""
     assert suggest(shlex.split(arguments)) is None
+
+
+@pytest.mark.parametrize(
+    "start",
+    [
+        "while nc -z db 80; [ $? != 0 ]; do :; done",
+        "while nslookup db | grep NXDOMAIN; do :; done",
+        "while true; do if [ ! -f /done ]; then sleep 1; else break; fi; done",
+        "if [ -f /extra ]; then cat /extra; fi",
+        "[ -d /data ] || mkdir /data",
+    ],
+)
+def test_unclear_goals(start: str) -> None:
+    """A suggestion contains neither the opposite of a wait nor an optional file."""
+    mistake = suggest([f"{start}; until nc -z db 80; do :; done"])
+    assert "write db:80 (this leaves out" in str(mistake)
 
 
 def test_a_loop_with_an_unknown_program() -> None:

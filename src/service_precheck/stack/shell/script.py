@@ -388,7 +388,10 @@ class _Walk:
             ways_out += 1
         # A loop without a way out is the container's work, and not a wait.
         context = replace(context, is_retried=ways_out > 0).doubted(ways_out != 1)
-        self._block(condition, replace(context, goal=node.children[0].type == "until"))
+        # Only the last statement decides, as in `while CHECK; [ $? != 0 ]`.
+        statements = [child for child in children(node) if child in condition]
+        self._block(statements[:-1], replace(context, goal=None).doubted())
+        self._block(statements[-1:], replace(context, goal=node.children[0].type == "until"))
         with self._branch():
             self._visit(body, replace(context, goal=None))
 

@@ -17,7 +17,7 @@ from service_precheck.protocols.kube.paths import full_kind
 from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.target import quoted
 
-from .script import SHELLS, Command, commands_of
+from .script import SHELLS, Command, Context, commands_of
 from .syntax import UNKNOWN
 from .tools import FILE_TESTS, INERT, WAIT_FOR_KIND, Role
 from .waits import Address, Arguments, File, Resource, Wait, waits_in_variables, waits_of
@@ -25,6 +25,8 @@ from .waits import Address, Arguments, File, Resource, Wait, waits_in_variables,
 MAX_TARGETS = 20
 _PAGE = "see 'What you have, what you write' in the documentation (docs/arriving.md)"
 _VARIABLE = re.compile(r"\$\{([A-Za-z_]\w*)\}")
+# A name needs no suffix for the pod's own namespace.
+_OWN_NAMESPACE = re.compile(r"\.\$\(cat [\w/.]+/serviceaccount/namespace\)(?:\.svc[\w.]*)?")
 # These names of tools are usual names of hosts, too.
 _ALSO_HOSTS = ("host", "mongo", "ping")
 # The statuses that an HTTP client accepts, by whether it fails for errors and follows redirects.
@@ -51,13 +53,13 @@ def suggest(arguments: Sequence[str]) -> Mistake | None:
     words = _command_line(arguments)
     commands = list(dict.fromkeys(commands_of(words, may_be_set=lambda _: True)))
     advice = _Advice()
+    has_loop = any(command.context.is_retried for command in commands)
     for command in commands:
-        advice.add_command(command)
+        advice.add_command(command, has_loop=has_loop)
     if re.search(r"\$\{\w+:?[-=]", " ".join(words)):
         advice.left_out.append("the defaults of variables")
-    is_script = any(command.context.is_retried for command in commands)
     is_shell = bool(words) and basename(arguments[0]) in SHELLS
-    if advice.targets or is_script or is_shell:
+    if advice.targets or has_loop or is_shell:
         return advice.mistake("this is a command, not a target")
     return None
 
@@ -78,6 +80,7 @@ def _command_line(arguments: Sequence[str]) -> list[str]:
     """Return the command in the gate's arguments, with the program that an image would add."""
     words = list(dropwhile(re.compile(r"--|\d+[a-z]*$").match, arguments))
     words = [re.sub(r"\$\(([A-Z_]\w*)\)|\$([A-Z_]\w*)", r"${\1\2}", word) for word in words]
+    words = [_OWN_NAMESPACE.sub("", word) for word in words]
     if not words or re.match(r"[\w+.-]+(?:[:#]|\((?!\)))", words[0]):
         # This is a URL, an address or a group.
         return []
@@ -112,9 +115,14 @@ class _Advice:
             remedy += f" (this leaves out {', '.join(dict.fromkeys(self.left_out))})"
         return Mistake("", problem, remedy)
 
-    def add_command(self, command: Command) -> None:
-        """Add the targets for a command."""
-        waits = [*waits_of(command), *waits_in_variables(command.variables)]
+    def add_command(self, command: Command, *, has_loop: bool) -> None:
+        """Add the targets for a command. `has_loop` is True if its script retries anything."""
+        waits = [
+            wait
+            for wait in waits_of(command)
+            if _has_clear_goal(wait, command.context, has_loop=has_loop)
+        ]
+        waits += waits_in_variables(command.variables)
         for wait in waits:
             self.add_wait(wait, is_inspected=command.context.is_inspected)
         if waits and command.context.is_inspected:
@@ -195,6 +203,17 @@ class _Advice:
             yield f"#timeout={limit}s" if limit.isdecimal() else f"#timeout={quoted(limit)}"
         if arguments.last(Role.QUERY).lower().rstrip("; ") not in ("", "select 1", r"\q"):
             self.left_out.append("the query")
+
+
+def _has_clear_goal(wait: Wait, context: Context, *, has_loop: bool) -> bool:
+    """Return False if the script may need the opposite of a check, or may not need it at all."""
+    if not isinstance(wait.subject, File):
+        # `while CHECK | grep TEXT` may wait for a start or for an end.
+        return not (context.goal is False and context.is_inspected)
+    if context.is_retried:
+        return context.goal is not None or not wait.is_inverted
+    # Scripts test many optional files.
+    return context.goal is not None and not has_loop
 
 
 def _kube_target(resource: Resource, arguments: Arguments) -> str:

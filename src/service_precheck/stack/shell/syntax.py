@@ -39,6 +39,8 @@ def parse(script: str) -> Node:
     script = re.sub(r"[^\t\n\r -~]+", UNKNOWN, script)
     # The grammar splits `$A-x.$B/c` into two words, and lacks the operator `<>`.
     script = re.sub(r"\$([A-Za-z_]\w*|\d)", r"${\1}", script).replace("<>", "<")
+    # It also needs a command between `!` and a redirection.
+    script = re.sub(r"! *(?=[<>] */dev/tcp/)", "! : ", script)
     code = f"{script}\n".encode()
     _check_parse_time(code)
     return Parser(_BASH).parse(code).root_node
