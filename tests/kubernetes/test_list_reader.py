@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 
 from service_precheck.core.errors import NotReady
 from service_precheck.kubernetes.list_reader import ListReader
+from service_precheck.kubernetes.long_strings import MAX_STRING_BYTES, without_long_strings
 from tests.kubernetes.objects import ANY_OBJECT, Object
 
 VALUES = st.none() | st.integers() | st.text(max_size=300) | ANY_OBJECT
@@ -96,3 +97,17 @@ def test_a_large_object_needs_three_times_its_size() -> None:
         tracemalloc.stop()
     assert len(objects) == 1
     assert peak < 3.5 * size
+
+
+@given(
+    texts=st.lists(st.text('"\\xn\n😀', max_size=6), max_size=4),
+    ascii_only=st.booleans(),
+    size=st.integers(1, 5000),
+)
+def test_only_long_strings_are_dropped(texts: list[str], ascii_only: bool, size: int) -> None:
+    """A piece may end anywhere, also within an escape or a character."""
+    data = {text: f"{text}{'x' * MAX_STRING_BYTES}x{text}" for text in texts}
+    raw = stdlib.dumps(data, ensure_ascii=ascii_only).encode()
+    found = list(without_long_strings(pieces(raw, size)))
+    assert stdlib.loads(b"".join(found)) == dict.fromkeys(texts, "...")
+    assert all(found)

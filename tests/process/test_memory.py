@@ -70,12 +70,17 @@ def test_fifty_pods_of_a_mesh(tmp_path: Path) -> None:
     assert "50 of 50 pods with app=web in shop are ready" in done.stderr
 
 
-def test_keys_of_large_configmaps(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    "value",
+    ['{"title": "📈"}' + '"panel", ' * 110_000, "\x1b" * 1_000_000],
+    ids=["emoji", "escapes"],
+)
+def test_keys_of_large_configmaps(value: str, tmp_path: Path) -> None:
     """To find a key, the gate does not keep the values.
 
-    An emoji would make each four times larger (fault 40).
+    An emoji would make each four times larger, and escapes six times (fault 40).
     """
-    data = {"dashboard": '{"title": "📈"}' + '"panel", ' * 110_000, "last": ""}
+    data = {"dashboard": value, "last": ""}
     with closing(ApiServer()) as api:
         api.lists = [listed("1", {"metadata": {"name": "a"}, "data": data})] * 8
         config = kubeconfig(tmp_path, f"http://127.0.0.1:{api.port}")

@@ -26,6 +26,7 @@ from service_precheck.system import clock
 from .access import Access
 from .kinds import Query
 from .list_reader import MAX_OBJECT_BYTES, ListReader, not_an_object
+from .long_strings import without_long_strings
 from .objects import Json, number, part, text
 
 # The number of objects on a page of a list, and the most objects that a list may have.
@@ -81,7 +82,7 @@ class Client:
             response = self._request(
                 path + (next_page and f"&continue={quote(next_page, safe='')}"), accept
             )
-            page = ListReader(self._peer, response.body())
+            page = ListReader(self._peer, _body(response, query))
             for resource in page.items():
                 count += 1
                 if count > MAX_OBJECTS:
@@ -111,7 +112,7 @@ class Client:
         self._stream.keep_alive()
         self._stream.deadline = clock.monotonic() + duration + WATCH_GRACE_SECONDS
         line = bytearray()
-        for piece in response.body():
+        for piece in _body(response, query):
             *ends, start = piece.split(b"\n")
             for end in ends:
                 line += end
@@ -259,6 +260,11 @@ class Client:
         if retry_after is None and cause == Cause.OVERLOADED:
             retry_after = 1.0
         return blocked(cause, seen, retry_after=retry_after)
+
+
+def _body(response: Response, query: Query) -> Iterator[bytes]:
+    """Return the pieces of a list or a watch."""
+    return without_long_strings(response.body()) if query.keys_only else response.body()
 
 
 def _accept(query: Query, form: str) -> str:

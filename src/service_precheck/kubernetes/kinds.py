@@ -44,8 +44,9 @@ class Query:
     """A request for a list of objects of one kind.
 
     The list contains all objects unless `name`, the label selector `labels` or the field selector
-    `fields` restricts it. With `metadata_only`, the API server sends only the objects' metadata. An
-    empty `namespace` means all namespaces. For kinds without namespaces, it is ignored.
+    `fields` restricts it. With `metadata_only`, the API server sends only the objects' metadata.
+    With `keys_only`, the client drops long values. An empty `namespace` means all namespaces. For
+    kinds without namespaces, it is ignored.
     """
 
     kind: Kind
@@ -55,6 +56,7 @@ class Query:
     labels: str = ""
     fields: str = ""
     metadata_only: bool = False
+    keys_only: bool = False
 
     def path(self) -> str:
         """Return the path and the query string of the URL that lists the objects."""

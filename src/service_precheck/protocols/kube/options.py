@@ -178,6 +178,7 @@ class Spec:
             self.name,
             labels=self.selector,
             metadata_only=rule in (Criterion.EXISTS, Criterion.ABSENT),
+            keys_only=rule is Criterion.KEYS,
         )
 
 
