@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import sys
 from typing import NoReturn
@@ -12,6 +13,10 @@ from service_precheck.system import signals
 def main() -> NoReturn:
     """Run the gate, and end the process with its exit status."""
     signals.install_handlers()
+    # Modules stay until the end, so the collector would search them for garbage in vain.
+    gc.disable()
     from . import gate  # noqa: PLC0415 without handlers, PID 1 would lose a signal meanwhile
 
+    gc.freeze()
+    gc.enable()
     gate.run_and_exit(sys.argv[1:], os.environ)
