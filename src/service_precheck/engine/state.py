@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from dataclasses import KW_ONLY, dataclass
 from enum import IntEnum
+from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
@@ -29,8 +30,7 @@ class ExitStatus(IntEnum):
     NOT_FOUND = 127
 
 
-@dataclass(frozen=True)
-class Settings:
+class Settings(NamedTuple):
     """How to wait. Durations are in seconds.
 
     `timeout` is None for no time limit, and `interval` is None for the delays of the schedule. With

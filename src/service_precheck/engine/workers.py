@@ -10,8 +10,7 @@ from __future__ import annotations
 import queue
 import threading
 from collections.abc import Callable
-from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from service_precheck.system import threads
 
@@ -23,8 +22,7 @@ Job = tuple[Any, Callable[[], object]]
 Result = tuple[Any, object]
 
 
-@dataclass(frozen=True)
-class News:
+class News(NamedTuple):
     """A verdict from work that is still running. None means that the last verdict still applies."""
 
     verdict: object

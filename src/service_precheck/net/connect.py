@@ -8,7 +8,6 @@ import socket
 import stat
 import sys
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import SHORTAGES, NotReady, blocked
@@ -19,10 +18,6 @@ from . import mesh, sockets
 from .addresses import is_address
 from .attempt import Attempt
 from .stream import PROXY_HINT, Stream, mask_host
-
-if TYPE_CHECKING:
-    pass
-
 
 # Try the next address if the previous one has not answered for this long (RFC 8305 section 5).
 NEXT_ADDRESS_SECONDS = 0.25

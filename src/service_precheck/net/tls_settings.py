@@ -1,6 +1,7 @@
 """The input and the result of a TLS handshake. Unlike `tls`, this module does not load OpenSSL."""
 
 from dataclasses import dataclass
+from typing import NamedTuple
 
 
 @dataclass(frozen=True)
@@ -25,8 +26,7 @@ class Settings:
     key_option: str = "key"
 
 
-@dataclass(frozen=True)
-class Session:
+class Session(NamedTuple):
     """The result of a handshake.
 
     version: a text like "TLSv1.3".

@@ -20,8 +20,9 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import json_rules
 from service_precheck.net.attempt import Attempt
 from service_precheck.system.files import open_nonblocking
+from service_precheck.targets.json_option import JSON
 from service_precheck.targets.target import Option, Scheme, Target
-from service_precheck.targets.values import DURATION, FLAG, JSON, SIZE, TEXT
+from service_precheck.targets.values import DURATION, FLAG, SIZE, TEXT
 
 # The most bytes of a file that the probe searches for text.
 MAX_SEARCH_BYTES = 1 << 20

@@ -15,7 +15,6 @@ from service_precheck.system.files import file_version
 from service_precheck.targets.command_line import TERMINATION_LOG
 
 from . import output
-from .jsonlines import JsonLines
 from .plain import Plain
 from .terminal import is_shared
 from .termination import TerminationLog
@@ -66,6 +65,8 @@ def choose(format_name: str, verbose: bool, quiet: bool, termination_log: str) -
     if format_name == "auto":
         format_name = "live" if _is_terminal() else "plain"
     if format_name == "json":
+        from .jsonlines import JsonLines  # noqa: PLC0415 a format loads when it is chosen
+
         reports.append(JsonLines(output.STDOUT, verbose, quiet))
     elif format_name == "live" and not quiet and not output.is_closed(output.STDERR):
         from .live import Live  # noqa: PLC0415 it loads rich

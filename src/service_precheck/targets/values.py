@@ -6,9 +6,6 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from service_precheck.core.errors import split_advice
-from service_precheck.net.json_rules import Rule
-
 
 class Wrong(ValueError):
     """Raised for a value that its kind does not allow: "what is wrong; what to write instead"."""
@@ -133,16 +130,6 @@ def _positive_duration(text: str) -> float:
     return duration
 
 
-def _json_rule(text: str) -> str:
-    try:
-        Rule(text)
-    except ValueError as error:
-        message, advice = split_advice(str(error))
-        advice = advice or "use a value like status:UP, count:>0 or nodes[0].id"
-        raise Wrong(f"{message}; {advice}") from error
-    return text
-
-
 def choice(*values: str) -> Kind:
     """Return the kind that allows only these words."""
     *others, last = values
@@ -172,6 +159,4 @@ NUMBER = Kind("N", _count(1))
 COUNT = Kind("N", _count(0))
 SIZE = Kind("BYTES", _size)
 DURATION = Kind("DURATION", _positive_duration, write_duration)
-# A field of a JSON document, and perhaps the value that it must have.
-JSON = Kind("PATH:VALUE", _json_rule)
 PORT = Kind("PORT", _count(1, 65535))

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import sys
-from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 from service_precheck.net.addresses import is_address
 from service_precheck.system.files import file_version
@@ -16,8 +16,7 @@ from service_precheck.system.files import file_version
 DNS_PORT = 53
 
 
-@dataclass(frozen=True)
-class Config:
+class Config(NamedTuple):
     """The resolver's settings.
 
     If no server is configured, `note` explains this in error messages. Otherwise, `note` is empty.
@@ -73,7 +72,7 @@ class Files:
             if not parsed.servers:
                 problem = "lists no server" if text is not None else "cannot be read"
                 note = f"{self.resolv_path} {problem}, so the default 127.0.0.1 was used"
-                parsed = replace(parsed, servers=(("127.0.0.1", DNS_PORT),), note=note)
+                parsed = parsed._replace(servers=(("127.0.0.1", DNS_PORT),), note=note)
             self._resolv = (version, parsed)
         return self._resolv[1]
 

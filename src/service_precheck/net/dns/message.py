@@ -10,7 +10,7 @@ from __future__ import annotations
 import ipaddress
 import re
 import struct
-from dataclasses import dataclass
+from typing import NamedTuple
 
 A, NS, CNAME, SOA, TXT, AAAA, SRV, OPT = 1, 2, 5, 6, 16, 28, 33, 41
 TYPES = {"A": A, "AAAA": AAAA, "CNAME": CNAME, "NS": NS, "SRV": SRV, "TXT": TXT}
@@ -39,8 +39,7 @@ class BadMessage(ValueError):
     """Raised if the bytes are not a DNS message, or do not answer our query."""
 
 
-@dataclass(frozen=True)
-class Record:
+class Record(NamedTuple):
     """One resource record. `value` is an address, a name, four SRV fields or a TXT text.
 
     `minimum` is the last field of an SOA record, in seconds. It is 0 for every other type.
@@ -53,8 +52,7 @@ class Record:
     minimum: int = 0
 
 
-@dataclass(frozen=True)
-class Answer:
+class Answer(NamedTuple):
     """A decoded response. Names are in lower case and without the final dot."""
 
     rcode: int

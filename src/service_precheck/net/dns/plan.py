@@ -11,8 +11,8 @@ own `mysql.dev` there, so the answer for a name as written may be about a strang
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import StrEnum
+from typing import NamedTuple
 
 from .config import Config
 
@@ -25,8 +25,7 @@ class Frequency(StrEnum):
     SWEEP = "a sweep"
 
 
-@dataclass(frozen=True)
-class Candidate:
+class Candidate(NamedTuple):
     """A fully qualified name that a target can refer to.
 
     `suffix` comes from the search list, and is empty for the name as written. `trusted` is True if

@@ -20,6 +20,7 @@ import threading
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from itertools import zip_longest
+from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
@@ -47,8 +48,7 @@ RECENT_SECONDS = 1.0
 MAX_LISTED_NAMES = 64
 
 
-@dataclass(frozen=True)
-class Found:
+class Found(NamedTuple):
     """The result of a look-up.
 
     `name` is the candidate that answered, `via` the end of its CNAME chain, and `source` names the

@@ -15,6 +15,7 @@ from service_precheck.net.http1 import Location
 from service_precheck.net.location import follow
 from service_precheck.system.files import read_secret
 from service_precheck.targets import credentials
+from service_precheck.targets.json_option import JSON
 from service_precheck.targets.security import (
     COLON_IN_USER,
     HARMLESS_HEADERS,
@@ -25,7 +26,6 @@ from service_precheck.targets.security import (
 )
 from service_precheck.targets.target import MAX_UNMASKED_LENGTH, Option, Target
 from service_precheck.targets.values import (
-    JSON,
     PATH,
     SECRET_PATH,
     TEXT,

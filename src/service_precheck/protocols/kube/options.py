@@ -11,8 +11,9 @@ from service_precheck.kubernetes.locate import own_namespace
 from service_precheck.kubernetes.rules import has_rule
 from service_precheck.kubernetes.selector import check_selector
 from service_precheck.targets import values
+from service_precheck.targets.json_option import JSON
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import FLAG, JSON, NUMBER, PATH, TEXT, Wrong, choice
+from service_precheck.targets.values import FLAG, NUMBER, PATH, TEXT, Wrong, choice
 
 from .fields import read_condition, read_path
 from .paths import read_names
