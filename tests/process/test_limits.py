@@ -45,6 +45,8 @@ def test_32_mib_of_memory(open_port: str) -> None:
     """32 MiB of memory is enough to probe names and ports (fault 40)."""
     with Cgroup(memory=32 << 20) as group:
         assert run("localhost", open_port, inside=[group]).status == 0
+        closed_ports = [f"127.0.0.{host}:1" for host in range(1, 101)]
+        assert run("--timeout=1s", *closed_ports, inside=[group]).status == 124
 
 
 def test_48_mib_of_memory(open_port: str, authority: Authority) -> None:
