@@ -162,8 +162,9 @@ def unknown_scheme(address: str) -> Problem:
         remark = services.caveat(services.NOT_IMPLIED.get(name, ""))
         advice = f"did you mean {meant}://?"
         return Problem(message, advice, corrected=f"{meant}://{rest}", remark=remark)
-    only_port = services.ONLY_PORT + services.caveat(*services.features(address, service))
-    return Problem(message, f"write HOST:PORT{only_port}, or use one of {', '.join(names)}")
+    return Problem(
+        message, f"write HOST:PORT{services.ONLY_PORT}, or use one of {', '.join(names)}"
+    )
 
 
 def unknown_option(text: str, table: Mapping[str, Option], scheme: Scheme | None) -> Problem:

@@ -8,7 +8,7 @@ from service_precheck.core.errors import suggestion
 
 from .problems import Problem
 
-ONLY_PORT = " to check only the port"
+ONLY_PORT = " to check only the port (this does not check TLS, a login or a database)"
 # Schemes that other tools use, and our scheme for the same service.
 RENAMED = {
     "pg": "postgresql",
@@ -73,22 +73,6 @@ WITHOUT_SCHEME = {
     "ssh": ("tcp://{}#expect=SSH", 22),
     "vault": ("http://{}/v1/sys/health", 8200),
 }
-# What the path of a URL names, by its scheme.
-_PATHS = {
-    **dict.fromkeys(("bolt", "clickhouse", "cockroachdb", "db2", "firebird"), "the database"),
-    **dict.fromkeys(
-        ("mssql", "mysqlx", "neo4j", "oracle", "redshift", "sqlserver"), "the database"
-    ),
-    **dict.fromkeys(("ldap", "ldaps"), "the base DN"),
-    **dict.fromkeys(("mqtt", "mqtts"), "the topic"),
-}
-# What a URL or a connection string can ask for, and how it does so.
-_FEATURES = {
-    "the login": r"^sasl|[^:]@|\b(?:user(?: ?id|name)?|uid|password|pwd|token) *=",
-    "the database": r"\b(?:database(?:name)?|db(?:name)?|initial catalog|service_name) *=",
-    "TLS": r"^\w+[+_](?:s|ssc|ssl|(?:start)?tls):|^(?:clickhouse|couchbase|ftp|imap|pop3|stomp)s:"
-    r"|\b(?:encrypt|secure|ssl(?:mode)?|(?:start)?tls) *= *(?:1|true|yes|require|strict|verify)",
-}
 # What our scheme in `RENAMED` checks only with further options, or never.
 NOT_IMPLIED = {
     "redis-cluster": "the state of the cluster, unless you add #cluster",
@@ -125,30 +109,15 @@ def suggest(message: str, service: str, text: str) -> Problem:
         targets.append(form.format(f"{host or 'HOST'}:{port}" if usual else host or "HOST"))
     example, first, *others = targets
     corrected = f"any({', '.join((first, *others))})" if others else first
-    omitted = features(text, service)
-    if form.startswith("tls://"):
-        omitted = [*(feature for feature in omitted if feature != "TLS"), "the protocol inside TLS"]
+    if "://" not in form:
+        return Problem(message, suggestion(example), corrected=corrected, remark=ONLY_PORT)
+    omitted = "the protocol inside TLS" if form.startswith("tls://") else "TLS"
     if not usual and f"//{where}/" not in first:
-        omitted.append("the port that clients use")
-    after = ("" if "://" in form else ONLY_PORT) + caveat(*omitted)
-    return Problem(message, suggestion(example), corrected=corrected, remark=after)
+        omitted += ", the port that clients use"
+    remark = caveat(f"{omitted}, a login, or what the path names")
+    return Problem(message, suggestion(example), corrected=corrected, remark=remark)
 
 
-def features(text: str, service: str) -> list[str]:
-    """Return what a URL or a connection string asks for besides a host and a port.
-
-    The result contains only fixed phrases, such as "the login", and never a part of the text.
-    """
-    found = [name for name, sign in _FEATURES.items() if re.search(sign, text, re.IGNORECASE)]
-    address = text.rpartition("@")[2].split("//", 1)[-1]
-    # Oracle's older URLs have the form HOST:PORT:DATABASE.
-    if re.match(r"[^/?#;]*/[^?#;]|[\w.-]+:\d+:\w", address):
-        found.append(_PATHS.get(service.partition("+")[0], "the path"))
-    return list(dict.fromkeys(found))
-
-
-def caveat(*omitted: str) -> str:
+def caveat(omitted: str) -> str:
     """Return the remark after a suggested target that leaves out these checks, or ""."""
-    *first, last = omitted or [""]
-    listed = f"{', '.join(first)} or {last}" if first else last
-    return listed and f" (this does not check {listed})"
+    return omitted and f" (this does not check {omitted})"
