@@ -471,3 +471,14 @@ def test_a_supervisor_that_hangs_is_killed(
     assert verdict.cause == "local"
     assert verdict.seen == "cannot run /bin/true: its supervisor process did not start in time"
     assert own_children() == before
+
+
+def test_the_command_inherits_no_blocked_signals(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
+    """An application's signal mask does not reach the command, where it would break `timeout`."""
+    monkeypatch.setattr(signals, "owns_children", False)
+    before = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGUSR1, signal.SIGTERM})
+    try:
+        verdict = ask(python("from signal import *; assert not pthread_sigmask(SIG_BLOCK, ())"))
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, before)
+    assert verdict.ready
