@@ -83,18 +83,13 @@ def wait(
     Raises `OperatorError` for a mistake in the arguments, `WaitTimeout` when time runs out, and
     `DependencyFailed` when a dependency has failed.
     """
-    return wait_for(parsed(targets), timeout, interval, keep_waiting)
+    return wait_for(parsed(targets), _settings(timeout, interval, keep_waiting))
 
 
-def wait_for(
-    root: Group,
-    timeout: float | None = None,
-    interval: float | None = None,
-    keep_waiting: bool = False,
-) -> Outcome:
+def wait_for(root: Group, settings: Settings) -> Outcome:
     """Do what `wait` does. `root` contains the targets, already parsed."""
     with closing(Workers()) as workers:
-        return _ready(_gate(root, workers, timeout, interval, keep_waiting).run())
+        return _ready(Gate(root, settings, _Silent(), workers=workers).run())
 
 
 def check(*targets: str) -> Outcome:
@@ -113,7 +108,8 @@ def look(root: Group, on_defect: Callable[[BaseException], None] | None = None) 
     `on_defect` receives each unexpected exception of a probe.
     """
     with closing(Workers()) as workers:
-        return _gate(root, workers, once=True, on_defect=on_defect).run()
+        gate = Gate(root, Settings(once=True), _Silent(), workers=workers, on_defect=on_defect)
+        return gate.run()
 
 
 async def wait_async(
@@ -126,7 +122,8 @@ async def wait_async(
     import asyncio  # noqa: PLC0415 it is large, and only this function needs it
 
     workers = Workers()
-    gate = _gate(parsed(targets), workers, timeout, interval, keep_waiting)
+    root = parsed(targets)
+    gate = Gate(root, _settings(timeout, interval, keep_waiting), _Silent(), workers=workers)
     outcome: Future[Outcome] = Future()
 
     def run() -> None:
@@ -155,21 +152,11 @@ def _ready(outcome: Outcome) -> Outcome:
     )
 
 
-def _gate(
-    root: Group,
-    workers: Workers,
-    timeout: float | None = None,
-    interval: float | None = None,
-    keep_waiting: bool = False,
-    *,
-    once: bool = False,
-    on_defect: Callable[[BaseException], None] | None = None,
-) -> Gate:
-    """Return a gate that prints nothing. Raises OperatorError for a wrong argument."""
+def _settings(timeout: float | None, interval: float | None, keep_waiting: bool) -> Settings:
+    """Return the settings of a wait. Raises OperatorError for a wrong argument."""
     given = {"timeout": timeout, "interval": interval}
     require_positive(**{name: value for name, value in given.items() if value is not None})
-    settings = Settings(timeout, interval, keep_waiting, once=once)
-    return Gate(root, settings, _Silent(), workers=workers, on_defect=on_defect)
+    return Settings(timeout, interval, keep_waiting)
 
 
 def require_positive(**arguments: float) -> None:

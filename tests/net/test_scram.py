@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 
 from service_precheck.core.errors import NotReady
 from service_precheck.net import scram
-from service_precheck.net.scram import MECHANISMS, Scram
+from service_precheck.net.scram import Scram
 
 # The examples are from RFC 5802 section 5 and RFC 7677 section 3.
 EXAMPLES = {
@@ -97,7 +97,7 @@ def test_invalid_challenges(challenge: bytes) -> None:
     assert caught.value.verdict.cause == "protocol"
 
 
-@pytest.mark.parametrize("mechanism", MECHANISMS)
+@pytest.mark.parametrize("mechanism", ["SCRAM-SHA-1", "SCRAM-SHA-256", "SCRAM-SHA-512"])
 @pytest.mark.parametrize(
     ("min_iterations", "rounds", "cause"),
     [
@@ -139,13 +139,22 @@ def test_iteration_counts(
 )
 def test_the_message_has_the_servers_iteration_count(rounds: int, shown: str) -> None:
     """A long number is not cut without notice."""
-    client = Scram(MECHANISMS[0], "user", "pencil", "db:1", min_iterations=1)
+    client = Scram(
+        ["SCRAM-SHA-1", "SCRAM-SHA-256", "SCRAM-SHA-512"][0],
+        "user",
+        "pencil",
+        "db:1",
+        min_iterations=1,
+    )
     with pytest.raises(NotReady) as caught:
         client.final(b"r=%b-and-more,s=c2FsdA==,i=%d" % (client._nonce, rounds))
     assert f"requires {shown} iterations" in caught.value.verdict.seen
 
 
-@given(challenge=st.binary(max_size=200), mechanism=st.sampled_from(MECHANISMS))
+@given(
+    challenge=st.binary(max_size=200),
+    mechanism=st.sampled_from(["SCRAM-SHA-1", "SCRAM-SHA-256", "SCRAM-SHA-512"]),
+)
 def test_any_reply(challenge: bytes, mechanism: str) -> None:
     """Whatever bytes the server sends, the login succeeds or fails with a cause. It never raises
     another exception."""

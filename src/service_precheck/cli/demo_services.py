@@ -122,7 +122,6 @@ class Services:
 class Web(ThreadingHTTPServer):
     """A web server that is not ready yet."""
 
-    daemon_threads = True
     status = 503
 
     def recover(self) -> None:

@@ -96,7 +96,7 @@ def split_advice(text: str, mark: str = "; ") -> tuple[str, str]:
 class PrecheckError(Exception):
     """The base of all errors that this package raises.
 
-    The gate exits with the status `exit_status`.
+    `exit_status` is the status with which the gate exits in the same case.
     """
 
     exit_status = 1

@@ -145,8 +145,6 @@ class Leaf:
 
         This may take as long as the file system likes, so the main thread must not call it.
         """
-        if not self.target.given:
-            return ()
         versions: list[object] = []
         # In schemes with the option `cert-key`, that option names the certificate's key, and `key`
         # means something else.
@@ -193,7 +191,7 @@ class Branch:
         """Return the value that follows from the members' values."""
         if self.expired:
             return None
-        if self.group.kind == "not":
+        if self.group.kind == GroupKind.NOT:
             return True if self.counts[False] else False if self.counts[True] else None
         if self.counts[True] >= self.group.need:
             return True
@@ -206,7 +204,7 @@ class Branch:
         outlooks = [member.outlook(ignore_deadline) for member in self.members]
         ready = sum(outlook.can_be_ready for outlook in outlooks)
         gone = sum(outlook.can_be_gone for outlook in outlooks)
-        if self.group.kind == "not":
+        if self.group.kind == GroupKind.NOT:
             return Outlook(bool(gone), bool(ready))
         return Outlook(ready >= self.group.need, gone > len(outlooks) - self.group.need)
 
@@ -214,12 +212,20 @@ class Branch:
         """Return the cause that `group_verdict` reports, without building its text."""
         if self.value is True:
             return None
-        if self.group.kind != "not":
+        if self.group.kind != GroupKind.NOT:
             return Cause.TOO_FEW
         return Cause.NOT_READY if self.counts[True] else self.members[0].cause()
 
 
 Node = Leaf | Branch
+
+
+def walk(node: Node) -> Iterator[Node]:
+    """Yield a node and everything in it, members before their group."""
+    if isinstance(node, Branch):
+        for member in node.members:
+            yield from walk(member)
+    yield node
 
 
 class Tree:
@@ -247,7 +253,7 @@ class Tree:
 
     def _grow(self, node: Target | Group, wanted: bool, optional: bool) -> Node:
         if isinstance(node, Group):
-            inside = wanted if node.kind != "not" else not wanted
+            inside = wanted if node.kind != GroupKind.NOT else not wanted
             members = tuple(self._grow(member, inside, optional) for member in node.members)
             return Branch(node, members, wanted, optional, self._begun)
         leaf = Leaf(node, wanted, self._begun, self._once, optional)
@@ -256,15 +262,8 @@ class Tree:
 
     def nodes(self) -> Iterator[Node]:
         """Yield all leaves and groups, members before their group."""
-
-        def below(node: Node) -> Iterator[Node]:
-            if isinstance(node, Branch):
-                for member in node.members:
-                    yield from below(member)
-            yield node
-
         for member in self.members:
-            yield from below(member)
+            yield from walk(member)
 
     def note(self, leaf: Leaf, verdict: Verdict) -> None:
         """Record a new verdict on a leaf, and update the groups around it."""

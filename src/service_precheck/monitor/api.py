@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, TypeVar, overload
 
 from service_precheck.core.errors import Masked, Mistake, OperatorError, closest
 from service_precheck.engine.state import ExitStatus, Outcome, State
+from service_precheck.engine.state import Settings as WaitSettings
 from service_precheck.library import parsed, require_positive, wait_for
 from service_precheck.net.addresses import is_address
 from service_precheck.system import clock
@@ -243,7 +244,7 @@ class Monitor:
         if is_first_call and takes_requests and worker.snapshot().was_ready:
             # The replica stays in service during an outage, so a new worker must answer requests.
             return _known_outcome(worker, timeout or FIRST_RESULTS_SECONDS)
-        outcome = wait_for(self._settings.targets, timeout)
+        outcome = wait_for(self._settings.targets, WaitSettings(timeout))
         # The watcher has its own probes. The next read must not contradict this result.
         wait_until(lambda: _agrees(worker.snapshot().probes, outcome), CATCH_UP_SECONDS)
         return outcome

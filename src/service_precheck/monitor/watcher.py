@@ -17,7 +17,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.engine.prober import FOREVER, Prober
 from service_precheck.engine.schedule import MIN_REFUSED_SECONDS
 from service_precheck.engine.state import State
-from service_precheck.engine.tree import Leaf, Node, Tree
+from service_precheck.engine.tree import Leaf, Node, Tree, walk
 from service_precheck.engine.workers import Workers
 from service_precheck.net import sockets
 from service_precheck.net.addresses import is_address
@@ -313,11 +313,7 @@ def _counted(
 
 def _leaves(node: Node) -> Iterator[Leaf]:
     """Yield a leaf, or the leaves in a group."""
-    if isinstance(node, Leaf):
-        yield node
-    else:
-        for member in node.members:
-            yield from _leaves(member)
+    return (leaf for leaf in walk(node) if isinstance(leaf, Leaf))
 
 
 def _final_verdicts(states: Iterable[State]) -> Iterator[tuple[str, Verdict]]:

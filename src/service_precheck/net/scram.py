@@ -19,7 +19,6 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 
 _DIGESTS = {"SCRAM-SHA-1": "sha1", "SCRAM-SHA-256": "sha256", "SCRAM-SHA-512": "sha512"}
-MECHANISMS = tuple(_DIGESTS)
 # The most iterations to accept. RFC 7677 section 4 requires at least 4,096, and today's servers use
 # 4,096 to 15,000 by default. OWASP recommends 600,000 for SHA-256. Neither a deadline nor a signal
 # can interrupt the computation. With SHA-512, OpenSSL takes one to four seconds for 1,000,000

@@ -196,10 +196,13 @@ def _driver(url: str) -> tuple[str, str, str]:
     if start.startswith(("jdbc:", "r2dbc:", "r2dbcs:")) and url.count(":") > 1:
         driver, name, rest = f"{url}::".split(":", 2)
         inner, _, after = rest.partition(":")
-        if _scheme(name) not in schemes.DRIVERS and _scheme(inner) in schemes.DRIVERS:
+        if (
+            schemes.canonical(name) not in schemes.DRIVERS
+            and schemes.canonical(inner) in schemes.DRIVERS
+        ):
             # Some drivers wrap another one, as in `jdbc:p6spy:postgresql://db/shop`.
             name, rest = inner, after
-        return f"{driver}:{name}", _scheme(name), rest[:-2]
+        return f"{driver}:{name}", schemes.canonical(name), rest[:-2]
     if separator:
         # Celery writes `db+postgresql://` for a backend in a database.
         start = start.lower().removeprefix("db+")
@@ -208,7 +211,7 @@ def _driver(url: str) -> tuple[str, str, str]:
         name, _, driver = (start, "", "") if start in schemes.DRIVERS else start.partition("+")
         if name == "mysql" and any(network in rest for network in _GO):
             driver = "migrate"
-        return driver, _scheme(name), f"//{rest}"
+        return driver, schemes.canonical(name), f"//{rest}"
     name, _, rest = url.partition(":")
     if name in _PDO and "=" in rest:
         return "pdo", _PDO[name], rest
@@ -226,10 +229,6 @@ _PDO = {"mysql": "mysql", "pgsql": "postgresql"}
 _GO = ("tcp(", "unix(")
 # libpq's connection strings start with one of these: `host=db dbname=shop`.
 _LIBPQ = ("host", "hostaddr", "port", "dbname", "user", "password", "sslmode", "application_name")
-
-
-def _scheme(name: str) -> str:
-    return schemes.ALIASES.get(name, name)
 
 
 # These characters would end the host.

@@ -158,7 +158,7 @@ def unknown_scheme(address: str) -> Problem:
     names = schemes.names()
     swapped = next((known for known in names if sorted(known) == sorted(name)), "")
     meant = services.RENAMED.get(name) or swapped or closest(name, (*names, *schemes.ALIASES), 0.78)
-    if meant := schemes.ALIASES.get(meant, meant):
+    if meant := schemes.canonical(meant):
         remark = services.caveat(services.NOT_IMPLIED.get(name, ""))
         advice = f"did you mean {meant}://?"
         return Problem(message, advice, corrected=f"{meant}://{rest}", remark=remark)

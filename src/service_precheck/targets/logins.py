@@ -37,7 +37,7 @@ def check_unambiguous(text: str) -> tuple[str, ...]:
         return ()
     prefix, _, start = start.lower().rpartition(":")
     name, _, driver = start.removeprefix("db+").partition("+")
-    name = schemes.ALIASES.get(name, name)
+    name = schemes.canonical(name)
     # In Go's DSNs, the password ends at the network.
     if "tcp(" in rest or "unix(" in rest:
         return ()

@@ -83,6 +83,11 @@ class Unusable(Exception):
     """
 
 
+def canonical(name: str) -> str:
+    """Return the scheme's own name for an alias, and any other name unchanged."""
+    return ALIASES.get(name, name)
+
+
 def load(name: str) -> Scheme | None:
     """Return the scheme with this name, or None if there is none. Raises Unusable."""
     return built_in(name) or _from_entry_points(name)
@@ -90,7 +95,7 @@ def load(name: str) -> Scheme | None:
 
 def built_in(name: str) -> Scheme | None:
     """Return the built-in scheme with this name or alias, or None if there is none."""
-    name = ALIASES.get(name, name)
+    name = canonical(name)
     if name not in BUILT_IN:
         return None
     module = import_module(f"service_precheck.protocols.{BUILT_IN[name]}")

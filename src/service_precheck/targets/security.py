@@ -18,7 +18,7 @@ from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import Settings
 
 from .target import Option, Scheme, Target, enclosed
-from .values import COUNT, FLAG, PATH, SECRET_PATH, TEXT, VARIABLE, Kind, Wrong, choice
+from .values import COUNT, FLAG, PATH, SECRET_PATH, TEXT, VARIABLE, Kind, choice
 
 # The values of these HTTP headers are not secret. If they were masked, the same words would
 # disappear from all messages.
@@ -92,12 +92,10 @@ STARTTLS = Option(
 )
 
 
-def _read_user(text: str) -> str:
+def _read_user(text: str) -> object:
     # Some people write `user:password` as the value.
     keep_secret(text.partition(":")[2])
-    if not text:
-        raise Wrong("the value is empty")
-    return text
+    return TEXT.read(text)
 
 
 # The login options of services that have a password, but no users.

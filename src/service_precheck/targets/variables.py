@@ -201,7 +201,7 @@ def _has_escapes(text: str) -> bool:
     """Return True if the start of a target ends inside an option with backslash escapes."""
     front, *options = text.split("#")
     name, separator, _ = front.lower().partition("://")
-    is_tcp = not separator or schemes.ALIASES.get(name, name) == "tcp"
+    is_tcp = not separator or schemes.canonical(name) == "tcp"
     return is_tcp and bool(options) and options[-1].startswith(("send=", "expect="))
 
 
