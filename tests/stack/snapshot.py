@@ -85,7 +85,7 @@ class Snapshot:
         rows = ({"now": self.now, "logs": self.logs}, *map(_without_noise, self.objects))
         return "".join(json.dumps(row, separators=(",", ":")) + "\n" for row in rows)
 
-    def one(self, kind: str, start: str) -> Json:
+    def manifest(self, kind: str, start: str) -> Json:
         """Return the only object of a kind whose name starts with a text."""
         (found,) = (
             resource

@@ -89,11 +89,11 @@ def with_ready_server(log: str, seconds: int = 900) -> Snapshot:
     """Return a stack in which `worker` crashes, although the pod behind `mq` has been ready for so
     many seconds."""
     snapshot = crashing_with(log, "mq")
-    pod = snapshot.one("Pod", "rabbitmq")
+    pod = snapshot.manifest("Pod", "rabbitmq")
     condition(pod, "Ready").update(status="True", lastTransitionTime=ago(snapshot, seconds))
     state = {"running": {"startedAt": ago(snapshot, seconds)}}
     pod["status"]["containerStatuses"][0].update(ready=True, state=state)
-    snapshot.one("Deployment", "rabbitmq")["status"].update(
+    snapshot.manifest("Deployment", "rabbitmq")["status"].update(
         readyReplicas=1, availableReplicas=1, conditions=[]
     )
     return snapshot
@@ -110,7 +110,7 @@ def test_refusals(client: str, end: str) -> None:
     assert first_line(snapshot, "worker") == DEAF
     assert "because it cannot reach mq:5672:" in snapshot.text("worker")
     for port in ("amqp", 5673):
-        snapshot.one("Service", "mq")["spec"]["ports"][0]["targetPort"] = port
+        snapshot.manifest("Service", "mq")["spec"]["ports"][0]["targetPort"] = port
         assert f"mq has the targetPort {port}" in first_line(snapshot, "worker")
 
 
@@ -119,7 +119,7 @@ def test_timeouts(client: str) -> None:
     """After a timeout, the answer names a policy. Without one, the crash remains the cause."""
     snapshot = with_ready_server(TIMEOUTS[client])
     assert first_line(snapshot, "worker") == CRASH
-    snapshot.one("Service", "mq")["spec"]["internalTrafficPolicy"] = "Local"
+    snapshot.manifest("Service", "mq")["spec"]["internalTrafficPolicy"] = "Local"
     assert "mq has internalTrafficPolicy: Local" in first_line(snapshot, "worker")
     assert first_line(snapshot, "service/mq").startswith("mq is ready, but others cannot use it")
 
@@ -127,7 +127,9 @@ def test_timeouts(client: str) -> None:
 def test_host_aliases() -> None:
     """The Service is ready, but its name leads the application elsewhere."""
     snapshot = with_ready_server(TIMEOUTS["Java"])
-    snapshot.one("Pod", "worker")["spec"]["hostAliases"] = [{"ip": "10.1.2.3", "hostnames": ["mq"]}]
+    snapshot.manifest("Pod", "worker")["spec"]["hostAliases"] = [
+        {"ip": "10.1.2.3", "hostnames": ["mq"]}
+    ]
     assert "worker maps mq to 10.1.2.3 in its hostAliases" in first_line(snapshot, "worker")
 
 
@@ -153,7 +155,7 @@ def test_a_refusal_from_before_the_server_was_ready() -> None:
     assert "gave up before mq was ready" in first_line(with_ready_server(NC, 1), "worker")
     snapshot = with_ready_server(NC, 60)
     state = {"running": {"startedAt": ago(snapshot, 900)}}
-    snapshot.one("Pod", "worker")["status"]["containerStatuses"][0].update(
+    snapshot.manifest("Pod", "worker")["status"]["containerStatuses"][0].update(
         state=state, lastState={}
     )
     assert first_line(snapshot, "worker").startswith(DEAF[:-1])
@@ -213,7 +215,7 @@ def test_any_failure_with_the_address_of_a_service_that_is_down(log: str) -> Non
     snapshot = crashing_with(log, "mq")
     assert "cannot be pulled" in first_line(snapshot, "worker")
     state = {"running": {"startedAt": ago(snapshot, 900)}}
-    snapshot.one("Pod", "worker")["status"]["containerStatuses"][0].update(
+    snapshot.manifest("Pod", "worker")["status"]["containerStatuses"][0].update(
         state=state, lastState={}
     )
     assert "cannot be pulled" in first_line(snapshot, "worker")
@@ -259,7 +261,7 @@ def test_a_refusal_that_a_probe_contradicts(probe: Json, answer: str) -> None:
     """If the kubelet reaches the same port at the pod's address, something listens there."""
     snapshot = with_ready_server(NC)
     ports = [{"name": "main", "containerPort": 5672}]
-    snapshot.one("Pod", "rabbitmq")["spec"]["containers"][0].update(
+    snapshot.manifest("Pod", "rabbitmq")["spec"]["containers"][0].update(
         readinessProbe=probe, ports=ports
     )
     assert first_line(snapshot, "worker").startswith(answer[:-1])
@@ -272,9 +274,9 @@ def test_a_refusal_just_after_the_server_became_ready(delay: int, kind: str) -> 
     Such a refusal proves nothing, however long the back-off lasts.
     """
     snapshot = with_ready_server(NC, 100 + delay)
-    snapshot.one("Service", "mq")["metadata"]["creationTimestamp"] = ago(snapshot, 900)
+    snapshot.manifest("Service", "mq")["metadata"]["creationTimestamp"] = ago(snapshot, 900)
     end = {"exitCode": 1, "startedAt": ago(snapshot, 100), "finishedAt": ago(snapshot, 100)}
-    snapshot.one("Pod", "worker")["status"]["containerStatuses"][0].update(
+    snapshot.manifest("Pod", "worker")["status"]["containerStatuses"][0].update(
         state={"waiting": {"reason": "CrashLoopBackOff"}}, lastState={"terminated": end}
     )
     assert [finding.cause.kind for finding in snapshot.answer("worker").findings] == [kind]
@@ -286,7 +288,7 @@ def test_a_new_run_after_the_server_became_ready(is_ready: bool) -> None:
     snapshot = with_ready_server(NC, 60)
     snapshot.logs |= {f"{key} --previous": log for key, log in snapshot.logs.items()}
     end = {"exitCode": 1, "startedAt": ago(snapshot, 100), "finishedAt": ago(snapshot, 100)}
-    pod = snapshot.one("Pod", "worker")
+    pod = snapshot.manifest("Pod", "worker")
     pod["spec"]["containers"][0].pop("readinessProbe", None)
     pod["status"]["containerStatuses"][0].update(
         state={"running": {"startedAt": ago(snapshot, 2)}},
@@ -303,7 +305,7 @@ def test_a_probe_just_after_the_server_became_ready(log: str, seconds: int, kind
     """The application is not at fault before its probe has had another chance."""
     snapshot = with_ready_server(log, seconds)
     snapshot.logs |= {f"{key} --since-time": "" for key in snapshot.logs}
-    pod = snapshot.one("Pod", "worker")
+    pod = snapshot.manifest("Pod", "worker")
     command = ["true"] if log else ["sh", "-c", "nc -w 2 mq 5672 </dev/null"]
     probe = {"exec": {"command": command}, "periodSeconds": 30}
     pod["spec"]["containers"][0]["readinessProbe"] = probe
@@ -325,7 +327,7 @@ def test_a_loop_that_cannot_resolve_a_ready_service(
     It names the pod's DNS settings only if the lookup still fails.
     """
     snapshot = waiting_for_api("api:80: unused")
-    spec = snapshot.one("Pod", "web")["spec"]
+    spec = snapshot.manifest("Pod", "web")["spec"]
     loop = "until wget -q http://api:80/; do echo waiting for api; sleep 4; done"
     spec["initContainers"][0].update(image="busybox", command=["sh", "-c", loop], args=[])
     spec["dnsPolicy"] = policy
@@ -341,9 +343,11 @@ def probing(output: str, *, kind: str = "readiness", age: int = 5, ready: int = 
     """Return a stack in which a probe of `worker` needs `mq`, whose pod does not declare the
     targetPort."""
     snapshot = with_ready_server("listening", ready)
-    service, pod = snapshot.one("Service", "mq"), snapshot.one("Pod", "worker")
+    service, pod = snapshot.manifest("Service", "mq"), snapshot.manifest("Pod", "worker")
     service["spec"]["ports"][0]["targetPort"] = 8000
-    snapshot.one("Pod", "rabbitmq")["spec"]["containers"][0]["ports"] = [{"containerPort": 5672}]
+    snapshot.manifest("Pod", "rabbitmq")["spec"]["containers"][0]["ports"] = [
+        {"containerPort": 5672}
+    ]
     container = pod["spec"]["containers"][0]
     command = ["sh", "-c", "wget -q http://mq:5672/ && wget -q http://127.0.0.1/"]
     container[f"{kind}Probe"] = {"exec": {"command": command}}
@@ -437,7 +441,7 @@ def test_a_monitor_whose_login_fails(
     """The monitor's latest line about a dependency is the cause, if this dependency can fail its
     probe."""
     snapshot = waiting_for_api("api:80: unused")
-    pod = snapshot.one("Pod", "web")
+    pod = snapshot.manifest("Pod", "web")
     pod["spec"]["initContainers"] = pod["status"]["initContainerStatuses"] = []
     spec, status = pod["spec"]["containers"][0], pod["status"]["containerStatuses"][0]
     spec.update(
@@ -484,7 +488,7 @@ def monitoring(log: str, *args: str, listed: str = "") -> Snapshot:
     It also gets variables from a Secret.
     """
     snapshot = waiting_for_api("api:80: unused")
-    pod = snapshot.one("Pod", "web")
+    pod = snapshot.manifest("Pod", "web")
     pod["spec"]["initContainers"] = pod["status"]["initContainerStatuses"] = []
     spec, status = pod["spec"]["containers"][0], pod["status"]["containerStatuses"][0]
     spec.update(
@@ -540,7 +544,7 @@ def beside_a_monitor(line: str, *, ready: bool = True) -> Snapshot:
     """Return a stack in which a monitor reports this line about `app`, a container without a probe
     in its pod."""
     snapshot = monitoring(f"self: {line}", "http://127.0.0.1:8000/#name=self#on-lost=leave")
-    pod = snapshot.one("Pod", "web")
+    pod = snapshot.manifest("Pod", "web")
     variables = [{"configMapRef": {"name": "settings"}}]
     pod["spec"]["containers"].append(
         {"name": "app", "ports": [{"containerPort": 8000}], "envFrom": variables}
@@ -579,7 +583,7 @@ def test_a_monitor_whose_application_is_not_ready() -> None:
 def test_a_monitor_whose_application_is_starting() -> None:
     """An application needs some time to open its port."""
     snapshot = beside_a_monitor(REFUSED_LOCALLY)
-    for status in snapshot.one("Pod", "web")["status"]["containerStatuses"]:
+    for status in snapshot.manifest("Pod", "web")["status"]["containerStatuses"]:
         status["state"] = {"running": {"startedAt": ago(snapshot, 3)}}
     assert snapshot.answer("web").verdict == "starting"
 
@@ -588,7 +592,7 @@ def quorum_loop() -> Snapshot:
     """Return a stack in which the main container of zk-0 runs, and waits for a peer that does not
     exist."""
     snapshot = Snapshot.of("71")
-    pod = snapshot.one("Pod", "zk-0")
+    pod = snapshot.manifest("Pod", "zk-0")
     pod["spec"]["initContainers"] = pod["status"]["initContainerStatuses"] = []
     script = "httpd -p 2888; until nc -z zk-1.zk 2888; do sleep 3; done; httpd -f -p 2181"
     pod["spec"]["containers"][0].update(
@@ -615,7 +619,7 @@ def test_only_an_init_container_must_drop_the_port_of_its_peers() -> None:
     assert "podManagementPolicy: Parallel" in text
     assert "without a port" not in text
     snapshot = Snapshot.of("71")
-    snapshot.one("Pod", "zk-0")["spec"]["initContainers"][0]["args"] = ["zk-1.zk:2888"]
+    snapshot.manifest("Pod", "zk-0")["spec"]["initContainers"][0]["args"] = ["zk-1.zk:2888"]
     assert "without a port" in snapshot.text("zk")
 
 
@@ -626,7 +630,7 @@ def test_a_diagnosis_quotes_only_the_errors_of_a_loop(line: str, is_quoted: bool
     """The loop's other lines add nothing to a cause that the cluster shows."""
     script = "until nc -z api 80; do sleep 3; done"
     snapshot = with_loop(waiting_for_api("api:80: unused"), "web", script, f"{line}\n")
-    snapshot.one("Pod", "web")["spec"]["dnsPolicy"] = "Default"
+    snapshot.manifest("Pod", "web")["spec"]["dnsPolicy"] = "Default"
     text = snapshot.text("web")
     assert "dnsPolicy: Default" in text
     assert (line in text) == is_quoted

@@ -36,7 +36,7 @@ def own(owner: Json, resource: Json) -> None:
 def test_restarts(restarts: int, runs: int, verdict: str, has_note: bool) -> None:
     """A ready container must clearly outlive its last run, and its average run."""
     snapshot = Snapshot.of("48")
-    pod = snapshot.one("Pod", "orders")
+    pod = snapshot.manifest("Pod", "orders")
     pod["spec"]["containers"][0]["readinessProbe"] = {"tcpSocket": {"port": 80}}
     pod["metadata"]["creationTimestamp"] = ago(snapshot, runs + 1800)
     end = {"exitCode": 1, "startedAt": ago(snapshot, runs + 60), "finishedAt": ago(snapshot, runs)}
@@ -60,14 +60,14 @@ def test_a_workload_behind_a_broken_route(stack: str, name: str) -> None:
 def test_a_broken_route_without_workloads() -> None:
     """A namespace with only a Service still gets an answer."""
     snapshot = Snapshot.of("95")
-    snapshot.objects = [snapshot.one("Service", "prices")]
+    snapshot.objects = [snapshot.manifest("Service", "prices")]
     assert [finding.cause.kind for finding in snapshot.answer().findings] == ["selector"]
 
 
 def test_a_route_to_a_workload_that_is_switched_off() -> None:
     """This is a fault only for somebody who asks about the route."""
     snapshot = Snapshot.of("48")
-    service, ingress = (Snapshot.of("96").one(kind, "") for kind in ("Service", "Ingress"))
+    service, ingress = (Snapshot.of("96").manifest(kind, "") for kind in ("Service", "Ingress"))
     service["spec"]["selector"] = {"app": "spare"}
     ingress["spec"] = {"defaultBackend": {"service": {"name": "cart", "port": {"number": 80}}}}
     snapshot.objects += [service, ingress]
@@ -80,7 +80,7 @@ def test_a_route_to_a_workload_that_is_switched_off() -> None:
 def test_a_service_for_a_role_that_no_pod_has(sign: str) -> None:
     """Operators create a Service for replicas even if there is only a primary."""
     snapshot = Snapshot.of("48")
-    primary = snapshot.one("Service", "orders")
+    primary = snapshot.manifest("Service", "orders")
     service = copy.deepcopy(primary)
     service["metadata"]["name"] = "orders-replicas"
     service["spec"]["selector"]["role"] = "replica"
@@ -88,7 +88,7 @@ def test_a_service_for_a_role_that_no_pod_has(sign: str) -> None:
     assert snapshot.answer().verdict == "broken"
     assert snapshot.answer("orders").verdict == "up"
     if sign == "label":
-        snapshot.one("Pod", "orders")["metadata"]["labels"]["role"] = "primary"
+        snapshot.manifest("Pod", "orders")["metadata"]["labels"]["role"] = "primary"
     else:
         database = add_custom(snapshot, "Database", "orders", phase="Ready")
         own(database, service)
@@ -100,7 +100,7 @@ def test_a_service_for_a_role_that_no_pod_has(sign: str) -> None:
 def test_a_selector_for_an_old_revision() -> None:
     """A label that Kubernetes adds to pods is not a role."""
     snapshot = Snapshot.of("48")
-    snapshot.one("Service", "orders")["spec"]["selector"]["pod-template-hash"] = "old"
+    snapshot.manifest("Service", "orders")["spec"]["selector"]["pod-template-hash"] = "old"
     assert snapshot.answer("orders").verdict == "broken"
 
 
@@ -125,11 +125,11 @@ def test_ingresses_that_the_user_may_not_read() -> None:
 def test_a_chain_of_owners(path: str) -> None:
     """A wait leads to the workloads that an object owns through other objects."""
     snapshot = Snapshot.of("04")
-    snapshot.one("Pod", "web")["spec"]["initContainers"][0]["args"] = [f"kube://{path}"]
+    snapshot.manifest("Pod", "web")["spec"]["initContainers"][0]["args"] = [f"kube://{path}"]
     snapshot.logs.clear()
     pool = add_custom(snapshot, "Pool", "small")
     own(add_custom(snapshot, "Broker", "bus", phase="Pending"), pool)
-    own(pool, snapshot.one("Deployment", "api"))
+    own(pool, snapshot.manifest("Deployment", "api"))
     assert first_line(snapshot, "web") == "web is not up: there is no secret api-database."
 
 
@@ -139,9 +139,12 @@ def test_a_chain_of_owners(path: str) -> None:
 def test_an_operators_object_with_ready_pods(phase: str, verdict: str) -> None:
     """Its own status counts, too."""
     snapshot = Snapshot.of("48")
-    own(add_custom(snapshot, "Broker", "bus", phase=phase), snapshot.one("Deployment", "orders"))
+    own(
+        add_custom(snapshot, "Broker", "bus", phase=phase),
+        snapshot.manifest("Deployment", "orders"),
+    )
     assert snapshot.answer("broker/bus").verdict == verdict
-    snapshot.one("Broker", "bus")["metadata"]["deletionTimestamp"] = ago(snapshot, 1)
+    snapshot.manifest("Broker", "bus")["metadata"]["deletionTimestamp"] = ago(snapshot, 1)
     assert "is being deleted" in snapshot.text("broker/bus")
     snapshot.forbidden.add("broker")
     with pytest.raises(OperatorError, match="cannot read its status"):
@@ -153,7 +156,7 @@ def test_no_spelling_requests_a_secret(kind: str) -> None:
     """Neither a question nor an owner makes `why` read Secrets or ConfigMaps."""
     snapshot = Snapshot.of("48")
     owner = {"apiVersion": "v1", "kind": kind, "metadata": {"name": "a"}}
-    own(owner, snapshot.one("Deployment", "orders"))
+    own(owner, snapshot.manifest("Deployment", "orders"))
     for question in (f"{kind}/b", "broker/b"):
         with pytest.raises(OperatorError):
             snapshot.answer(question)
@@ -163,7 +166,10 @@ def test_no_spelling_requests_a_secret(kind: str) -> None:
 def test_a_ready_object_that_has_scaled_to_zero() -> None:
     """Its idle workload is not a fault."""
     snapshot = Snapshot.of("48")
-    own(add_custom(snapshot, "Broker", "bus", phase="Ready"), snapshot.one("Deployment", "spare"))
+    own(
+        add_custom(snapshot, "Broker", "bus", phase="Ready"),
+        snapshot.manifest("Deployment", "spare"),
+    )
     assert snapshot.answer("broker/bus").verdict == "up"
 
 

@@ -35,10 +35,10 @@ def waiting_for_api(line: str) -> Snapshot:
     snapshot = Snapshot.of("83")
     snapshot.now += 600
     # Unlike a TCP probe, this one does not show that the port is open.
-    snapshot.one("Pod", "api")["spec"]["containers"][0]["readinessProbe"] = {
+    snapshot.manifest("Pod", "api")["spec"]["containers"][0]["readinessProbe"] = {
         "exec": {"command": ["true"]}
     }
-    snapshot.one("Pod", "web")["spec"]["initContainers"][0]["args"] = [line.partition(": ")[0]]
+    snapshot.manifest("Pod", "web")["spec"]["initContainers"][0]["args"] = [line.partition(": ")[0]]
     (key,) = (key for key in snapshot.logs if key.endswith("/precheck"))
     snapshot.logs[key] = f"2026-12-25T03:00:00Z waiting: {line}\n"
     return snapshot
@@ -110,9 +110,9 @@ def test_network_policy(app: str, blamed: bool) -> None:
 def test_a_service_for_its_own_node(cause: str, policy: str, node: str, blamed: bool) -> None:
     """With `internalTrafficPolicy: Local`, a ready pod on another node does not help a client."""
     snapshot = waiting_for_api(f"api:80: no connection [{cause}]")
-    snapshot.one("Service", "api")["spec"]["internalTrafficPolicy"] = policy
-    snapshot.one("Pod", "api")["spec"]["nodeName"] = (
-        node or snapshot.one("Pod", "web")["spec"]["nodeName"]
+    snapshot.manifest("Service", "api")["spec"]["internalTrafficPolicy"] = policy
+    snapshot.manifest("Pod", "api")["spec"]["nodeName"] = (
+        node or snapshot.manifest("Pod", "web")["spec"]["nodeName"]
     )
     reason = "the service api has internalTrafficPolicy: Local, but no pod on the client's node"
     assert (first_line(snapshot, "web") == f"web is not up: {reason}.") == blamed
@@ -124,7 +124,7 @@ def test_a_dependency_that_has_just_become_ready() -> None:
     Its last line is not a cause then.
     """
     snapshot = waiting_for_api("api:80: refused the connection [refused]")
-    condition(snapshot.one("Pod", "api"), "Ready")["lastTransitionTime"] = ago(snapshot, 2)
+    condition(snapshot.manifest("Pod", "api"), "Ready")["lastTransitionTime"] = ago(snapshot, 2)
     assert first_line(snapshot, "web") == "Nothing is broken: api has just become ready."
 
 
@@ -132,7 +132,7 @@ def test_a_lost_node() -> None:
     """If a node stops reporting, its pods are not ready, although their containers still seem to
     be."""
     snapshot = waiting_for_api("api:80: did not answer [connect-timeout]")
-    pod = snapshot.one("Pod", "api")
+    pod = snapshot.manifest("Pod", "api")
     condition(pod, "Ready").update(status="False", lastTransitionTime=ago(snapshot, 60))
     node = pod["spec"]["nodeName"]
     assert (
@@ -152,10 +152,12 @@ def test_a_lost_node() -> None:
 def test_provisioners(reason: str, age: int, answer: str) -> None:
     """A new volume may take a while. A claim that waits for its pod is not the cause."""
     snapshot = Snapshot.of("01")
-    snapshot.one("PersistentVolumeClaim", "data")["metadata"]["creationTimestamp"] = ago(
+    snapshot.manifest("PersistentVolumeClaim", "data")["metadata"]["creationTimestamp"] = ago(
         snapshot, age
     )
-    snapshot.one("Event", "data-mysql-0").update(reason=reason, message="words of the provisioner")
+    snapshot.manifest("Event", "data-mysql-0").update(
+        reason=reason, message="words of the provisioner"
+    )
     assert first_line(snapshot, "shop") == answer
 
 
@@ -163,7 +165,7 @@ def test_a_claim_without_a_class() -> None:
     """Nothing provisions a volume for this claim, so the answer leads to the volumes that exist."""
     snapshot = Snapshot.of("01")
     message = "no persistent volumes available for this claim and no storage class is set"
-    snapshot.one("Event", "data-mysql-0").update(reason="FailedBinding", message=message)
+    snapshot.manifest("Event", "data-mysql-0").update(reason="FailedBinding", message=message)
     assert "Next: kubectl get pv    # if a volume is Released " in snapshot.text("shop")
 
 
@@ -174,7 +176,7 @@ def test_a_volume_of_another_claim() -> None:
     """
     snapshot = Snapshot.of("01")
     message = 'volume "disk-1" already bound to a different claim.'
-    snapshot.one("Event", "data-mysql-0").update(reason="FailedBinding", message=message)
+    snapshot.manifest("Event", "data-mysql-0").update(reason="FailedBinding", message=message)
     text = snapshot.text("shop")
     assert text.startswith("shop is not up: the volume disk-1 is reserved for another claim, ")
     assert "Next: kubectl get pv disk-1    # if it is Released " in text
@@ -187,7 +189,7 @@ def test_between_two_crashes(runs: int, is_up: bool) -> None:
     It is up only if it outlives its last run.
     """
     snapshot = Snapshot.of("48")
-    status = snapshot.one("Pod", "orders")["status"]["containerStatuses"][0]
+    status = snapshot.manifest("Pod", "orders")["status"]["containerStatuses"][0]
     end = {"exitCode": 1, "startedAt": ago(snapshot, 100), "finishedAt": ago(snapshot, 98)}
     status.update(restartCount=3, lastState={"terminated": end})
     status["state"]["running"]["startedAt"] = ago(snapshot, runs)
@@ -215,7 +217,7 @@ def test_text_from_the_cluster_is_escaped() -> None:
 
 def many(snapshot: Snapshot, name: str, count: int) -> None:
     """Add copies of a workload and its pod."""
-    originals = [snapshot.one(kind, name) for kind in ("Deployment", "Pod")]
+    originals = [snapshot.manifest(kind, name) for kind in ("Deployment", "Pod")]
     for number in range(count):
         for original in originals:
             clone = json.loads(json.dumps(original).replace(f'"{name}', f'"copy{number}'))
@@ -259,7 +261,7 @@ def test_hostile_logs(log: str) -> None:
     """A log can neither write the next step, nor show a secret, nor cause any number of
     requests."""
     snapshot = with_log(Snapshot.of("41"), "cart", log)
-    snapshot.one("Pod", "cart")["spec"]["initContainers"][0]["command"] = ["/setup"]
+    snapshot.manifest("Pod", "cart")["spec"]["initContainers"][0]["command"] = ["/setup"]
     assert "hunter2" not in snapshot.text("cart") + str(snapshot.document("cart"))
     assert "evil" not in snapshot.answer("cart").findings[0].cause.command
     assert len(set(snapshot.requests)) < 50
@@ -327,7 +329,7 @@ def test_nothing_starts_forever(stack: str, answer: str) -> None:
 def test_an_evicted_pod() -> None:
     """An evicted pod matters only if somebody asks about it, or if its workload has no other."""
     snapshot = Snapshot.of("48")
-    ready = snapshot.one("Pod", "orders")
+    ready = snapshot.manifest("Pod", "orders")
     evicted = copy.deepcopy(ready)
     evicted["metadata"]["name"] = "orders-old"
     evicted["status"] = {
@@ -347,7 +349,7 @@ def test_an_evicted_pod() -> None:
 
 def test_a_rollout_that_is_stuck() -> None:
     """The old pods are ready, so others need not wait. But the workload is not fully up."""
-    snapshot, broken = Snapshot.of("48"), Snapshot.of("04").one("Pod", "api")
+    snapshot, broken = Snapshot.of("48"), Snapshot.of("04").manifest("Pod", "api")
     new = json.loads(json.dumps(broken).replace('"api', '"orders'))
     new["metadata"]["creationTimestamp"] = ago(snapshot, 0)
     snapshot.objects.append(new)
@@ -362,8 +364,8 @@ def test_pods_of_an_operator() -> None:
     One can ask about it.
     """
     snapshot = Snapshot.of("09")
-    snapshot.objects.remove(snapshot.one("Deployment", "search"))
-    snapshot.one("Pod", "search")["metadata"]["ownerReferences"][0].update(
+    snapshot.objects.remove(snapshot.manifest("Deployment", "search"))
+    snapshot.manifest("Pod", "search")["metadata"]["ownerReferences"][0].update(
         kind="Cluster", name="es"
     )
     assert first_line(snapshot, "web") == "web is not up: es keeps crashing with exit status 78."
@@ -389,7 +391,7 @@ def test_a_question_about_a_service(stack: str, service: str, answer: str) -> No
 def test_a_job_that_makes_progress() -> None:
     """A job with many completions may have some failures on its way."""
     snapshot = Snapshot.of("84")
-    snapshot.one("Job", "migrate")["status"].update(failed=2, succeeded=900)
+    snapshot.manifest("Job", "migrate")["status"].update(failed=2, succeeded=900)
     assert "has already failed 2 times" in snapshot.text("shop")
     assert snapshot.answer("shop").verdict == "starting"
 
@@ -409,7 +411,7 @@ def test_a_cycle_with_a_way_out() -> None:
     """If one member of `any(...)` is enough, a cycle through another member is not a cause."""
     snapshot = Snapshot.of("33")
     snapshot.logs = {}
-    snapshot.one("Pod", "orders")["spec"]["initContainers"][0]["args"] = [
+    snapshot.manifest("Pod", "orders")["spec"]["initContainers"][0]["args"] = [
         "any(payments:80, bank:80)"
     ]
     text = snapshot.text("shop")
@@ -421,7 +423,7 @@ def test_a_pod_with_the_old_template() -> None:
     """Somebody has corrected a StatefulSet, but it does not replace a pod that is not ready."""
     snapshot = Snapshot.of("47")
     snapshot.now += 86_400
-    snapshot.one("StatefulSet", "db")["status"]["updateRevision"] = "db-new"
+    snapshot.manifest("StatefulSet", "db")["status"]["updateRevision"] = "db-new"
     text = snapshot.text("shop")
     assert text.startswith("shop is not up: db-0 still has the old template of its StatefulSet.\n")
     assert "# then run kubectl delete pod db-0 " in text
@@ -439,8 +441,8 @@ def test_an_old_pod_without_a_node(has_claim: bool, kind: str) -> None:
     """
     snapshot = Snapshot.of("01")
     if not has_claim:
-        snapshot.one("Pod", "mysql-0")["spec"]["volumes"] = []
-    mysql = snapshot.one("StatefulSet", "mysql")
+        snapshot.manifest("Pod", "mysql-0")["spec"]["volumes"] = []
+    mysql = snapshot.manifest("StatefulSet", "mysql")
     mysql["status"]["updateRevision"] = "mysql-new"
     assert kinds(snapshot, "shop") == ["outdated"]
     mysql["spec"]["updateStrategy"] = {"rollingUpdate": {"partition": 1}}
@@ -450,7 +452,7 @@ def test_an_old_pod_without_a_node(has_claim: bool, kind: str) -> None:
 def test_an_old_pod_that_is_only_slow() -> None:
     """The StatefulSet replaces this pod as soon as it is ready."""
     snapshot = Snapshot.of("47")
-    snapshot.one("StatefulSet", "db")["status"]["updateRevision"] = "db-new"
+    snapshot.manifest("StatefulSet", "db")["status"]["updateRevision"] = "db-new"
     assert kinds(snapshot, "shop") == ["starting"]
 
 
@@ -458,7 +460,7 @@ def test_an_old_pod_with_a_removed_wait() -> None:
     """A wait leads to its cause only as long as the template has it."""
     snapshot = Snapshot.of("71")
     before = kinds(snapshot, "zk")
-    zk = snapshot.one("StatefulSet", "zk")
+    zk = snapshot.manifest("StatefulSet", "zk")
     zk["status"]["updateRevision"] = "zk-new"
     assert kinds(snapshot, "zk") == before == ["cycle"]
     del zk["spec"]["template"]["spec"]["initContainers"]
@@ -468,7 +470,7 @@ def test_an_old_pod_with_a_removed_wait() -> None:
 def test_a_wait_for_localhost() -> None:
     """An init container cannot wait for a proxy in the same pod, unless that proxy is a sidecar."""
     snapshot = Snapshot.of("41")
-    pod = snapshot.one("Pod", "cart")
+    pod = snapshot.manifest("Pod", "cart")
     pod["spec"]["initContainers"][0]["command"] = [
         "sh",
         "-c",
@@ -518,10 +520,10 @@ UNRESOLVED = "the service api is ready, but web"
 def test_a_name_that_misses_its_service(spec: Json, line: str, answer: str) -> None:
     """If the pod's own settings lead it elsewhere, `why` does not blame the Service or the
     network."""
-    address = Snapshot.of("83").one("Service", "api")["spec"]["clusterIP"]
+    address = Snapshot.of("83").manifest("Service", "api")["spec"]["clusterIP"]
     spec, line, answer = json.loads(json.dumps([spec, line, answer]).replace("ADDRESS", address))
     snapshot = waiting_for_api(line)
-    snapshot.one("Pod", "web")["spec"].update(spec)
+    snapshot.manifest("Pod", "web")["spec"].update(spec)
     assert first_line(snapshot, "web").startswith(f"web is not up: {answer}")
 
 
@@ -534,7 +536,7 @@ def test_an_alias_for_localhost(host: str, own_port: int, has_log: bool) -> None
     Otherwise the pod waits for itself.
     """
     snapshot = waiting_for_api(f"{host}:80: 127.0.0.1:80 refused the connection [refused]")
-    spec = snapshot.one("Pod", "web")["spec"]
+    spec = snapshot.manifest("Pod", "web")["spec"]
     spec["hostAliases"] = [{"ip": "127.0.0.1", "hostnames": [host]}]
     spec["containers"][0]["ports"] = [{"containerPort": own_port}]
     if not has_log:
@@ -562,7 +564,7 @@ def test_a_closed_port_may_open_soon(refused: bool) -> None:
 def test_a_read_only_root(is_set: bool, error: str) -> None:
     """The advice names `readOnlyRootFilesystem` only if both the spec and the log point to it."""
     snapshot = Snapshot.of("09")
-    (container,) = snapshot.one("Pod", "search")["spec"]["containers"]
+    (container,) = snapshot.manifest("Pod", "search")["spec"]["containers"]
     container["securityContext"] = {"readOnlyRootFilesystem": is_set}
     snapshot.logs |= {key: f"mkdir: /data: {error}\n" for key in snapshot.logs if "/search" in key}
     is_named = "readOnlyRootFilesystem: true" in snapshot.text("web")
@@ -610,7 +612,7 @@ def test_a_file_that_the_kernel_cannot_run(line: str, advice: str) -> None:
 def test_the_advice_for_a_lookup(spec: Json, advice: str) -> None:
     """The advice is about the setting that the pod has."""
     snapshot = waiting_for_api(UNKNOWN)
-    snapshot.one("Pod", "web")["spec"].update(spec)
+    snapshot.manifest("Pod", "web")["spec"].update(spec)
     assert f"# then {advice} in deployment/web" in snapshot.text("web")
 
 
@@ -618,7 +620,7 @@ def test_the_log_of_a_container_that_a_probe_kills() -> None:
     """The answer quotes the last line of the killed run, masked. This needs no second log."""
     snapshot = Snapshot.of("63")
     (key,) = (key for key in snapshot.logs if key.endswith("/reports --previous"))
-    status = snapshot.one("Pod", "reports")["status"]["containerStatuses"][0]
+    status = snapshot.manifest("Pod", "reports")["status"]["containerStatuses"][0]
     status["state"] = {"running": {"startedAt": ago(snapshot, 1)}}
     snapshot.logs[key] = "starting\nloading model, token=hunter2\n"
     text = snapshot.text("reports")
@@ -631,12 +633,12 @@ def test_the_log_of_a_container_that_a_probe_kills() -> None:
 def test_the_advice_for_a_memory_limit(limit: str) -> None:
     """If the template has a new limit already, `why` does not ask for it again."""
     snapshot = Snapshot.of("09")
-    pod = snapshot.one("Pod", "search")
+    pod = snapshot.manifest("Pod", "search")
     pod["spec"]["containers"][0]["resources"] = {"limits": {"memory": "24Mi"}}
     (status,) = pod["status"]["containerStatuses"]
     for state in (status["state"], status["lastState"]):
         state.get("terminated", {})["reason"] = "OOMKilled"
-    template = snapshot.one("Deployment", "search")["spec"]["template"]
+    template = snapshot.manifest("Deployment", "search")["spec"]["template"]
     template["spec"]["containers"][0]["resources"] = {"limits": {"memory": limit} if limit else {}}
     answer = snapshot.text("web")
     assert ("raise the memory limit" in answer) == (limit != "160Mi")
@@ -655,14 +657,14 @@ def test_the_advice_for_a_memory_limit(limit: str) -> None:
 def test_a_memory_limit_from_a_limit_range(note: str, *, is_default: bool) -> None:
     """The advice explains a limit that the template does not contain."""
     snapshot = Snapshot.of("09")
-    pod = snapshot.one("Pod", "search")
+    pod = snapshot.manifest("Pod", "search")
     pod["spec"]["containers"][0]["resources"] = {"limits": {"memory": "24Mi"}}
     (status,) = pod["status"]["containerStatuses"]
     for state in (status["state"], status["lastState"]):
         state.get("terminated", {})["reason"] = "OOMKilled"
     note = f"LimitRanger plugin set: {note.format(status['name'])}"
     pod["metadata"]["annotations"] = {"kubernetes.io/limit-ranger": note}
-    template = snapshot.one("Deployment", "search")["spec"]["template"]
+    template = snapshot.manifest("Deployment", "search")["spec"]["template"]
     template["spec"]["containers"][0]["resources"] = {}
     assert ("the default of a LimitRange" in snapshot.text("web")) == is_default
 
@@ -682,7 +684,7 @@ def test_the_advice_for_an_image(error: str) -> None:
 def test_an_old_refusal() -> None:
     """A refusal stays long after its fix. `why` shows its age, and how to retry."""
     snapshot = Snapshot.of("59")
-    failure = condition(snapshot.one("Deployment", "orders"), "ReplicaFailure")
+    failure = condition(snapshot.manifest("Deployment", "orders"), "ReplicaFailure")
     message = "maximum memory usage per Container is 128Mi, but limit is 256Mi"
     failure.update(message=message, lastUpdateTime=ago(snapshot, 900))
     for event in (
@@ -711,7 +713,7 @@ def test_targets_that_the_gate_has_found_ready(more: list[str], answer: str) -> 
     A target that is ready there is not a cause.
     """
     snapshot = with_log(waiting_for_api("api:80"), "web", "2026-12-25T03:00:00Z ready: api:80: yes")
-    snapshot.one("Pod", "web")["spec"]["initContainers"][0]["args"] += more
+    snapshot.manifest("Pod", "web")["spec"]["initContainers"][0]["args"] += more
     text = snapshot.text("web")
     assert text.startswith(answer)
     assert ("ask again" in text) == ("not up" in answer)
@@ -721,7 +723,7 @@ def test_targets_that_the_gate_has_found_ready(more: list[str], answer: str) -> 
 def test_the_advice_for_a_closed_port(has_probe: bool) -> None:
     """Only a pod without a readiness probe needs one."""
     snapshot = waiting_for_api("api:80: refused the connection [refused]")
-    container = snapshot.one("Pod", "api")["spec"]["containers"][0]
+    container = snapshot.manifest("Pod", "api")["spec"]["containers"][0]
     container.pop("readinessProbe", None)
     container.update({"readinessProbe": {"exec": {"command": ["true"]}}} if has_probe else {})
     assert ("give it a readiness probe" in snapshot.text("web")) != has_probe
@@ -730,10 +732,10 @@ def test_the_advice_for_a_closed_port(has_probe: bool) -> None:
 def test_a_workload_with_a_ready_pod_is_not_starting() -> None:
     """Otherwise an answer could report that the same workload is both ready and starting."""
     snapshot = Snapshot.of("48")
-    snapshot.one("Deployment", "orders")["status"]["replicas"] = 2
+    snapshot.manifest("Deployment", "orders")["status"]["replicas"] = 2
     answer = "Nothing is broken: the rollout of orders has not ended yet."
     assert first_line(snapshot, "orders") == answer
-    new = copy.deepcopy(snapshot.one("Pod", "orders"))
+    new = copy.deepcopy(snapshot.manifest("Pod", "orders"))
     new["metadata"].update(name="orders-new", creationTimestamp=ago(snapshot, 0))
     new["status"] = {"phase": "Pending"}
     snapshot.objects.append(new)
@@ -751,7 +753,7 @@ def test_a_workload_with_a_ready_pod_is_not_starting() -> None:
 def test_a_pod_that_is_being_deleted(seconds: int, words: str) -> None:
     """The node matters only after the pod's grace period."""
     snapshot = Snapshot.of("47")
-    snapshot.one("Pod", "db")["metadata"]["deletionTimestamp"] = ago(snapshot, seconds)
+    snapshot.manifest("Pod", "db")["metadata"]["deletionTimestamp"] = ago(snapshot, seconds)
     text = snapshot.text("shop")
     assert f"is being deleted, and {words}" in text
     assert ("the kubelet of" in text) == (seconds > 0)
@@ -762,7 +764,7 @@ def gave_up(target: str, cause: str) -> Snapshot:
     ready."""
     snapshot = Snapshot.of("40")
     snapshot.now += 600
-    pod, job = snapshot.one("Pod", "shop"), Snapshot.of("12").one("Job", "migrate")
+    pod, job = snapshot.manifest("Pod", "shop"), Snapshot.of("12").manifest("Job", "migrate")
     pod["spec"]["initContainers"][0]["args"] = [target]
     end = {"exitCode": 1, "finishedAt": ago(snapshot, 60), "message": f"{target}: no [{cause}]"}
     pod["status"]["initContainerStatuses"][0].update(
@@ -801,7 +803,7 @@ def test_objects_outrank_an_old_line(target: str, cause: str, kind: str) -> None
 def with_gate_line(stack: str, line: str) -> Snapshot:
     """Return a stack in which the gate of `shop` has written this line about its only target."""
     snapshot = Snapshot.of(stack)
-    pod = snapshot.one("Pod", "shop")
+    pod = snapshot.manifest("Pod", "shop")
     pod["spec"]["initContainers"][0]["args"] = [line.partition(": ")[0]]
     pod["status"]["initContainerStatuses"][0].update(
         state={"running": {"startedAt": ago(snapshot, 20)}}, lastState={}, restartCount=0
@@ -840,8 +842,8 @@ def test_an_obstacle_besides_a_broken_server(cause: str, count: int) -> None:
     The answer of a server that is not ready is not.
     """
     snapshot = waiting_for_api(f"api:80: no [{cause}]")
-    snapshot.objects.remove(snapshot.one("Pod", "api"))
-    snapshot.one("Deployment", "api")["spec"]["replicas"] = 0
+    snapshot.objects.remove(snapshot.manifest("Pod", "api"))
+    snapshot.manifest("Deployment", "api")["spec"]["replicas"] = 0
     assert len(snapshot.answer("web").findings) == count
 
 
@@ -861,7 +863,7 @@ def test_many_gates_do_not_displace_a_quote() -> None:
 def test_a_service_that_is_younger_than_the_line() -> None:
     """The pods have long been ready, but their Service came only after the gate had given up."""
     snapshot = gave_up("orders:80", "name-not-found")
-    snapshot.one("Service", "orders")["metadata"]["creationTimestamp"] = ago(snapshot, 30)
+    snapshot.manifest("Service", "orders")["metadata"]["creationTimestamp"] = ago(snapshot, 30)
     assert [finding.cause.kind for finding in snapshot.answer("shop").findings] == ["back-off"]
 
 
@@ -869,7 +871,7 @@ def test_a_service_that_is_younger_than_the_line() -> None:
 def test_an_alias_for_a_missing_service(namespace: str, option: str) -> None:
     """The mistake is in the ExternalName Service, and not in the workload that waits for it."""
     snapshot = Snapshot.of("85")
-    snapshot.one("Service", "db")["spec"]["externalName"] = host = (
+    snapshot.manifest("Service", "db")["spec"]["externalName"] = host = (
         f"gone.{namespace}.svc.cluster.local"
     )
     text = snapshot.text("shop")
@@ -885,8 +887,8 @@ def test_a_rollout_that_has_fixed_a_crash(replicas: int, newest: str, verdict: s
     """A pod with an old template does not count if enough pods with the newest one are ready."""
     snapshot = Snapshot.of("48")
     deployment, old = (
-        snapshot.one("Deployment", "orders"),
-        copy.deepcopy(snapshot.one("Pod", "orders")),
+        snapshot.manifest("Deployment", "orders"),
+        copy.deepcopy(snapshot.manifest("Pod", "orders")),
     )
     deployment["spec"]["replicas"], deployment["status"]["replicas"] = replicas, 2
     old["metadata"].update(name="orders-a1-x", creationTimestamp=ago(snapshot, 86_400))
@@ -937,7 +939,7 @@ def test_the_time_in_the_gate_does_not_count_as_stuck() -> None:
     application."""
     snapshot = Snapshot.of("83")
     snapshot.now += 3600
-    (gate,) = snapshot.one("Pod", "web")["status"]["initContainerStatuses"]
+    (gate,) = snapshot.manifest("Pod", "web")["status"]["initContainerStatuses"]
     gate["state"] = {"terminated": {"exitCode": 0, "finishedAt": ago(snapshot, 3)}}
     assert "has been waiting for its next container to start for 3 s" in snapshot.text("web")
 
@@ -946,7 +948,7 @@ def test_the_time_without_a_node_does_not_count_as_stuck() -> None:
     """After a long wait, the pod gets a node, and the kubelet needs a moment to start it."""
     snapshot = Snapshot.of("83")
     snapshot.now += 3600
-    web = snapshot.one("Pod", "web")
+    web = snapshot.manifest("Pod", "web")
     condition(web, "PodScheduled")["lastTransitionTime"] = ago(snapshot, 3)
     (gate,) = web["status"]["initContainerStatuses"]
     gate["state"] = {"waiting": {"reason": "PodInitializing"}}
@@ -959,7 +961,7 @@ def test_a_running_migration_explains_a_missing_table() -> None:
     """A gate may wait for a job and for the table that it creates. Then nothing is broken."""
     snapshot = Snapshot.of("84")
     target = "postgresql://app@db.example.org.:5432/shop#name=db#table=orders"
-    snapshot.one("Pod", "shop")["spec"]["initContainers"][0]["args"].append(target)
+    snapshot.manifest("Pod", "shop")["spec"]["initContainers"][0]["args"].append(target)
     (key,) = (key for key in snapshot.logs if key.endswith("/precheck"))
     line = "db: db.example.org.:5432 has no table orders in this database [missing-object]"
     snapshot.logs[key] = f"2026-12-25T19:04:22Z waiting: {line}\n"
@@ -1027,7 +1029,7 @@ def test_crashes_are_the_same_only_with_the_same_error(
 
 def with_loop(snapshot: Snapshot, pod: str, script: str, log: str) -> Snapshot:
     """Replace the gate of a pod with a script that has written this log."""
-    manifest = snapshot.one("Pod", pod)
+    manifest = snapshot.manifest("Pod", pod)
     manifest["spec"]["initContainers"][0].update(
         image="busybox", command=["sh", "-c", script], args=[]
     )
@@ -1043,7 +1045,7 @@ def test_a_loop_over_the_peers(numbers: str, is_published: bool) -> None:
     script = f"for i in {numbers}; do until nslookup zk-$i.zk.shop.svc; do sleep 4; done; done"
     log = f"** server can't find zk-{int(is_published)}.zk.shop.svc: NXDOMAIN\n"
     snapshot = with_loop(Snapshot.of("71"), "zk-0", script, log)
-    snapshot.one("Service", "zk")["spec"]["publishNotReadyAddresses"] = is_published
+    snapshot.manifest("Service", "zk")["spec"]["publishNotReadyAddresses"] = is_published
     text = snapshot.text("zk")
     assert "podManagementPolicy: Parallel" in text
     assert ("publishNotReadyAddresses" in text) != is_published
@@ -1054,7 +1056,7 @@ def test_a_wait_for_a_proxy_that_is_not_a_sidecar() -> None:
     """The pod needs its proxy, so the remedy keeps the wait."""
     snapshot = with_loop(Snapshot.of("83"), "web", "until nc 127.0.0.1 5432; do :; done", "")
     proxy = {"name": "proxy", "ports": [{"containerPort": 5432}]}
-    snapshot.one("Pod", "web")["spec"]["containers"].append(proxy)
+    snapshot.manifest("Pod", "web")["spec"]["containers"].append(proxy)
     text = snapshot.text("web")
     assert text.startswith("web will never be up: ")
     assert "port 5432 of the container proxy, which starts only after it" in text
@@ -1073,11 +1075,11 @@ def test_a_loop_that_a_ready_pod_refuses(host: str, is_current: bool, answer: st
     """A refusal counts only if it comes from this Service, and is newer than the pod's
     readiness."""
     snapshot = waiting_for_api("api:80")
-    host = host.replace("ADDRESS", snapshot.one("Service", "api")["spec"]["clusterIP"])
+    host = host.replace("ADDRESS", snapshot.manifest("Service", "api")["spec"]["clusterIP"])
     log = f"nc: can't connect to remote host ({host}): Connection refused\nwaiting for api\n"
     with_loop(snapshot, "web", "until nc api 80; do echo waiting for api; done", log)
     probe = {"exec": {"command": ["true"]}}
-    snapshot.one("Pod", "api")["spec"]["containers"][0]["readinessProbe"] = probe
+    snapshot.manifest("Pod", "api")["spec"]["containers"][0]["readinessProbe"] = probe
     if not is_current:
         snapshot.logs |= {f"{key} --since-time": "" for key in snapshot.logs}
     assert first_line(snapshot, "web") == f"web is not up: {answer}"
@@ -1117,7 +1119,10 @@ def test_immutable_fields_of_a_statefulset(stack: str, advice: str) -> None:
 def test_immutable_workloads(kind: str) -> None:
     """Nobody can update the wait in a Job or in a single pod."""
     snapshot = Snapshot.of("74")
-    workload, pod = snapshot.one("Deployment", "consumer"), snapshot.one("Pod", "consumer")
+    workload, pod = (
+        snapshot.manifest("Deployment", "consumer"),
+        snapshot.manifest("Pod", "consumer"),
+    )
     if kind == "Job":
         workload |= {"kind": kind, "apiVersion": "batch/v1", "status": {"active": 1}}
         pod["metadata"]["ownerReferences"][0] |= {"kind": kind, "name": "consumer"}
@@ -1131,7 +1136,7 @@ def test_immutable_workloads(kind: str) -> None:
 def test_a_pod_with_an_old_subdomain() -> None:
     """A StatefulSet with a new serviceName adopts the old pods, which keep their names."""
     snapshot = Snapshot.of("73")
-    snapshot.one("StatefulSet", "mysql")["spec"]["serviceName"] = "mysql"
+    snapshot.manifest("StatefulSet", "mysql")["spec"]["serviceName"] = "mysql"
     text = snapshot.text("shop")
     assert "mysql-0 still has the subdomain mysql-headless, although" in text
     assert "# then run kubectl delete pod mysql-0 " in text
@@ -1140,7 +1145,7 @@ def test_a_pod_with_an_old_subdomain() -> None:
 def test_last_words_with_only_a_cluster_ip() -> None:
     """BusyBox's nc logs neither the name nor the port of the Service that refuses it."""
     snapshot = Snapshot.of("81")
-    address = snapshot.one("Service", "rabbitmq")["spec"]["clusterIP"]
+    address = snapshot.manifest("Service", "rabbitmq")["spec"]["clusterIP"]
     log = (
         f"nc: can't connect to remote host ({address}): Connection refused\n"
         "fatal: could not start\n"
@@ -1168,7 +1173,7 @@ def test_a_daemonset_that_fits_no_node(selector: Json, needs: str, command: str)
     In a whole namespace, it may be unused.
     """
     snapshot = Snapshot.of("86")
-    agent = snapshot.one("DaemonSet", "log-agent")
+    agent = snapshot.manifest("DaemonSet", "log-agent")
     agent["spec"]["template"]["spec"]["nodeSelector"] = selector
     agent["status"] = {"desiredNumberScheduled": 0, "observedGeneration": 1}
     snapshot.objects = [agent]
@@ -1184,7 +1189,7 @@ def test_a_daemonset_that_fits_no_node(selector: Json, needs: str, command: str)
 def test_a_wrong_answer_from_an_old_pod(updated: int, reason: str) -> None:
     """A paused rollout explains a 404, but only if it has pods left to replace."""
     snapshot = waiting_for_api("http://api:80/v2: GET /v2 returned 404 Not Found [missing-object]")
-    api = snapshot.one("Deployment", "api")
+    api = snapshot.manifest("Deployment", "api")
     api["spec"]["paused"] = True
     api["status"]["updatedReplicas"] = updated
     assert first_line(snapshot, "web") == f"web is not up: {reason}."
@@ -1207,8 +1212,8 @@ def test_a_loop_that_an_old_pod_answers(log: str, updated: int, is_followed: boo
     script = "until wget -q http://api:80/v2; do sleep 3; done"
     snapshot = with_loop(waiting_for_api("api:80"), "web", script, log)
     probe = {"exec": {"command": ["true"]}}
-    snapshot.one("Pod", "api")["spec"]["containers"][0]["readinessProbe"] = probe
-    api = snapshot.one("Deployment", "api")
+    snapshot.manifest("Pod", "api")["spec"]["containers"][0]["readinessProbe"] = probe
+    api = snapshot.manifest("Deployment", "api")
     api["spec"]["paused"] = True
     api["status"]["updatedReplicas"] = updated
     reason = "api is paused" if is_followed else "api:80 seems ready, but web keeps waiting"
@@ -1220,7 +1225,7 @@ def test_a_node_selector_and_a_taint() -> None:
     """The tainted node may have the label, so the answer does not blame only the selector."""
     snapshot = Snapshot.of("58")
     assert "--show-labels    # then correct nodeSelector in " in snapshot.text()
-    condition(snapshot.one("Pod", "ranker"), "PodScheduled")["message"] = (
+    condition(snapshot.manifest("Pod", "ranker"), "PodScheduled")["message"] = (
         "0/2 nodes are available: 1 node(s) didn't match Pod's node affinity/selector, "
         "1 node(s) had untolerated taint(s)."
     )
@@ -1241,7 +1246,7 @@ def test_a_node_selector_and_a_taint() -> None:
 def test_a_node_selector_and_another_reason(other: str, reason: str) -> None:
     """A cordoned node may have the label. A node that fails a later check has it."""
     snapshot = Snapshot.of("58")
-    condition(snapshot.one("Pod", "ranker"), "PodScheduled")["message"] = (
+    condition(snapshot.manifest("Pod", "ranker"), "PodScheduled")["message"] = (
         "0/2 nodes are available: 1 node(s) didn't match Pod's node affinity/selector, "
         f"1 node(s) {other}."
     )
@@ -1272,8 +1277,10 @@ def test_fewer_replicas_than_a_gate_needs(least: int, reason: str) -> None:
     """If every pod is ready and addresses are still missing, the answer compares the replicas with
     `#min=`."""
     snapshot = waiting_for_api("dns://api: api has too few addresses [too-few]")
-    snapshot.one("Pod", "web")["spec"]["initContainers"][0]["args"] = [f"dns://api#min={least}"]
-    snapshot.one("Service", "api")["spec"]["clusterIP"] = "None"
+    snapshot.manifest("Pod", "web")["spec"]["initContainers"][0]["args"] = [
+        f"dns://api#min={least}"
+    ]
+    snapshot.manifest("Service", "api")["spec"]["clusterIP"] = "None"
     assert first_line(snapshot, "web") == f"web is not up: {reason}."
     assert ("add replicas to deployment/api" in snapshot.text("web")) == (least > 1)
 
@@ -1281,7 +1288,7 @@ def test_fewer_replicas_than_a_gate_needs(least: int, reason: str) -> None:
 def test_the_anti_affinity_of_old_pods() -> None:
     """A StatefulSet does not replace the pods whose old rule keeps its new pod out."""
     snapshot = Snapshot.of("72")
-    old, new = snapshot.one("Pod", "etcd-0"), snapshot.one("Pod", "etcd-1")
+    old, new = snapshot.manifest("Pod", "etcd-0"), snapshot.manifest("Pod", "etcd-1")
     del new["spec"]["nodeName"]
     scheduled = condition(new, "PodScheduled")
     scheduled["message"] = "1 node(s) didn't match pod anti-affinity rules."
@@ -1312,7 +1319,7 @@ def test_a_host_from_a_configmap(value: str, where: str) -> None:
     """If the template does not contain a wrong host, the advice names the sources of its
     variables."""
     snapshot = Snapshot.of("66")
-    gate = snapshot.one("Deployment", "cart")["spec"]["template"]["spec"]["initContainers"][0]
+    gate = snapshot.manifest("Deployment", "cart")["spec"]["template"]["spec"]["initContainers"][0]
     gate |= {"args": [value], "envFrom": [{"configMapRef": {"name": "settings"}}]}
     assert f".svc {where}\n" in snapshot.text("cart")
 
@@ -1327,9 +1334,9 @@ def test_a_service_in_a_namespace_without_objects() -> None:
 def test_nothing_listens_on_a_named_port() -> None:
     """The answer shows the number of a port besides its name."""
     snapshot = waiting_for_api("api:80: refused the connection [refused]")
-    snapshot.one("Service", "api")["spec"]["ports"][0]["targetPort"] = "main"
+    snapshot.manifest("Service", "api")["spec"]["ports"][0]["targetPort"] = "main"
     ports = [{"name": "main", "containerPort": 8080}]
-    snapshot.one("Pod", "api")["spec"]["containers"][0]["ports"] = ports
+    snapshot.manifest("Pod", "api")["spec"]["containers"][0]["ports"] = ports
     assert first_line(snapshot, "web").endswith("refuses connections to its port 8080 (main).")
 
 
@@ -1337,7 +1344,7 @@ def crashing_with(line: str, service: str = "rabbitmq") -> Snapshot:
     """Return a stack in which `worker` crashes with this line, and a Service with this name is
     down."""
     snapshot = Snapshot.of("81")
-    manifest = snapshot.one("Service", "rabbitmq")
+    manifest = snapshot.manifest("Service", "rabbitmq")
     manifest["metadata"]["name"] = service
     snapshot.logs = dict.fromkeys(
         snapshot.logs, line.replace("ADDRESS", manifest["spec"]["clusterIP"])
@@ -1427,7 +1434,7 @@ def test_a_loop_that_prints_a_url() -> None:
 def test_a_service_link_in_last_words(has_links: bool, is_set: bool) -> None:
     """Kubernetes sets `NAME_PORT` to a URL, but many applications expect a number there."""
     snapshot = crashing_with("ValueError: invalid port 'tcp://ADDRESS:5672'", "my-queue")
-    spec = snapshot.one("Pod", "worker")["spec"]
+    spec = snapshot.manifest("Pod", "worker")["spec"]
     spec["enableServiceLinks"] = has_links
     spec["containers"][0]["env"] = [{"name": "MY_QUEUE_PORT", "value": "1"}] * is_set
     advice = "Kubernetes sets MY_QUEUE_PORT to this tcp:// address"
@@ -1450,7 +1457,7 @@ def test_the_log_behind_a_failing_probe() -> None:
 def test_a_young_pod_that_refuses(has_probe: bool) -> None:
     """The server may listen only on 127.0.0.1, so the answer does not suggest waiting."""
     snapshot = waiting_for_api("api:80: refused the connection [refused]")
-    pod = snapshot.one("Pod", "api")
+    pod = snapshot.manifest("Pod", "api")
     condition(pod, "Ready")["lastTransitionTime"] = ago(snapshot, 90)
     pod["spec"]["containers"][0].pop("readinessProbe", None)
     if has_probe:
@@ -1465,7 +1472,7 @@ def test_a_young_pod_that_refuses(has_probe: bool) -> None:
 def test_a_refused_port_that_only_the_service_names(ports: list[dict[str, int]]) -> None:
     """If the pod declares no port, the mistake may be in the Service."""
     snapshot = waiting_for_api("api:80: refused the connection [refused]")
-    pod = snapshot.one("Pod", "api")
+    pod = snapshot.manifest("Pod", "api")
     condition(pod, "Ready")["lastTransitionTime"] = ago(snapshot, 90)
     pod["spec"]["containers"][0].pop("readinessProbe", None)
     pod["spec"]["containers"][0]["ports"] = ports
@@ -1496,7 +1503,7 @@ def test_a_question_about_a_ready_culprit(stack: str, question: str, reason: str
 def test_a_ready_workload_without_its_service() -> None:
     """Others wait for a Service with the name of the workload, but nobody has created it."""
     snapshot = Snapshot.of("64")
-    snapshot.objects.remove(snapshot.one("Service", "orders"))
+    snapshot.objects.remove(snapshot.manifest("Service", "orders"))
     snapshot.logs = {}
     assert "cannot use it: there is no service orders, only" in first_line(snapshot, "orders")
 
@@ -1505,7 +1512,7 @@ def test_a_ready_workload_without_its_service() -> None:
 def test_a_broken_service_that_nobody_waits_for(has_other_port: bool) -> None:
     """The Service alone shows that nobody can reach a workload, unless another port leads to it."""
     snapshot = Snapshot.of("48")
-    ports = snapshot.one("Service", "orders")["spec"]["ports"]
+    ports = snapshot.manifest("Service", "orders")["spec"]["ports"]
     ports[has_other_port:] = [{"port": 81, "targetPort": "wrong"}]
     reason = "is ready, but others cannot use it: the service orders has the targetPort wrong"
     assert first_line(snapshot, "orders").startswith(
@@ -1524,7 +1531,7 @@ def test_a_request_above_a_default_limit(limits: Json) -> None:
     """If the template does not have the limit that Kubernetes quotes, it comes from a limit
     range."""
     snapshot = Snapshot.of("59")
-    orders = snapshot.one("Deployment", "orders")
+    orders = snapshot.manifest("Deployment", "orders")
     resources = {"requests": {"memory": "384Mi"}, "limits": limits}
     orders["spec"]["template"]["spec"]["containers"][0]["resources"] = resources
     condition(orders, "ReplicaFailure")["message"] = (
@@ -1550,7 +1557,7 @@ def test_a_job_that_was_deleted_after_its_success() -> None:
             "lastTimestamp": ago(snapshot, 400),
         }
     )
-    newer = snapshot.one("Job", "migrate-v42")
+    newer = snapshot.manifest("Job", "migrate-v42")
     snapshot.objects.remove(newer)
     assert first_line(snapshot, "shop") == "shop is not up: there is no job migrate-v41."
     snapshot.objects[-1]["involvedObject"]["name"] = "migrate-v41"
@@ -1574,7 +1581,7 @@ def test_a_binding_may_name_the_wrong_account() -> None:
 def test_an_unknown_cause_and_a_suspended_job(question: str) -> None:
     """A wait may need the result of a job that it does not name."""
     snapshot = waiting_for_api("api:80: wrong password [auth-refused]")
-    snapshot.objects.append(Snapshot.of("68").one("Job", "migrate"))
+    snapshot.objects.append(Snapshot.of("68").manifest("Job", "migrate"))
     assert "migrate" not in snapshot.text(question)
     snapshot.logs = dict.fromkeys(snapshot.logs, "")
     assert [finding.cause.kind for finding in snapshot.answer(question).findings] == ["unknown"]
@@ -1586,7 +1593,7 @@ def test_a_refusal_of_a_gate_that_a_probe_contradicts() -> None:
     """The server listens. The gate's line may be from before somebody corrected the Service."""
     snapshot = waiting_for_api("api:80: refused the connection [refused]")
     probe = {"tcpSocket": {"port": "main"}}
-    snapshot.one("Pod", "api")["spec"]["containers"][0]["readinessProbe"] = probe
+    snapshot.manifest("Pod", "api")["spec"]["containers"][0]["readinessProbe"] = probe
     answer = "web is not up: api:80 passes its readiness probe, but web has not reached it."
     assert first_line(snapshot, "web") == answer
 
@@ -1594,8 +1601,10 @@ def test_a_refusal_of_a_gate_that_a_probe_contradicts() -> None:
 def test_pods_at_different_stages_of_their_start() -> None:
     """A workload that is only starting appears once, with a row for each stage."""
     snapshot = Snapshot.of("47")
-    snapshot.one("StatefulSet", "db")["spec"].update(replicas=2, podManagementPolicy="Parallel")
-    new = copy.deepcopy(snapshot.one("Pod", "db"))
+    snapshot.manifest("StatefulSet", "db")["spec"].update(
+        replicas=2, podManagementPolicy="Parallel"
+    )
+    new = copy.deepcopy(snapshot.manifest("Pod", "db"))
     new["metadata"].update(name="db-1", uid="db-1", creationTimestamp=ago(snapshot, 3))
     new["status"] = {"phase": "Pending"}
     snapshot.objects.append(new)
@@ -1609,7 +1618,7 @@ def test_pods_at_different_stages_of_their_start() -> None:
 def test_nothing_needs_fixing_while_alternatives_start() -> None:
     """The remark about fixing only some causes needs something that is broken."""
     snapshot = Snapshot.of("44")
-    (gate,) = snapshot.one("Pod", "shop")["spec"]["initContainers"]
+    (gate,) = snapshot.manifest("Pod", "shop")["spec"]["initContainers"]
     gate["args"] = [f"any({', '.join(gate['args'])})"]
     assert "Fixing only some of these may be enough for shop." in snapshot.text("shop")
     snapshot.objects[:] = [resource for resource in snapshot.objects if resource["kind"] != "Event"]
@@ -1632,7 +1641,7 @@ REFUSED = "api:80: refused the connection [refused]"
 def test_the_log_of_a_server(line: str, port: int, other: int, name: str) -> None:
     """The command names the container that declares the port."""
     snapshot = waiting_for_api(line)
-    containers = snapshot.one("Pod", "api")["spec"]["containers"]
+    containers = snapshot.manifest("Pod", "api")["spec"]["containers"]
     containers[0].update(name="server", ports=[{"containerPort": port}])
     containers.insert(0, {"name": "proxy", "ports": [{"containerPort": other}]})
     assert re.search(rf"Next: kubectl logs api-\S+ -c {name}\b", snapshot.text("web"))
@@ -1642,8 +1651,8 @@ def test_the_log_of_a_server(line: str, port: int, other: int, name: str) -> Non
 def test_the_advice_for_a_wrong_page(port: int | str) -> None:
     """A health page often names the failing component, so the advice shows how to read it."""
     snapshot = waiting_for_api(WRONG_PAGE)
-    snapshot.one("Service", "api")["spec"]["ports"][0]["targetPort"] = port
-    pod = snapshot.one("Pod", "api")
+    snapshot.manifest("Service", "api")["spec"]["ports"][0]["targetPort"] = port
+    pod = snapshot.manifest("Pod", "api")
     pod["spec"]["containers"][0]["ports"] = [{"containerPort": 9000, "name": "web"}]
     assert f"run kubectl port-forward {pod['metadata']['name']} 8080:9000 " in snapshot.text("web")
 
@@ -1651,8 +1660,8 @@ def test_the_advice_for_a_wrong_page(port: int | str) -> None:
 def test_a_closed_port_during_a_rollout() -> None:
     """The new pod may listen, so the answer is about the rollout and not about the old pod."""
     snapshot = waiting_for_api(REFUSED)
-    snapshot.one("Deployment", "api")["status"]["replicas"] = 2
-    new = copy.deepcopy(snapshot.one("Pod", "api"))
+    snapshot.manifest("Deployment", "api")["status"]["replicas"] = 2
+    new = copy.deepcopy(snapshot.manifest("Pod", "api"))
     new["metadata"].update(name="api-new", creationTimestamp=ago(snapshot, 0))
     new["metadata"]["labels"]["pod-template-hash"] = "new"
     new["metadata"]["ownerReferences"][0]["name"] = "api-new"
@@ -1676,7 +1685,7 @@ def test_a_removed_wait_without_a_new_pod(kind: str) -> None:
     After that, the rollout is the cause.
     """
     snapshot = Snapshot.of("33")
-    payments = snapshot.one("Deployment", "payments")
+    payments = snapshot.manifest("Deployment", "payments")
     del payments["status"]["updatedReplicas"]
     payments["status"]["conditions"] += [QUOTA] * (kind == "rejected")
     payments["spec"]["paused"] = kind == "off"
@@ -1689,7 +1698,10 @@ def test_a_removed_wait_without_a_new_pod(kind: str) -> None:
 def test_a_refusal_in_the_middle_of_a_rollout() -> None:
     """One new pod is ready. The old one crashes, and a quota refuses its replacement."""
     snapshot = Snapshot.of("48")
-    orders, old = snapshot.one("Deployment", "orders"), copy.deepcopy(snapshot.one("Pod", "orders"))
+    orders, old = (
+        snapshot.manifest("Deployment", "orders"),
+        copy.deepcopy(snapshot.manifest("Pod", "orders")),
+    )
     orders["spec"]["replicas"] = orders["status"]["replicas"] = 2
     orders["status"]["conditions"].append(QUOTA)
     old["metadata"].update(name="orders-a1-x", creationTimestamp=ago(snapshot, 86_400))
@@ -1703,7 +1715,7 @@ def test_a_refusal_in_the_middle_of_a_rollout() -> None:
 def test_an_old_pod_of_a_daemon_set() -> None:
     """With `OnDelete`, somebody must delete the broken pods."""
     snapshot = Snapshot.of("86")
-    agent = snapshot.one("DaemonSet", "log-agent")
+    agent = snapshot.manifest("DaemonSet", "log-agent")
     agent["spec"]["updateStrategy"] = {"type": "OnDelete"}
     assert kinds(snapshot, "log-agent") == ["storage"]
     del agent["status"]["updatedNumberScheduled"]
@@ -1716,7 +1728,7 @@ def test_the_errors_of_a_ready_server() -> None:
     The answer quotes each error once, without secrets.
     """
     snapshot = waiting_for_api(WRONG_PAGE)
-    pod = snapshot.one("Pod", "api")
+    pod = snapshot.manifest("Pod", "api")
     error = "ERROR cannot connect to amqp://app:hunter2@mq:5672/"
     key = f"shop/{pod['metadata']['name']}/{pod['spec']['containers'][0]['name']}"
     snapshot.logs[key] = f"03:00:01 {error}\n03:00:02 {error}\nGET /health\n"
@@ -1736,15 +1748,15 @@ def test_a_wrong_port_of_a_service_without_a_selector() -> None:
 def test_a_likely_backend_without_labels() -> None:
     """The sentence is complete even if the pods lack labels."""
     snapshot = Snapshot.of("15")
-    snapshot.one("Deployment", "orders")["spec"]["template"]["metadata"]["labels"] = {}
+    snapshot.manifest("Deployment", "orders")["spec"]["template"]["metadata"]["labels"] = {}
     assert "(the pods of orders have no labels)" in first_line(snapshot, "shop")
 
 
 def test_a_waiter_is_not_the_likely_backend() -> None:
     """If the Service selected the waiter's pods, they would wait for themselves."""
     snapshot = Snapshot.of("15")
-    snapshot.objects.remove(snapshot.one("Deployment", "orders"))
-    snapshot.one("Service", "orders")["spec"]["selector"] = {"app": "shops"}
+    snapshot.objects.remove(snapshot.manifest("Deployment", "orders"))
+    snapshot.manifest("Service", "orders")["spec"]["selector"] = {"app": "shops"}
     assert first_line(snapshot, "shop").endswith(" matches no pod.")
     assert "then create the workload, or correct the selector" in snapshot.text("shop")
 
@@ -1754,7 +1766,7 @@ def test_a_sidecar_keeps_a_job_open(seconds: int, kind: str) -> None:
     """A sidecar gets a moment to end after the work is done. After that, waiting does not help."""
     snapshot = Snapshot.of("84")
     snapshot.now += 600
-    pod = snapshot.one("Pod", "migrate")
+    pod = snapshot.manifest("Pod", "migrate")
     pod["spec"]["containers"].append({"name": "proxy"})
     statuses = pod["status"]["containerStatuses"]
     statuses.append({**statuses[0], "name": "proxy"})
@@ -1783,7 +1795,7 @@ def test_a_ready_server_rejects_the_gate(cause: str, meaning: str, advice: str) 
     """The answer leads to the server and its configuration, and the answer for the server
     agrees."""
     snapshot = waiting_for_api(f"http://api:80/health: no [{cause}]")
-    spec = snapshot.one("Pod", "api")["spec"]
+    spec = snapshot.manifest("Pod", "api")["spec"]
     spec["volumes"] = [{"name": name, "configMap": {"name": name}} for name in ("rules", "unused")]
     spec["containers"][0]["volumeMounts"] = [{"name": "rules"}]
     (found,) = snapshot.document("web")["causes"]
@@ -1804,7 +1816,7 @@ def test_a_problem_in_the_gate_does_not_blame_the_server() -> None:
 def test_a_server_that_passes_its_probe_only_on_loopback() -> None:
     """Something does listen on the port, so the first line shows why the probe passes."""
     snapshot = waiting_for_api(REFUSED)
-    probe = snapshot.one("Pod", "api")["spec"]["containers"][0]["readinessProbe"]
+    probe = snapshot.manifest("Pod", "api")["spec"]["containers"][0]["readinessProbe"]
     probe["exec"]["command"] = ["wget", "-qO-", "http://127.0.0.1:80/"]
     assert first_line(snapshot, "web") == (
         "web is not up: api runs, but refuses connections to its port 80 at the pod's IP, "
@@ -1818,9 +1830,9 @@ def test_the_secrets_of_a_refused_login() -> None:
     Only a side with variables from them needs a restart.
     """
     snapshot = waiting_for_api("http://api:80/health: no [auth-refused]")
-    gate = snapshot.one("Pod", "web")["spec"]["initContainers"][0]
+    gate = snapshot.manifest("Pod", "web")["spec"]["initContainers"][0]
     gate["env"] = [{"name": "PW", "valueFrom": {"secretKeyRef": {"name": "login", "key": "pw"}}}]
-    spec = snapshot.one("Pod", "api")["spec"]
+    spec = snapshot.manifest("Pod", "api")["spec"]
     spec["volumes"] = [{"name": "users", "secret": {"secretName": "users"}}]
     spec["containers"][0]["volumeMounts"] = [{"name": "users"}]
     (found,) = snapshot.document("web")["causes"]
@@ -1866,7 +1878,7 @@ def test_a_name_that_may_be_meant_for_the_cluster(host: str, words: str, cause: 
 def test_an_init_container_that_is_a_server(log: str, port: int, is_server: bool) -> None:
     """A sidecar without `restartPolicy: Always` never ends. A long migration is not broken."""
     snapshot = with_log(waiting_for_api("api:80"), "web", log)
-    spec = snapshot.one("Pod", "web")["spec"]
+    spec = snapshot.manifest("Pod", "web")["spec"]
     spec["containers"][0]["ports"] = [{"containerPort": 80}]
     ports = [{"containerPort": port}] if port else []
     spec["initContainers"] = [{"name": "precheck", "image": "other", "ports": ports}]
@@ -1890,7 +1902,7 @@ def test_a_wrong_answer_from_a_pod_that_stays_old(
 ) -> None:
     """The template may have the page, although the update strategy keeps it from the pod."""
     snapshot = waiting_for_api("http://api/v2: GET /v2 returned 404 Not Found [missing-object]")
-    owner, pod = snapshot.one("Deployment", "api"), snapshot.one("Pod", "api")["metadata"]
+    owner, pod = snapshot.manifest("Deployment", "api"), snapshot.manifest("Pod", "api")["metadata"]
     owner["kind"], owner["spec"]["updateStrategy"] = "StatefulSet", strategy
     owner["status"]["updateRevision"] = "api-2"
     pod.update(
@@ -1915,6 +1927,6 @@ def test_a_wrong_answer_from_a_pod_that_stays_old(
 def test_an_alias_for_an_address(host: str, cause: str, blamed: bool) -> None:
     """An IP address in `externalName` is the cause, unless the name has resolved all the same."""
     snapshot = waiting_for_api(f"api:80: no connection [{cause}]")
-    snapshot.one("Service", "api")["spec"] = {"type": "ExternalName", "externalName": host}
+    snapshot.manifest("Service", "api")["spec"] = {"type": "ExternalName", "externalName": host}
     reason = f"the externalName of the service api must be a DNS name, but is the IP address {host}"
     assert (first_line(snapshot, "web") == f"web is not up: {reason}.") == blamed
