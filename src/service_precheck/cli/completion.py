@@ -19,7 +19,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.targets import schemes
 from service_precheck.targets.command_line import FROM, GATE, VERBS
-from service_precheck.targets.target import COMMON, Option
+from service_precheck.targets.target import COMMON, Form, Option
 from service_precheck.targets.values import FLAG, PATH
 
 from .syntax import Syntax
@@ -111,7 +111,7 @@ def _last_part(target: str) -> tuple[str, list[str]]:
     if scheme is None:
         return "", []
     if not given:
-        return path, _paths(path) if scheme.form == "path" else []
+        return path, _paths(path) if scheme.form == Form.PATH else []
     options = {option.name: option for option in (*scheme.options, *COMMON)}
     key, equals, value = given[-1].partition("=")
     if equals:

@@ -23,7 +23,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.system import clock, threads
 from service_precheck.targets.groups import Group, GroupKind
-from service_precheck.targets.target import Scheme, Target
+from service_precheck.targets.target import Form, Scheme, Target
 
 CHECK_TIMEOUT_SECONDS = 5.0
 LOOP_ADVICE = (
@@ -44,7 +44,7 @@ class Checks:
         self._overdue: dict[str, tuple[threading.Event, float]] = {}
         self._scheme = Scheme(
             "check",
-            "object",
+            Form.OBJECT,
             self._probe,
             proves="the function returned",
             not_proves="anything else",

@@ -15,7 +15,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.dns import message
 from service_precheck.net.dns.exchange import Server
 from service_precheck.net.dns.resolver import Found
-from service_precheck.targets.target import Option, Scheme, Target
+from service_precheck.targets.target import Form, Option, Scheme, Target
 from service_precheck.targets.values import FLAG, NUMBER, TEXT, Kind, Wrong, choice
 
 
@@ -163,7 +163,7 @@ def _listed(values: list[str]) -> str:
 SCHEMES = (
     Scheme(
         "dns",
-        "name",
+        Form.NAME,
         probe,
         proves="the name resolves, with this machine's own DNS settings unless you set #server=",
         not_proves=(

@@ -19,7 +19,7 @@ from service_precheck.system.clock import monotonic
 from service_precheck.system.command import SECRET_WORDS, Command, keep_variables
 from service_precheck.system.environment import child_environment
 from service_precheck.targets.masking import secrets_in
-from service_precheck.targets.target import Option, Scheme, Target, password_start, quoted
+from service_precheck.targets.target import Form, Option, Scheme, Target, password_start, quoted
 from service_precheck.targets.values import TEXT
 
 MAX_LINE_CHARACTERS = 300
@@ -121,7 +121,7 @@ def _last_line(output: bytes) -> str:
 SCHEMES = (
     Scheme(
         "exec",
-        "path",
+        Form.PATH,
         probe,
         proves="the command exits with status 0",
         not_proves="anything that the command does not check",

@@ -21,7 +21,7 @@ from service_precheck.net import json_rules
 from service_precheck.net.attempt import Attempt
 from service_precheck.system.files import open_nonblocking
 from service_precheck.targets.json_option import JSON
-from service_precheck.targets.target import Option, Scheme, Target
+from service_precheck.targets.target import Form, Option, Scheme, Target
 from service_precheck.targets.values import DURATION, FLAG, SIZE, TEXT
 
 # The most bytes of a file that the probe searches for text.
@@ -177,7 +177,7 @@ def _unusable(path: str, error: OSError) -> NotReady:
 SCHEMES = (
     Scheme(
         "file",
-        "path",
+        Form.PATH,
         probe,
         proves="the path exists, with the size, age and content that the options require",
         not_proves="that the file is complete: another program may still be writing it",

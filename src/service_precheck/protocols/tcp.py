@@ -17,7 +17,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect, connect_any
 from service_precheck.net.stream import Stream
 from service_precheck.targets import hosts
-from service_precheck.targets.target import Option, Scheme, Target, enclosed
+from service_precheck.targets.target import Form, Option, Scheme, Target, enclosed
 from service_precheck.targets.values import DURATION, FLAG, Kind, Wrong
 
 # The probe searches at most this many bytes of the server's reply for the text in `expect`.
@@ -155,7 +155,7 @@ def _unexpected(peer: str, reply: bytes, expected: str, when: str) -> NotReady:
 SCHEMES = (
     Scheme(
         "tcp",
-        "host:port",
+        Form.HOST_PORT,
         probe,
         proves="the server accepts a connection and keeps it open",
         not_proves=(

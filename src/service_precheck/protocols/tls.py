@@ -12,7 +12,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
 from service_precheck.system import clock
 from service_precheck.targets.security import TLS_OPTIONS, tls_settings, try_tls_files
-from service_precheck.targets.target import Scheme, Target
+from service_precheck.targets.target import Form, Scheme, Target
 
 # Wait up to this many seconds after the handshake, or longer if the server is slow. In TLS 1.3, a
 # server can refuse the client certificate after the client has finished the handshake. Most servers
@@ -47,7 +47,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 SCHEMES = (
     Scheme(
         "tls",
-        "host:port",
+        Form.HOST_PORT,
         probe,
         proves="a TLS handshake succeeds, with a trusted and valid certificate for this name",
         not_proves="that the service works: the gate sends it no request",

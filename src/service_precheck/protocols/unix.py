@@ -11,7 +11,7 @@ from service_precheck.core.errors import suggestion
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect_unix
-from service_precheck.targets.target import Option, Scheme, Target
+from service_precheck.targets.target import Form, Option, Scheme, Target
 from service_precheck.targets.values import DURATION
 
 _OPTIONS = (Option("settle", DURATION, "how long a new connection must stay open"),)
@@ -36,7 +36,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 SCHEMES = (
     Scheme(
         "unix",
-        "path",
+        Form.PATH,
         probe,
         proves="a server listens on the socket, accepts a connection and keeps it open",
         not_proves="that the service works: the gate sends it no request",

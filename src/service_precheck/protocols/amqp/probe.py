@@ -31,7 +31,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.stream import Stream
 from service_precheck.system import clock
 from service_precheck.targets.security import NO_LOGIN, connect, try_tls_files
-from service_precheck.targets.target import NOBODY, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import messages
 from .client import CHANNEL, Client, ServerError
@@ -204,7 +204,7 @@ def _close_quietly(client: Client) -> None:
 
 _AMQP = Scheme(
     "amqp",
-    "url",
+    Form.URL,
     probe,
     proves=(
         "a broker answers; with a user, it accepts the login, opens the vhost, "

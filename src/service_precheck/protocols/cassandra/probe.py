@@ -22,7 +22,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets import credentials, hosts
 from service_precheck.targets.security import NO_LOGIN, connect, try_tls_files, wants_tls
-from service_precheck.targets.target import NOBODY, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from .client import (
     DEFAULT_VERSION,
@@ -212,7 +212,7 @@ def _text(value: bytes) -> str:
 SCHEMES = (
     Scheme(
         "cassandra",
-        "hosts",
+        Form.HOSTS,
         probe,
         proves=(
             "a node answers queries, or requires a login; with a user, it accepts the login; with "

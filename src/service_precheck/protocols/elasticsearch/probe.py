@@ -25,7 +25,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets.security import try_tls_files, wants_tls
-from service_precheck.targets.target import NOBODY, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from .aliases import write_indexes
 from .client import MAX_STATE_BYTES, Client, Json, ServerError, nested, quoted
@@ -97,7 +97,7 @@ def _health_path(names: tuple[str, ...]) -> str:
 SCHEMES = (
     Scheme(
         "elasticsearch",
-        "url",
+        Form.URL,
         probe,
         proves="the cluster has a master, and as many active shards as `status` requires",
         not_proves="that a search or a write succeeds",

@@ -23,7 +23,7 @@ from service_precheck.net.stream import Stream
 from service_precheck.system import clock
 from service_precheck.targets import credentials, hosts
 from service_precheck.targets.security import NO_LOGIN, connect, try_tls_files, wants_tls
-from service_precheck.targets.target import NOBODY, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors
 from .client import OWN_MESSAGE, Client
@@ -235,7 +235,7 @@ def _hint(target: Target) -> str:
 SCHEMES = (
     Scheme(
         "etcd",
-        "hosts",
+        Form.HOSTS,
         probe,
         proves="the cluster serves a linearizable read, which needs a majority of its members",
         not_proves="that the cluster accepts writes, unless you set `alarms`",

@@ -16,7 +16,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import grpc, protobuf
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets.security import TLS_OPTIONS, connect, try_tls_files, wants_tls
-from service_precheck.targets.target import Scheme, Target
+from service_precheck.targets.target import Form, Scheme, Target
 
 from . import errors
 from .options import OPTIONS, check, metadata
@@ -86,7 +86,7 @@ def _hint(target: Target) -> str:
 
 _GRPC = Scheme(
     "grpc",
-    "host:port",
+    Form.HOST_PORT,
     probe,
     proves=(
         "the server's health service reports SERVING for the whole server, or for the service in "

@@ -15,7 +15,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net import grpc, protobuf
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets.security import TLS, TLS_OPTIONS
-from service_precheck.targets.target import NOBODY, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors, options
 from .probe import check_health
@@ -95,7 +95,7 @@ def check(target: Target) -> tuple[str, ...]:
 SCHEMES = (
     Scheme(
         "temporal",
-        "url",
+        Form.URL,
         probe,
         proves="the frontend serves workers; if the target names a namespace, clients can use it",
         not_proves="that workers run, or that workflows make progress",

@@ -26,7 +26,7 @@ from service_precheck.targets.security import (
     TLS_OPTIONS,
     wants_tls,
 )
-from service_precheck.targets.target import Scheme, Target
+from service_precheck.targets.target import Form, Scheme, Target
 
 from . import options
 from . import probe as http
@@ -117,7 +117,7 @@ def check(target: Target) -> tuple[str, ...]:
 SCHEMES = (
     Scheme(
         "influxdb",
-        "url",
+        Form.URL,
         probe,
         proves=(
             "InfluxDB has loaded its data and reports no problem; with a user, "

@@ -27,7 +27,7 @@ from service_precheck.net.tls_settings import Settings
 from service_precheck.system import clock
 from service_precheck.targets import credentials
 from service_precheck.targets.security import TLS_OPTIONS, tls_settings, try_tls_files
-from service_precheck.targets.target import NOBODY, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors, page
 from .options import OPTIONS, Redirects, Spec, check, extra_headers, is_secret
@@ -223,7 +223,7 @@ def _judge(
 
 _HTTP = Scheme(
     "http",
-    "url",
+    Form.URL,
     probe,
     proves="the page returns an expected status and the content that the options require",
     not_proves="that the services behind the page work, unless the page checks them",

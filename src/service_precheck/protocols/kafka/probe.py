@@ -24,7 +24,7 @@ from service_precheck.net.addresses import host_port, is_address, is_name
 from service_precheck.net.attempt import Attempt
 from service_precheck.system import clock
 from service_precheck.targets.security import NO_LOGIN, try_tls_files
-from service_precheck.targets.target import NOBODY, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import messages
 from .client import Client
@@ -227,7 +227,7 @@ def _proof(client: Client, answered: set[int], spec: Spec) -> str:
 SCHEMES = (
     Scheme(
         "kafka",
-        "hosts",
+        Form.HOSTS,
         probe,
         proves=(
             "at least one broker answers at the address that it advertises to clients; "

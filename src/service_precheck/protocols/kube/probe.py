@@ -29,7 +29,7 @@ from service_precheck.kubernetes.locate import locate
 from service_precheck.kubernetes.objects import part, text
 from service_precheck.net.attempt import Attempt
 from service_precheck.system import clock
-from service_precheck.targets.target import Scheme, Target
+from service_precheck.targets.target import Form, Scheme, Target
 
 from .history import History
 from .options import NODE_NAME_HINT, OPTIONS, Spec, check
@@ -226,7 +226,7 @@ def _node() -> str:
 SCHEMES = (
     Scheme(
         "kube",
-        "object",
+        Form.OBJECT,
         probe,
         proves=(
             "the object exists, and is ready if its kind has a rule for that; for a service, "

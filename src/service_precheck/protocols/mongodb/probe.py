@@ -19,7 +19,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.system import clock
 from service_precheck.targets import credentials
 from service_precheck.targets.security import NO_LOGIN, connect, try_tls_files
-from service_precheck.targets.target import NOBODY, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors, obstacles
 from .client import Client, ServerError
@@ -182,7 +182,7 @@ def _judge(
 SCHEMES = (
     Scheme(
         "mongodb",
-        "hosts",
+        Form.HOSTS,
         probe,
         proves=(
             "a server answers commands and accepts the login; its replica set, if any, "

@@ -33,7 +33,7 @@ from service_precheck.net.stream import Stream
 from service_precheck.system import clock
 from service_precheck.targets import credentials
 from service_precheck.targets.security import BEHIND_PROXY, NO_LOGIN, connect, try_tls_files
-from service_precheck.targets.target import NOBODY, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors, state, tls
 from .client import Client, ServerError
@@ -257,7 +257,7 @@ def _quoted(table: str) -> str:
 SCHEMES = (
     Scheme(
         "mysql",
-        "url",
+        Form.URL,
         probe,
         proves=(
             "the server handles logins; with a user, it also accepts the login and passes the "

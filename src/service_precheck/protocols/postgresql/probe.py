@@ -35,7 +35,7 @@ from service_precheck.targets.security import (
     tls_settings,
     try_tls_files,
 )
-from service_precheck.targets.target import NOBODY, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors, login, state
 from .client import Client, ServerError
@@ -183,7 +183,7 @@ def _explain(spec: Spec, error: ServerError, *, of_query: bool = False) -> NotRe
 SCHEMES = (
     Scheme(
         "postgresql",
-        "url",
+        Form.URL,
         probe,
         proves=(
             "the server handles logins; with a user, it also accepts the login, "

@@ -21,7 +21,7 @@ from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.stream import Stream
 from service_precheck.targets.security import TLS_OPTIONS_BESIDE_KEY, connect, try_tls_files
-from service_precheck.targets.target import NOBODY, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import cluster, errors, state
 from .client import Client, ServerError
@@ -159,7 +159,7 @@ def _find_key(
 
 _REDIS = Scheme(
     "redis",
-    "url",
+    Form.URL,
     probe,
     proves="the server answers commands and passes the checks that the options add",
     not_proves="that the server takes writes, unless you set `role=primary` or `sentinel`",

@@ -25,7 +25,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.http1 import Response
 from service_precheck.targets.security import NO_LOGIN, TLS_OPTIONS, try_tls_files
-from service_precheck.targets.target import NOBODY, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from .client import Client, ServerError, field, is_region, is_s3, quoted
 from .errors import explain
@@ -138,7 +138,7 @@ def _accepts_writes(client: Client) -> bool:
 
 _S3 = Scheme(
     "s3",
-    "url",
+    Form.URL,
     probe,
     proves=(
         "the server answers, and MinIO accepts writes; a bucket or object in the path exists, "

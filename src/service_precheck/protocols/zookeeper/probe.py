@@ -20,7 +20,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets import credentials, hosts
 from service_precheck.targets.security import NO_LOGIN, try_tls_files
-from service_precheck.targets.target import NOBODY, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors
 from .client import Client, ServerError
@@ -146,7 +146,7 @@ def _later(error: NotReady) -> NotReady:
 SCHEMES = (
     Scheme(
         "zookeeper",
-        "hosts",
+        Form.HOSTS,
         probe,
         proves="a server opens a session, which needs a quorum; with a path, the znode exists",
         not_proves="that the other servers are up, unless you set `voters`",
