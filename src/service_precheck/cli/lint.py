@@ -10,7 +10,7 @@ from service_precheck.core.text import escaped
 from service_precheck.stack.lint import show
 from service_precheck.stack.lint.graph import Graph
 from service_precheck.stack.lint.manifests import Manifests
-from service_precheck.stack.lint.rules import ERROR, findings
+from service_precheck.stack.lint.rules import Level, findings
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import TEXT, choice
 
@@ -46,7 +46,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     # of a CI job.
     os.environ.pop("KUBERNETES_SERVICE_HOST", None)
     graph = Graph(manifests.stack)
-    found = sorted(findings(graph), key=lambda finding: finding.level != ERROR)
+    found = sorted(findings(graph), key=lambda finding: finding.level != Level.ERROR)
     if count := len(manifests.templates):
         templates, them = ("1 template", "it") if count == 1 else (f"{count} templates", "them")
         print_error(
@@ -56,4 +56,4 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     for note in show.notes(graph):
         print_error(f"precheck lint: {escaped(note, show.MAX_LINE_LENGTH)}\n")
     print(*FORMATS[options["output"]](found, graph), sep="\n")
-    return int(any(finding.level == ERROR for finding in found))
+    return int(any(finding.level == Level.ERROR for finding in found))

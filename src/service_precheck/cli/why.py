@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.kubernetes.kinds import built_in, is_namespace
 from service_precheck.stack.why import show
-from service_precheck.stack.why.answer import UP
+from service_precheck.stack.why.answer import Status
 from service_precheck.stack.why.cluster import Cluster
 from service_precheck.stack.why.kubectl import Kubectl
 from service_precheck.stack.why.search import why
@@ -61,7 +61,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     cluster = Cluster(Kubectl(tuple(flags)), namespace, time.time(), logs=not options["no-logs"])
     answer = why(cluster, question)
     print(*FORMATS[options["output"]](answer), sep="\n")
-    return int(answer.verdict != UP)
+    return int(answer.verdict != Status.UP)
 
 
 def _question(operands: list[tuple[str, str]]) -> str:

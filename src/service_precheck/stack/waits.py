@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass
+from enum import StrEnum
 from operator import attrgetter
 
 from service_precheck.core.errors import Masked, Mistake, MistakeKind, OperatorError, similar
@@ -42,8 +43,6 @@ from .shell.waits import Address, is_waiting, waits_in_variables, waits_of
 GATES = ("precheck", "service-precheck")
 # The verbs of `precheck` that do not hold anything back.
 _NO_GATE = frozenset(("causes", "completion", "demo", "explain", "lint", "monitor", "rbac", "why"))
-INIT, MAIN, SIDECAR = "init container", "container", "sidecar"
-PROBE, STARTUP = "readiness probe", "startup probe"
 # A variable in the place of a port, in a target without its options.
 _PORT_VARIABLE = re.compile(r":\$\((\w+)\)(?!@)")
 # The value of an option such as `#password-env=`.
@@ -52,12 +51,24 @@ _NAMED_VARIABLE = re.compile(r"-env=([^#,)\s]+)")
 _STARTS_SERVER = re.compile(r"start|--fork|daemon")
 
 
+class Where(StrEnum):
+    """The part of a pod in which a wait runs."""
+
+    INIT = "init container"
+    MAIN = "container"
+    SIDECAR = "sidecar"
+    READINESS_PROBE = "readiness probe"
+    STARTUP_PROBE = "startup probe"
+
+
+PROBES = (Where.READINESS_PROBE, Where.STARTUP_PROBE)
+
+
 @dataclass(frozen=True)
 class ContainerWait:
     """Something that must be ready before a pod can start, or before it is ready itself.
 
     node: the target or group.
-    where: INIT, MAIN, SIDECAR, PROBE or STARTUP.
     container: the name of the container that waits.
     is_gate: False if the target was found in the command of another program.
     is_sure: False if that program may not wait for the target, for example because only a variable
@@ -66,7 +77,7 @@ class ContainerWait:
     """
 
     node: Node
-    where: str
+    where: Where
     container: str
     is_gate: bool
     is_sure: bool = True
@@ -95,11 +106,13 @@ def waits(workload: Workload, stack: Stack) -> Iterator[ContainerWait]:
         if is_gate(container):
             for node in _gate_targets(container, workload, stack):
                 yield ContainerWait(node, where, name, is_gate=True)
-        elif where != SIDECAR:
+        elif where != Where.SIDECAR:
             yield from _of_program(container, where, stack, workload)
-        if where != INIT:
-            yield from _of_probe(container, "startupProbe", STARTUP, stack, workload)
-            yield from _of_probe(container, "readinessProbe", PROBE, stack, workload)
+        if where != Where.INIT:
+            yield from _of_probe(container, "startupProbe", Where.STARTUP_PROBE, stack, workload)
+            yield from _of_probe(
+                container, "readinessProbe", Where.READINESS_PROBE, stack, workload
+            )
 
 
 def _gate_targets(container: Json, workload: Workload, stack: Stack) -> tuple[Node, ...]:
@@ -108,12 +121,15 @@ def _gate_targets(container: Json, workload: Workload, stack: Stack) -> tuple[No
     return found.targets + found.partial
 
 
-def containers(workload: Workload) -> Iterator[tuple[Json, str]]:
+def containers(workload: Workload) -> Iterator[tuple[Json, Where]]:
     """Yield each container of a workload's pods, with INIT, SIDECAR or MAIN."""
     for container in parts(workload.pod, "initContainers"):
-        yield container, SIDECAR if text(container, "restartPolicy") == "Always" else INIT
+        yield (
+            container,
+            Where.SIDECAR if text(container, "restartPolicy") == "Always" else Where.INIT,
+        )
     for container in parts(workload.pod, "containers"):
-        yield container, MAIN
+        yield container, Where.MAIN
 
 
 def late_listener(workload: Workload, waiter: str, port: int | None) -> tuple[str, str] | None:
@@ -122,26 +138,26 @@ def late_listener(workload: Workload, waiter: str, port: int | None) -> tuple[st
     owners = (
         text(container, "name")
         for container, where in containers(workload)
-        if where != INIT
+        if where != Where.INIT
         and any(number(declared, "containerPort") == port for declared in parts(container, "ports"))
     )
     name, order = next(owners, ""), list(places)
-    if not name or places[waiter] != INIT or order.index(name) < order.index(waiter):
+    if not name or places[waiter] != Where.INIT or order.index(name) < order.index(waiter):
         return None
     problem = (
         f"the init container {waiter} waits for port {port} of the container {name}, "
         "which starts only after it"
     )
-    if places[name] == SIDECAR:
+    if places[name] == Where.SIDECAR:
         return problem, f"move {name} before {waiter} in initContainers"
-    if list(places.values()).count(MAIN) == 1:
+    if list(places.values()).count(Where.MAIN) == 1:
         return problem, "remove this wait"
     move = f"move it to initContainers, before {waiter}, and set restartPolicy: Always"
     return problem, f"make {name} a native sidecar: {move}"
 
 
 def _of_probe(
-    container: Json, field: str, where: str, stack: Stack, workload: Workload
+    container: Json, field: str, where: Where, stack: Stack, workload: Workload
 ) -> Iterator[ContainerWait]:
     """Yield what a probe of a container needs besides the container itself."""
     name, probe = text(container, "name"), part(container, field)
@@ -330,22 +346,22 @@ def _words(container: Json) -> list[str]:
 
 
 def _of_program(
-    container: Json, where: str, stack: Stack, workload: Workload
+    container: Json, where: Where, stack: Stack, workload: Workload
 ) -> Iterator[ContainerWait]:
     """Yield the waits of another program than the gate, each once."""
     name, commands = text(container, "name"), commands_run(container, workload, stack)
     checks = [check for step in commands for check in waits_of(step)]
-    if where == MAIN:
+    if where == Where.MAIN:
         if any(path in " ".join(command(container)) for path in files(container, workload, stack)):
             # Workloads often share a script, and each takes its own branch.
             commands = [step for step in commands if not step.context.is_conditional]
         is_waiting_job = workload.kind == "Job" and any(check.is_retried for check in checks)
         if not is_waiting_job and not any(map(is_waiting, commands)):
             return
-    elif where != INIT and not checks:
+    elif where != Where.INIT and not checks:
         return
     found = list(_in_commands(commands, name, where, stack, workload))
-    if where == INIT:
+    if where == Where.INIT:
         mentions, values = Mentions(stack, workload), variables(container, workload, stack)
         listed = [
             target for check in waits_in_variables(values) for target in mentions.of_wait(check)
@@ -368,7 +384,7 @@ def _of_program(
 
 
 def _in_commands(
-    commands: list[Command], name: str, where: str, stack: Stack, workload: Workload
+    commands: list[Command], name: str, where: Where, stack: Stack, workload: Workload
 ) -> Iterator[ContainerWait]:
     """Yield the waits in commands. Only the target of a known client or waiter is sure."""
     mentions = Mentions(stack, workload)
@@ -377,7 +393,7 @@ def _in_commands(
         for target in (*checks, *mentions.in_command(step)):
             # The first pod of a cluster often skips the wait for its peers.
             may_skip = step.context.is_conditional and _is_own(target, stack, workload)
-            if may_skip and where != INIT:
+            if may_skip and where != Where.INIT:
                 continue
             check = None if may_skip else checks.get(target)
             is_sure = check is not None and check.is_certain and not check.is_inverted

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from enum import StrEnum
 from graphlib import CycleError, TopologicalSorter
 
 from service_precheck.kubernetes.kinds import built_in
@@ -17,11 +18,8 @@ from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.names import place_of
 from service_precheck.stack.objects import Object, Service, Stack, Workload
 from service_precheck.stack.waits import (
-    INIT,
-    MAIN,
-    SIDECAR,
-    STARTUP,
     ContainerWait,
+    Where,
     containers,
     waits,
 )
@@ -31,10 +29,17 @@ from service_precheck.targets.target import Target
 from .orders import orders
 from .selectors import selected
 
-ADDRESS, STARTED, READY = "address", "started", "ready"
 # The conditions that only a ready pod has. It may have others, such as PodScheduled, while it still
 # waits.
 _READY = frozenset(("containersready", "containersready=true", "ready", "ready=true"))
+
+
+class Milestone(StrEnum):
+    """What a pod reaches during its start, in this order."""
+
+    ADDRESS = "address"
+    STARTED = "started"
+    READY = "ready"
 
 
 @dataclass(frozen=True)
@@ -42,13 +47,13 @@ class Stage:
     """A stage of a workload's pods. For a StatefulSet, `pod` is the name of one pod."""
 
     workload: Workload
-    name: str
+    milestone: Milestone
     pod: str = ""
 
 
-def stages(workload: Workload, name: str) -> list[Stage]:
+def stages(workload: Workload, milestone: Milestone) -> list[Stage]:
     """Return a stage of each of a workload's pods, or one stage if their names are unknown."""
-    return [Stage(workload, name, pod) for pod in workload.pods or ("",)]
+    return [Stage(workload, milestone, pod) for pod in workload.pods or ("",)]
 
 
 @dataclass(frozen=True)
@@ -100,8 +105,10 @@ class Graph:
         for workload in self.waits:
             self._add(workload)
         for order in orders(list(self.waits)):
-            need = Need(stages(order.first, READY)[-1:], reason=order.why, remedy=order.remedy)
-            for address in stages(order.then, ADDRESS):
+            need = Need(
+                stages(order.first, Milestone.READY)[-1:], reason=order.why, remedy=order.remedy
+            )
+            for address in stages(order.then, Milestone.ADDRESS):
                 self._needs[address].append(need)
         self._reached: set[Stage] = set()
         before = -1
@@ -116,9 +123,7 @@ class Graph:
         """Add the stages of a workload, as if its waits were the only problem."""
         before: Stage | None = None
         for pod in workload.pods or ("",):
-            address, started, ready = (
-                Stage(workload, name, pod) for name in (ADDRESS, STARTED, READY)
-            )
+            address, started, ready = (Stage(workload, milestone, pod) for milestone in Milestone)
             self._needs[address] = []
             if before is not None and workload.is_ordered:
                 order = f"Kubernetes starts {pod} only after {before.pod} is ready"
@@ -156,10 +161,10 @@ class Graph:
                 return []
             spec = Spec.from_target(target)
             if found.kind == "Pod" or found.name != spec.name:
-                return [Stage(found, READY, spec.name)] * (
+                return [Stage(found, Milestone.READY, spec.name)] * (
                     _is_about_ready(spec) and spec.name in found.pods
                 )
-            return stages(found, READY)[-1:]
+            return stages(found, Milestone.READY)[-1:]
         place = place_of(target.host, workload.namespace, self.stack)
         service = place and self.stack.services.get((place.namespace, place.service))
         is_name = target.scheme.name == "dns" and not wait.connects
@@ -203,13 +208,15 @@ class Graph:
             for candidate in found
             for stage in stages(
                 candidate,
-                ADDRESS if kind.name != "job" and self._is_ready_early(candidate) else READY,
+                Milestone.ADDRESS
+                if kind.name != "job" and self._is_ready_early(candidate)
+                else Milestone.READY,
             )
         ]
 
     def _is_ready_early(self, workload: Workload) -> bool:
         """Return True if a workload's pods may be Ready while a main container still waits."""
-        waiting = {wait.container for wait in self.waits[workload] if wait.where == MAIN}
+        waiting = {wait.container for wait in self.waits[workload] if wait.where == Where.MAIN}
         return any(
             text(container, "name") in waiting
             and not {"readinessProbe", "startupProbe"} & set(container)
@@ -218,9 +225,9 @@ class Graph:
 
     def _behind(self, service: Service, pod: str, *, is_name: bool) -> Iterator[Stage]:
         """Yield the stages in which a Service, or one pod behind it, can be used."""
-        stage = READY
+        stage = Milestone.READY
         if service.publishes_early:
-            stage = ADDRESS if is_name else STARTED
+            stage = Milestone.ADDRESS if is_name else Milestone.STARTED
         behind = self.stack.behind(service)
         # Jobs and tests often share the labels of a server, but they do not serve its port.
         servers = [backend for backend in behind if backend.kind not in ("CronJob", "Job", "Pod")]
@@ -270,22 +277,24 @@ def _is_about_ready(spec: Spec) -> bool:
     return not spec.paths and _READY.issuperset(map(str.lower, spec.conditions))
 
 
-def _held_back(wait: ContainerWait, workload: Workload) -> str:
-    """Return the stage that a pod cannot reach during a wait, or ""."""
+def _held_back(wait: ContainerWait, workload: Workload) -> Milestone | None:
+    """Return the stage that a pod cannot reach during a wait, if any."""
     places = {
         text(container, "name"): (container, where) for container, where in containers(workload)
     }
     container, place = places[wait.container]
-    if wait.where == INIT or (place == SIDECAR and wait.where == STARTUP):
-        return STARTED
-    if wait.where == SIDECAR:
+    if wait.where == Where.INIT or (place == Where.SIDECAR and wait.where == Where.STARTUP_PROBE):
+        return Milestone.STARTED
+    if wait.where == Where.SIDECAR:
         # The other containers wait for a sidecar only if it has a probe.
-        return STARTED if "startupProbe" in container else READY * ("readinessProbe" in container)
-    if wait.where == MAIN:
-        if sum(where == MAIN for _, where in places.values()) == 1:
-            return STARTED
-        return READY * (workload.kind == "Job" or "readinessProbe" in container)
-    return READY
+        if "startupProbe" in container:
+            return Milestone.STARTED
+        return Milestone.READY if "readinessProbe" in container else None
+    if wait.where == Where.MAIN:
+        if sum(where == Where.MAIN for _, where in places.values()) == 1:
+            return Milestone.STARTED
+        return Milestone.READY if workload.kind == "Job" or "readinessProbe" in container else None
+    return Milestone.READY
 
 
 def name_of(target: Target, workload: Workload) -> tuple[str, str, str] | None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
+from enum import StrEnum
 
 from service_precheck.core.errors import similar
 from service_precheck.kubernetes.kinds import built_in
@@ -16,11 +17,10 @@ from service_precheck.stack.names import LOCAL, Place, lacking_svc, place_of
 from service_precheck.stack.objects import Object, Service, Stack, Workload, as_selector
 from service_precheck.stack.roles import rbac_command
 from service_precheck.stack.waits import (
-    INIT,
-    PROBE,
-    STARTUP,
+    PROBES,
     ContainerWait,
     Gate,
+    Where,
     containers,
     gate,
     has_gate_image,
@@ -36,13 +36,19 @@ from .graph import Graph, Need, Stage, name_of, object_of
 from .image import lacks
 from .rights import lacks_token, missing_right
 
-ERROR, WARNING = "error", "warning"
 # This annotation lists the rules that do not apply to an object.
 IGNORE = "service-precheck/ignore"
 # The kinds that usually come with the manifests. Others, such as secrets and pods, are often
 # created later.
 _EXPECTED = ("daemonset", "deployment", "job", "service", "statefulset")
 _SHELLS = ("ash", "bash", "dash", "sh")
+
+
+class Level(StrEnum):
+    """How serious a finding is. Only an error makes `precheck lint` fail."""
+
+    ERROR = "error"
+    WARNING = "warning"
 
 
 @dataclass(frozen=True)
@@ -53,7 +59,7 @@ class Finding:
     findings that differ only in the wait that they name.
     """
 
-    level: str
+    level: Level
     rule: str
     subject: Object
     problem: str
@@ -112,7 +118,7 @@ def _gates(workload: Workload, graph: Graph) -> Iterator[Finding]:
                 "has no shell"
             )
             remedy = "remove command, and write the targets into args"
-            yield Finding(ERROR, "shell", workload, problem, remedy)
+            yield Finding(Level.ERROR, "shell", workload, problem, remedy)
         elif not is_gate(container) and lacks(program, container, workload, graph.stack):
             # The message omits the command, because a target may contain a password.
             problem = (
@@ -120,14 +126,14 @@ def _gates(workload: Workload, graph: Graph) -> Iterator[Finding]:
                 "the gate's image"
             )
             remedy = "remove command, and write the targets into args"
-            yield Finding(ERROR, "program", workload, problem, remedy)
+            yield Finding(Level.ERROR, "program", workload, problem, remedy)
         if not is_gate(container):
             continue
         found = gate(container, workload, graph.stack)
         for mistake in found.mistakes:
             given = f" ({mistake.given!r})" if mistake.given else ""
             problem = f"the gate rejects its input: {mistake.wrong}{given}"
-            yield Finding(ERROR, "target", workload, problem, mistake.right)
+            yield Finding(Level.ERROR, "target", workload, problem, mistake.right)
         if has_gate_image(container) and not may_have(
             "NODE_NAME", container, workload, graph.stack
         ):
@@ -136,20 +142,20 @@ def _gates(workload: Workload, graph: Graph) -> Iterator[Finding]:
                     problem = (
                         f"it waits for {target}, but the environment variable NODE_NAME is not set"
                     )
-                    yield Finding(ERROR, "target", workload, problem, NODE_NAME_HINT)
+                    yield Finding(Level.ERROR, "target", workload, problem, NODE_NAME_HINT)
         if has_gate_image(container):
             yield from _links(found.unknown, container, workload, graph.stack)
             yield from _programs(found, container, workload, graph.stack)
         limit = "--timeout" if found.options.get("timeout") else ""
         if any(node.option("timeout") and not node.option("optional") for node in found.targets):
             limit = limit or "#timeout="
-        if where == INIT and limit:
+        if where == Where.INIT and limit:
             problem = (
                 f"the gate in an init container has {limit}. If it gives up, Kubernetes starts it "
                 "again only after longer and longer pauses"
             )
             remedy = f"remove {limit}, and limit the rollout with progressDeadlineSeconds"
-            yield Finding(WARNING, "time-limit", workload, problem, remedy)
+            yield Finding(Level.WARNING, "time-limit", workload, problem, remedy)
 
 
 def _programs(found: Gate, container: Json, workload: Workload, stack: Stack) -> Iterator[Finding]:
@@ -174,7 +180,7 @@ def _programs(found: Gate, container: Json, workload: Workload, stack: Stack) ->
                 "does not have"
             )
             remedy = "add the gate to your application's image, and use that image"
-            yield Finding(ERROR, "program", workload, problem, remedy)
+            yield Finding(Level.ERROR, "program", workload, problem, remedy)
 
 
 def _links(
@@ -197,7 +203,7 @@ def _local(workload: Workload, target: Target, wait: ContainerWait) -> Iterator[
     # In the node's network, another pod may have the port.
     is_needed = not target.flag("optional") and not workload.pod.get("hostNetwork")
     if is_needed and (late := late_listener(workload, wait.container, target.port)):
-        yield Finding(ERROR, "cycle", workload, *late)
+        yield Finding(Level.ERROR, "cycle", workload, *late)
 
 
 def _host(workload: Workload, target: Target, graph: Graph, *, is_gate: bool) -> Iterator[Finding]:
@@ -212,7 +218,7 @@ def _host(workload: Workload, target: Target, graph: Graph, *, is_gate: bool) ->
     if short:
         # Without such a Service, somebody may have added the name to the cluster's DNS server.
         problem = f"it waits for {text}, but the name lacks .svc"
-        level = ERROR if service else WARNING
+        level = Level.ERROR if service else Level.WARNING
         yield Finding(level, "missing", workload, problem, f"write {place.host}", target.host)
         return
     if service is None:
@@ -226,13 +232,13 @@ def _host(workload: Workload, target: Target, graph: Graph, *, is_gate: bool) ->
             f"it waits for several addresses of {text}, but {service} has only one, its cluster IP"
         )
         remedy = "use a headless Service (clusterIP: None), which has an address for each ready pod"
-        yield Finding(ERROR, "addresses", workload, problem, remedy)
+        yield Finding(Level.ERROR, "addresses", workload, problem, remedy)
         return
     behind = stack.behind(service)
     if service.has_cluster_ip and target.port is not None and target.port not in service.ports:
         ports = ", ".join(map(str, service.ports))
         problem = f"it waits for {text}, but {service} does not have this port"
-        yield Finding(ERROR, "port", workload, problem, f"use {ports}")
+        yield Finding(Level.ERROR, "port", workload, problem, f"use {ports}")
     elif service.is_external:
         yield from _alias(service, workload, target, stack)
     elif finding := _no_pods(service, workload, text, stack) or _target_port(
@@ -242,14 +248,14 @@ def _host(workload: Workload, target: Target, graph: Graph, *, is_gate: bool) ->
     elif place.pod and not any(place.pod in (other.pods or (place.pod,)) for other in behind):
         pods = [pod for other in behind for pod in other.pods]
         problem = f"it waits for {text}, but {service} has no pod {place.pod}"
-        yield Finding(ERROR, "pod", workload, problem, f"use {', '.join(pods[:5])}")
+        yield Finding(Level.ERROR, "pod", workload, problem, f"use {', '.join(pods[:5])}")
     elif place.pod and (owner := _governed_by_another(behind, place)):
         name = text_of(owner.manifest, "spec", "serviceName")
         problem = (
             f"it waits for {text}, but the pods of {owner} have their names under the Service "
             f"{name}"
         )
-        yield Finding(ERROR, "pod", workload, problem, f"write {place.pod}.{name}")
+        yield Finding(Level.ERROR, "pod", workload, problem, f"write {place.pod}.{name}")
     elif _needs_several_addresses(target) and (
         0 < (most := _most_pods(behind, stack)) < (least := target.number("min") or 1)
     ):
@@ -258,12 +264,12 @@ def _host(workload: Workload, target: Target, graph: Graph, *, is_gate: bool) ->
             f"pod{'s' * (most != 1)}"
         )
         yield Finding(
-            WARNING, "addresses", workload, problem, f"write #min={most}, or add replicas"
+            Level.WARNING, "addresses", workload, problem, f"write #min={most}, or add replicas"
         )
     elif is_gate and not service.is_headless and _only_looks_up(workload, target, place, graph):
         port = service.ports[0] if service.ports else "PORT"
         problem = f"it waits for the name {text}, which resolves even if no pod of {service} runs"
-        yield Finding(WARNING, "name-only", workload, problem, f"write {target.host}:{port}")
+        yield Finding(Level.WARNING, "name-only", workload, problem, f"write {target.host}:{port}")
 
 
 def _alias(service: Service, workload: Workload, target: Target, stack: Stack) -> Iterator[Finding]:
@@ -393,12 +399,12 @@ def _missing(
     problem = f"it waits for {text}, but there is no {what}"
     if not near:
         remedy = f"create it or remove the wait, unless the {what} is already in the cluster"
-        return Finding(WARNING, "missing", workload, problem, remedy, what)
+        return Finding(Level.WARNING, "missing", workload, problem, remedy, what)
     question = f"did you mean {' or '.join(near)}?"
     if not is_sure:
         remedy = f"{question} If not, the {what} may already be in the cluster"
-        return Finding(WARNING, "missing", workload, problem, remedy, what)
-    return Finding(ERROR, "missing", workload, problem, question, what)
+        return Finding(Level.WARNING, "missing", workload, problem, remedy, what)
+    return Finding(Level.ERROR, "missing", workload, problem, question, what)
 
 
 def _no_pods(service: Service, workload: Workload, text: str, stack: Stack) -> Finding | None:
@@ -412,7 +418,7 @@ def _no_pods(service: Service, workload: Workload, text: str, stack: Stack) -> F
 def _off(other: Workload, workload: Workload, text: str) -> Finding:
     problem = f"it waits for {text}, but {other} {other.is_off}"
     return Finding(
-        WARNING, "off", workload, problem, f"start {other}, or remove the wait", str(other)
+        Level.WARNING, "off", workload, problem, f"start {other}, or remove the wait", str(other)
     )
 
 
@@ -437,7 +443,7 @@ def _target_port(service: Service, target: Target, stack: Stack) -> Finding | No
                 "with this name"
             )
             remedy = f"use {' or '.join([*sorted(names), 'the number of the port'])}"
-            return Finding(ERROR, "port", service, problem, remedy)
+            return Finding(Level.ERROR, "port", service, problem, remedy)
     return None
 
 
@@ -450,10 +456,15 @@ def _selector(service: Service, workload: Workload, text: str, stack: Stack) -> 
     near = meant_by(service, stack)
     if near is None:
         remedy = "correct the selector, unless its pods are already in the cluster"
-        return Finding(WARNING, "selector", service, problem, remedy, str(workload))
+        return Finding(Level.WARNING, "selector", service, problem, remedy, str(workload))
     remedy = f"the pods of {near} have {near.labels_for(service)}"
     return Finding(
-        ERROR if stack.is_complete else WARNING, "selector", service, problem, remedy, str(workload)
+        Level.ERROR if stack.is_complete else Level.WARNING,
+        "selector",
+        service,
+        problem,
+        remedy,
+        str(workload),
     )
 
 
@@ -463,16 +474,20 @@ def _object(
     """Yield the findings about a `kube:` target's object and permissions."""
     if wait.is_gate and _includes_own_pod(target, workload):
         problem = f"it waits for {target}, but its own pod is one of these"
-        yield Finding(ERROR, "target", workload, problem, "choose the other pods with #selector=")
+        yield Finding(
+            Level.ERROR, "target", workload, problem, "choose the other pods with #selector="
+        )
         return
     if wait.is_gate and lacks_token(workload, wait.container):
         problem = f"it waits for {target}, but its pod gets no token of a service account"
-        yield Finding(WARNING, "role", workload, problem, "set automountServiceAccountToken: true")
+        yield Finding(
+            Level.WARNING, "role", workload, problem, "set automountServiceAccountToken: true"
+        )
     if wait.is_gate and (needed := missing_right(workload, target, graph.stack)):
         what = needed.resource or f"this kind of the API group {needed.group}"
         problem = f"it waits for {target}, but no role lets it list and watch {what}"
         remedy = f"create one with {rbac_command(workload, target, graph.stack)}"
-        yield Finding(WARNING, "role", workload, problem, remedy)
+        yield Finding(Level.WARNING, "role", workload, problem, remedy)
     named = name_of(target, workload)
     if named is None:
         return
@@ -485,7 +500,7 @@ def _object(
         is_sure = stack.is_complete and _most_pods([found], stack) > 0
         problem = f"it waits for {text}, but {found} has no pod {name}"
         remedy = f"use {', '.join(found.pods[:5])}, or add replicas"
-        yield Finding(ERROR if is_sure else WARNING, "pod", workload, problem, remedy)
+        yield Finding(Level.ERROR if is_sure else Level.WARNING, "pod", workload, problem, remedy)
     elif isinstance(found, Service) and not found.is_external:
         yield from filter(None, [_no_pods(found, workload, text, stack)])
     elif found is None and kind in _EXPECTED and namespace in stack.namespaces:
@@ -522,10 +537,12 @@ def _cycle(cycle: list[tuple[Stage, Need]], graph: Graph) -> Finding:
     remedy = next((need.remedy for _, need in cycle if need.remedy), "")
     if others:
         problem = f"{', '.join(others)} and {last} wait for each other: {reasons}"
-        return Finding(ERROR, "cycle", workloads[0], problem, remedy or "remove one of these waits")
+        return Finding(
+            Level.ERROR, "cycle", workloads[0], problem, remedy or "remove one of these waits"
+        )
     remedy = _for_peers(workloads[0], graph)
     problem = f"it waits for {'its own pods' if remedy else 'itself'}: {reasons}"
-    return Finding(ERROR, "cycle", workloads[0], problem, remedy or "remove this wait")
+    return Finding(Level.ERROR, "cycle", workloads[0], problem, remedy or "remove this wait")
 
 
 def _reason(stage: Stage, reason: ContainerWait | str) -> str:
@@ -534,7 +551,7 @@ def _reason(stage: Stage, reason: ContainerWait | str) -> str:
         return reason
     name, node = stage.workload.name, reason.node
     what = (isinstance(node, Target) and node.where()) or node
-    if reason.where in (PROBE, STARTUP):
+    if reason.where in PROBES:
         return f"the {reason.where} of {name} needs {what}"
     return f"{name} waits for {what}" + (
         "" if reason.is_gate else f" (container {reason.container})"
@@ -553,7 +570,9 @@ def _for_peers(workload: Workload, graph: Graph) -> str:
             place = place_of(target.host, workload.namespace, graph.stack)
             if wait.is_sure and place and place.service == name:
                 pods.add(place.pod)
-                connects |= wait.where != PROBE and (wait.connects or target.scheme.name != "dns")
+                connects |= wait.where != Where.READINESS_PROBE and (
+                    wait.connects or target.scheme.name != "dns"
+                )
     needs_later_pod = not pods.isdisjoint(workload.pods[1:])
     changes = {
         "wait only for their names, without a port": connects,

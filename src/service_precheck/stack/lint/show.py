@@ -10,7 +10,7 @@ from service_precheck.stack.diagram import diagram
 from service_precheck.stack.waits import containers, gate, is_gate
 
 from .graph import Graph
-from .rules import ERROR, Finding, skipped
+from .rules import Finding, Level, skipped
 
 VERSION = 1
 MAX_LINE_LENGTH = 2000
@@ -58,7 +58,7 @@ def text(found: list[Finding], graph: Graph) -> Iterator[str]:
         )
         for workload, waits in graph.waits.items()
     )
-    errors = sum(finding.level == ERROR for finding in found)
+    errors = sum(finding.level == Level.ERROR for finding in found)
     counts = ((errors, "error"), (len(found) - errors, "warning"))
     total = ", ".join(f"{count} {name}{'s' * (count != 1)}" for count, name in counts)
     if count := len(set(skipped(graph))):

@@ -7,55 +7,93 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from enum import StrEnum
 
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.stack.objects import Object, Workload
 
-UP, STARTING, BROKEN = "up", "starting", "broken"
-# The kinds of causes, and what they mean. The documentation shows this table.
+
+class Status(StrEnum):
+    """The verdict of an answer."""
+
+    UP = "up"
+    STARTING = "starting"
+    BROKEN = "broken"
+
+
+class Kind(StrEnum):
+    """The kind of a diagnosis."""
+
+    MISSING = "missing"
+    STORAGE = "storage"
+    SCHEDULING = "scheduling"
+    REJECTED = "rejected"
+    IMAGE = "image"
+    CONTAINER = "container"
+    CRASH = "crash"
+    PROBE = "probe"
+    OUTDATED = "outdated"
+    NODE = "node"
+    JOB = "job"
+    OFF = "off"
+    SELECTOR = "selector"
+    PORT = "port"
+    LOOKUP = "lookup"
+    POLICY = "policy"
+    PERMISSION = "permission"
+    TARGET = "target"
+    CYCLE = "cycle"
+    BACK_OFF = "back-off"
+    DEPENDENCY = "dependency"
+    OUTSIDE = "outside"
+    UNKNOWN = "unknown"
+    STARTING = "starting"
+
+
+# What each kind means. The documentation shows this table.
 KINDS = {
-    "missing": (
+    Kind.MISSING: (
         "An object does not exist, such as a Secret, a key in it, a claim, a Service, "
         "an ingress class or a Job"
     ),
-    "storage": "A claim is not bound, or a volume cannot be mounted",
-    "scheduling": "No node fits the pod",
-    "rejected": "Kubernetes refuses to create the pod, for example because of a quota",
-    "image": "The image cannot be pulled",
-    "container": (
+    Kind.STORAGE: "A claim is not bound, or a volume cannot be mounted",
+    Kind.SCHEDULING: "No node fits the pod",
+    Kind.REJECTED: "Kubernetes refuses to create the pod, for example because of a quota",
+    Kind.IMAGE: "The image cannot be pulled",
+    Kind.CONTAINER: (
         "The kubelet cannot create the container, its command or hook cannot run, "
         "or an init container seems to be a server"
     ),
-    "crash": "The container keeps exiting, or has run out of memory",
-    "probe": "A readiness, liveness or startup probe fails",
-    "outdated": (
+    Kind.CRASH: "The container keeps exiting, or has run out of memory",
+    Kind.PROBE: "A readiness, liveness or startup probe fails",
+    Kind.OUTDATED: (
         "A StatefulSet or DaemonSet has a new template or serviceName, but does not replace a pod "
         "that is broken or gives the wrong answer"
     ),
-    "node": "The node is lost, or the pod is stuck in Terminating",
-    "job": (
+    Kind.NODE: "The node is lost, or the pod is stuck in Terminating",
+    Kind.JOB: (
         "A Job or one of its attempts has failed, or it keeps running after one of its containers "
         "has finished"
     ),
-    "off": "The workload is scaled to zero, suspended or paused",
-    "selector": "A selector matches no pod",
-    "port": "The Service does not have the port, or nothing listens behind it",
-    "lookup": (
+    Kind.OFF: "The workload is scaled to zero, suspended or paused",
+    Kind.SELECTOR: "A selector matches no pod",
+    Kind.PORT: "The Service does not have the port, or nothing listens behind it",
+    Kind.LOOKUP: (
         "The pod does not resolve the name of a Service to its address, for example because of "
         "hostAliases"
     ),
-    "policy": "A network policy or the Service's internalTrafficPolicy is probably in the way",
-    "permission": "The gate may not read the object that it waits for",
-    "target": "The gate rejects its arguments",
-    "cycle": "Workloads wait for each other, or one waits for itself",
-    "back-off": "The dependency is ready now, but the kubelet has not restarted the container yet",
-    "dependency": (
+    Kind.POLICY: "A network policy or the Service's internalTrafficPolicy is probably in the way",
+    Kind.PERMISSION: "The gate may not read the object that it waits for",
+    Kind.TARGET: "The gate rejects its arguments",
+    Kind.CYCLE: "Workloads wait for each other, or one waits for itself",
+    Kind.BACK_OFF: "The dependency is ready now, but the kubelet has not restarted the container yet",
+    Kind.DEPENDENCY: (
         "The pods are ready, but the gate or the monitor cannot use them, for example because a "
         "login fails; or an operator's object is not ready"
     ),
-    "outside": "The host is outside the cluster, or in a namespace that you may not read",
-    "unknown": "A pod is stuck, and neither its log nor the cluster shows why",
-    STARTING: "Nothing is broken, it only takes time",
+    Kind.OUTSIDE: "The host is outside the cluster, or in a namespace that you may not read",
+    Kind.UNKNOWN: "A pod is stuck, and neither its log nor the cluster shows why",
+    Kind.STARTING: "Nothing is broken, it only takes time",
 }
 
 
@@ -84,7 +122,6 @@ class Subject:
 class Diagnosis:
     """One thing to fix. Causes with the same sentence are the same cause.
 
-    kind: one of KINDS.
     sentence: what is wrong. It follows "shop is not up:".
     objects: the objects to create or to correct.
     command: the next step: a command that only reads. A command that changes something belongs in
@@ -95,7 +132,7 @@ class Diagnosis:
     quotes: the log or the status of an object that has no step of its own, without secrets.
     """
 
-    kind: str
+    kind: Kind
     sentence: str
     objects: tuple[Object, ...] = field(compare=False)
     command: str = field(compare=False)
@@ -174,11 +211,11 @@ class Answer:
     checked: tuple[str, ...]
 
     @property
-    def verdict(self) -> str:
-        """UP, STARTING or BROKEN."""
+    def verdict(self) -> Status:
+        """The state of all that the question is about."""
         if not self.findings:
-            return UP
-        return STARTING if self.findings[0].cause.kind == STARTING else BROKEN
+            return Status.UP
+        return Status.STARTING if self.findings[0].cause.kind == Kind.STARTING else Status.BROKEN
 
 
 def named(kind: str, namespace: str, name: str) -> Object:

@@ -23,7 +23,7 @@ from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 
 from . import kube_targets, services
-from .answer import STARTING, Diagnosis, Subject, listed, named
+from .answer import Diagnosis, Kind, Subject, listed, named
 from .cluster import Cluster, namespace_in
 from .explainer import ASK_AGAIN
 from .lookups import NO_DNS, NO_NAME, Difference, difference
@@ -201,14 +201,14 @@ class ClientErrors:
             owner = self._cluster.subject(server.pod).workload
             command = _logs(self._cluster, server)
         if cause == Cause.STARTING:
-            return Diagnosis(STARTING, sentence, (), command)
+            return Diagnosis(Kind.STARTING, sentence, (), command)
         quotes: tuple[str, ...] = ()
         if server:
             lines = server.quoted(last_words(self._cluster.requests.log(server, spare="quotes")))
             # Lines that differ only in their time appear once.
             errors = {error: line for line in lines for error in errors_in([line])}
             quotes = tuple(f"{owner.name} logs: {line}" for line in errors.values())
-        return Diagnosis("dependency", sentence, (owner,), command, quotes=quotes)
+        return Diagnosis(Kind.DEPENDENCY, sentence, (owner,), command, quotes=quotes)
 
     def in_own_pod(self, target: Target, cause: str, server: Container) -> Diagnosis:
         """Return the cause that a monitor cannot use `server`, a ready container in its own pod."""
@@ -221,7 +221,7 @@ class ClientErrors:
         )
         places = listed([owner, *_settings(server, ("configMap",))], "or")
         advice = f"check the port and the address that it listens on, in {places}; {ASK_AGAIN}"
-        return Diagnosis("port", sentence, (owner,), _logs(cluster, server), advice)
+        return Diagnosis(Kind.PORT, sentence, (owner,), _logs(cluster, server), advice)
 
     def _missed(self, service: Service, found: Difference, *, is_ready: bool) -> Diagnosis:
         """Return a diagnosis if the name of a Service leads the container elsewhere."""
@@ -235,7 +235,9 @@ class ClientErrors:
             f"{found.how}"
         )
         command = cluster.command(waiter.namespace, f"get {waiter} -o yaml")
-        return Diagnosis("lookup", sentence, (waiter,), command, f"then {found.remedy} in {waiter}")
+        return Diagnosis(
+            Kind.LOOKUP, sentence, (waiter,), command, f"then {found.remedy} in {waiter}"
+        )
 
     def _server(
         self, target: Target, service: Service, pods: list[Pod], cause: str
@@ -289,7 +291,7 @@ class ClientErrors:
         )
         command = cluster.command(service.namespace, f"describe service {service.name}")
         advice = f"{ASK_AGAIN}; otherwise check the network policies and kube-proxy"
-        return Diagnosis("unknown", sentence, (waiter,), command, advice)
+        return Diagnosis(Kind.UNKNOWN, sentence, (waiter,), command, advice)
 
     def _few_replicas(self, target: Target, service: Service) -> Diagnosis | None:
         """Return a diagnosis if a `dns:` target needs more addresses than there are replicas."""
@@ -305,7 +307,7 @@ class ClientErrors:
         )
         command = cluster.command(server.namespace, f"get {server}")
         advice = f"then add replicas to {server}, or lower #min= in {waiter}"
-        return Diagnosis("missing", sentence, (server,), command, advice)
+        return Diagnosis(Kind.MISSING, sentence, (server,), command, advice)
 
     def _unfinished_rollout(self, service: Service) -> Subject | None:
         """Return a subject behind a Service whose rollout is incomplete, or None."""
@@ -356,12 +358,12 @@ class ClientErrors:
         )
         command = cluster.command(service.namespace, "get pods -o wide")
         advice = f"then run one of its pods on {node}, or remove internalTrafficPolicy"
-        return Diagnosis("policy", sentence, (service,), command, advice)
+        return Diagnosis(Kind.POLICY, sentence, (service,), command, advice)
 
     def recovered(self, name: str) -> Diagnosis:
         """Return the cause that the container has not noticed yet that a dependency is ready."""
         command = self._cluster.command(self._waiter.namespace, "get pods --watch")
-        return Diagnosis(STARTING, f"{name} has just become ready", (), command)
+        return Diagnosis(Kind.STARTING, f"{name} has just become ready", (), command)
 
     def _last_attempt(self) -> float:
         """Return a time after which the container has certainly tried its targets once more."""
@@ -379,7 +381,7 @@ class ClientErrors:
         if alias := self._container.pod.aliases.get(target.host):
             sentence = f"{name}, which hostAliases maps to {alias}, {meaning}"
             command = cluster.command(self._waiter.namespace, f"get {self._waiter} -o yaml")
-            return Diagnosis("outside", sentence, (self._waiter,), command)
+            return Diagnosis(Kind.OUTSIDE, sentence, (self._waiter,), command)
         if service is not None:
             other = service.external_name
             what = f"another name for {other}" if other else "a service without a selector"
@@ -393,8 +395,8 @@ class ClientErrors:
                     "then write a DNS name, or use a Service without a selector and put the "
                     "address in an EndpointSlice"
                 )
-                return Diagnosis("lookup", sentence, (service,), command, advice)
-            return Diagnosis("outside", f"{name}, {what}, {meaning}", (service,), command)
+                return Diagnosis(Kind.LOOKUP, sentence, (service,), command, advice)
+            return Diagnosis(Kind.OUTSIDE, f"{name}, {what}, {meaning}", (service,), command)
         if place and not cluster.requests.can_read(place.namespace):
             who = (
                 "you may not"
@@ -404,7 +406,7 @@ class ClientErrors:
             sentence = f"{name} {meaning}, and {who} read its namespace"
             command = cluster.command(place.namespace, f"precheck why service/{place.service}")
             return Diagnosis(
-                "outside", sentence, (), command, "ask somebody with access to run this"
+                Kind.OUTSIDE, sentence, (), command, "ask somebody with access to run this"
             )
         if not place and cause in ("", *NO_NAME) and (meant := self._meant(target.host)):
             return replace(meant, sentence=f"{name} {meaning}, and {meant.sentence}")
@@ -413,7 +415,9 @@ class ClientErrors:
             "this namespace" if guess and not cluster.requests.can_read(guess) else "the cluster"
         )
         command = f"precheck causes {cause}" if cause else f"precheck check {shlex.quote(name)}"
-        return Diagnosis("outside", f"{name}, outside {where}, {meaning}", (self._waiter,), command)
+        return Diagnosis(
+            Kind.OUTSIDE, f"{name}, outside {where}, {meaning}", (self._waiter,), command
+        )
 
     def _meant(self, host: str) -> Diagnosis | None:
         """Return what is wrong if a host without a place is meant to be in the cluster.
@@ -424,7 +428,7 @@ class ClientErrors:
         if (short := lacking_svc(host)) and (place := cluster.place(short, waiter.namespace)):
             command = cluster.command(place.namespace, "get services")
             advice = f"then write {place.host} in {waiter}"
-            return Diagnosis("missing", "the name lacks .svc", (waiter,), command, advice)
+            return Diagnosis(Kind.MISSING, "the name lacks .svc", (waiter,), command, advice)
         if not (last := namespace_in(host)):
             return None
         *pod, name, _ = host.split(".")
@@ -436,7 +440,7 @@ class ClientErrors:
 
     def _no_dns(self) -> Diagnosis:
         command = self._cluster.command("kube-system", "get pods -l k8s-app=kube-dns")
-        return Diagnosis("outside", "the cluster's DNS server does not work", (), command)
+        return Diagnosis(Kind.OUTSIDE, "the cluster's DNS server does not work", (), command)
 
     def _policy(self, name: str, server: Pod | None = None) -> Diagnosis | None:
         """Return a diagnosis if network policies apply to a connection without an answer."""
@@ -455,7 +459,9 @@ class ClientErrors:
         names = listed(dict.fromkeys(map(cluster.called, policies)), "or")
         sentence = f"{name} does not answer, probably because of the network policy {names}"
         command = cluster.command(policies[-1].namespace, "describe networkpolicies")
-        return Diagnosis("policy", sentence, tuple(policies), command, "then allow this connection")
+        return Diagnosis(
+            Kind.POLICY, sentence, tuple(policies), command, "then allow this connection"
+        )
 
     def _object(self, target: Target, cause: str, words: str) -> Diagnosis:
         """Return the cause for a `kube:` target."""
@@ -470,7 +476,7 @@ class ClientErrors:
                 "correct a binding that names the wrong account, or else apply the output of "
                 f"{role} ({ASK_AGAIN})"
             )
-            return Diagnosis("permission", sentence, (self._waiter,), command, advice)
+            return Diagnosis(Kind.PERMISSION, sentence, (self._waiter,), command, advice)
         if cause in _OF_OBJECTS and kube_targets.has_recovered(
             cluster, spec, self._waiter, self._last_attempt()
         ):
@@ -481,26 +487,26 @@ class ClientErrors:
             namespace, f"describe {spec.kind} {spec.name or selector}".strip()
         )
         if keys := re.search(r"has no keys? .*?(?= \[|$)", words):
-            return Diagnosis("missing", f"{name} {keys[0]}", (resource,), command, "then add it")
+            return Diagnosis(Kind.MISSING, f"{name} {keys[0]}", (resource,), command, "then add it")
         if "has no kind" in words:
             command = cluster.command("", "get crd")
             sentence = f"the cluster does not have the kind {spec.kind}"
-            return Diagnosis("missing", sentence, (), command, "then install its operator")
+            return Diagnosis(Kind.MISSING, sentence, (), command, "then install its operator")
         if is_on_gates_side(target, cause):
             sentence = f"{cluster.called(self._waiter)} cannot read {name} from the API server"
-            return Diagnosis("dependency", sentence, (self._waiter,), f"precheck causes {cause}")
+            return Diagnosis(Kind.DEPENDENCY, sentence, (self._waiter,), f"precheck causes {cause}")
         if cause == Cause.MISSING_OBJECT and spec.name:
             return missing(cluster, resource, self._waiter)
         if cause == Cause.MISSING_OBJECT:
             command = cluster.command(namespace, f"get {spec.kind} --show-labels")
             advice = f"then create it, or correct the selector in {self._waiter}"
-            return Diagnosis("selector", f"there is no {name}", (self._waiter,), command, advice)
+            return Diagnosis(Kind.SELECTOR, f"there is no {name}", (self._waiter,), command, advice)
         sentence = (
             f"{name} {'still exists' if spec.absent else _MEANINGS.get(cause, 'is not ready')}"
         )
         if cause == Cause.TOO_FEW:
             sentence = f"{cluster.called(self._waiter)} needs more of {name} than are ready"
-        return Diagnosis("dependency", sentence, (resource,), command)
+        return Diagnosis(Kind.DEPENDENCY, sentence, (resource,), command)
 
 
 def not_listening(
@@ -526,7 +532,7 @@ def not_listening(
         # Only the Service claims that the pod has this port.
         other = f"if it uses another port, correct the targetPort of {service}; {other}"
     advice = f"check that it listens on {where}, and on 0.0.0.0 rather than 127.0.0.1; {other}"
-    return Diagnosis("port", sentence, (workload,), _logs(cluster, pod.server(port)), advice)
+    return Diagnosis(Kind.PORT, sentence, (workload,), _logs(cluster, pod.server(port)), advice)
 
 
 def _settings(container: Container, kinds: tuple[str, ...]) -> list[str]:

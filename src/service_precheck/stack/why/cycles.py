@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from .answer import Diagnosis, Step, Subject, immutable, listed
+from .answer import Diagnosis, Kind, Step, Subject, immutable, listed
 from .cluster import Cluster
 
 MAX_NAMES = 5
@@ -63,7 +63,7 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
         names[MAX_NAMES - 1 :] = [f"{len(names) - MAX_NAMES + 1} others"]
     if len(names) > 1:
         sentence = f"{listed(names)} wait for each other{' in a cycle' * (len(names) > 2)}"
-        return Diagnosis("cycle", sentence, workloads, command, "then remove one of these waits")
+        return Diagnosis(Kind.CYCLE, sentence, workloads, command, "then remove one of these waits")
     peers = f"the pods of {names[0]} wait for each other"
     # A pod can have a name before it is ready, but it cannot have an open port before it has
     # started.
@@ -86,7 +86,7 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
     if is_ordered:
         advice = listed((f"then set podManagementPolicy: Parallel in {immutable(first)}", *changes))
         return Diagnosis(
-            "cycle",
+            Kind.CYCLE,
             f"{peers}, but start one after another (OrderedReady)",
             workloads,
             command,
@@ -95,11 +95,11 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
     if hidden and only_names and first.kind == "StatefulSet":
         command = cluster.command(first.namespace, f"get {hidden} -o yaml")
         sentence = f"{peers}, but their names resolve only when they are ready"
-        return Diagnosis("cycle", sentence, (hidden,), command, f"then {changes[0]}")
+        return Diagnosis(Kind.CYCLE, sentence, (hidden,), command, f"then {changes[0]}")
     if changes and len({step.subject for step in steps}) > 1:
-        return Diagnosis("cycle", peers, workloads, command, f"then {listed(changes)}")
+        return Diagnosis(Kind.CYCLE, peers, workloads, command, f"then {listed(changes)}")
     return Diagnosis(
-        "cycle",
+        Kind.CYCLE,
         f"{names[0]} waits for itself",
         workloads,
         command,

@@ -20,7 +20,7 @@ from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
 
 from . import kube_targets, services
-from .answer import STARTING, Diagnosis, Step, Subject
+from .answer import Diagnosis, Kind, Step, Subject
 from .client_errors import WRONG_ANSWERS, ClientErrors, described, is_on_gates_side
 from .cluster import Cluster
 from .gate_log import Line
@@ -30,7 +30,7 @@ from .pods import Container, time_of
 # With these causes, the server needs more of its pods.
 _TOO_FEW = (Cause.TOO_FEW, Cause.NO_LEADER, Cause.NO_QUORUM)
 # These kinds of causes explain why a connection to a ready Service fails.
-_DIAGNOSES = ("lookup", "policy", "port")
+_DIAGNOSES = (Kind.LOOKUP, Kind.POLICY, Kind.PORT)
 
 
 def is_diagnosis(found: Subject | Diagnosis) -> bool:
@@ -180,7 +180,7 @@ class Dependencies:
 
     def _lead(self, name: str, to: Subject | Diagnosis, line: Line) -> Lead:
         is_news = isinstance(to, Diagnosis) and (
-            to.kind != STARTING or line.cause == Cause.STARTING
+            to.kind != Kind.STARTING or line.cause == Cause.STARTING
         )
         is_news |= isinstance(to, Subject) and line.cause in WRONG_ANSWERS
         # The gate masks only its own secrets, but it may quote a server or a command.
@@ -221,7 +221,7 @@ class Dependencies:
                 waiter, (problem, remedy) = self._waiter, late
                 command = cluster.command(pod.namespace, f"get {waiter} -o yaml")
                 sentence = f"in {cluster.called(waiter)}, {problem}"
-                return [Diagnosis("cycle", sentence, (waiter,), command, f"then {remedy}")]
+                return [Diagnosis(Kind.CYCLE, sentence, (waiter,), command, f"then {remedy}")]
             # The main containers start only after the init containers. So only a sidecar or the
             # node can listen.
             can_listen = pod.pod.get("hostNetwork") or any(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from service_precheck.kubernetes.objects import parts
 
-from .answer import STARTING, Diagnosis, Step, named
+from .answer import Diagnosis, Kind, Step, named
 from .cluster import Cluster
 from .pods import Container, Pod
 
@@ -37,13 +37,13 @@ class Explainer:
 
     def _cause(
         self,
-        kind: str,
+        kind: Kind,
         sentence: str,
         advice: str = "",
         command: str = "",
         evidence: tuple[str, ...] = (),
     ) -> Diagnosis:
-        objects = () if kind == STARTING else (self._workload,)
+        objects = () if kind == Kind.STARTING else (self._workload,)
         return Diagnosis(kind, sentence, objects, command or self._describe, advice, evidence)
 
     def _step(self, words: str, cause: Diagnosis, *quotes: str, caption: str = "") -> Step:

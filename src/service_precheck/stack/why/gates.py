@@ -20,7 +20,7 @@ from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 
 from . import gate_log
-from .answer import STARTING, Diagnosis, Step, Subject
+from .answer import Diagnosis, Kind, Step, Subject
 from .client_errors import described
 from .cluster import Cluster
 from .dependencies import Dependencies, Lead
@@ -84,7 +84,7 @@ def ended(cluster: Cluster, container: Container) -> list[Step]:
     if not blocking:
         return []
     leads = follow(cluster, container, nodes_of(cluster, container), lines)
-    if any(not isinstance(lead.to, Diagnosis) or lead.to.kind != STARTING for lead in leads):
+    if any(not isinstance(lead.to, Diagnosis) or lead.to.kind != Kind.STARTING for lead in leads):
         return Dependencies(cluster, container).steps(leads)
     has_limit = number(container.end, "exitCode") != 1
     advice = "then remove the gate's time limit" if has_limit else ""
@@ -133,7 +133,7 @@ def follow(
 
 def _lacks_data(lead: Lead) -> bool:
     """Return True if a server works, but lacks something in it."""
-    is_reported = isinstance(lead.to, Diagnosis) and lead.to.kind in ("dependency", "outside")
+    is_reported = isinstance(lead.to, Diagnosis) and lead.to.kind in (Kind.DEPENDENCY, Kind.OUTSIDE)
     return is_reported and lead.cause in (Cause.MISSING_OBJECT, Cause.NO_SUCH_DATABASE)
 
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from service_precheck.stack.objects import Workload
 
-from .answer import STARTING, Diagnosis, Step, Subject, listed
+from .answer import Diagnosis, Kind, Step, Subject, listed
 from .cluster import Cluster
 from .pods import controller_of
 
@@ -35,7 +35,7 @@ def merged(cluster: Cluster, known: dict[Subject, list[Step]]) -> dict[Subject, 
 
 def _key(step: Step, cause: Diagnosis) -> object:
     """Return a value that is the same for causes that belong together."""
-    if cause.kind == STARTING and not step.target:
+    if cause.kind == Kind.STARTING and not step.target:
         # The pods of a workload are often at different stages of their start.
         return step.subject.workload
     return (cause.kind, cause.evidence) if cause.evidence else cause
@@ -51,7 +51,7 @@ def _shared(cluster: Cluster, group: dict[Step, Diagnosis]) -> Diagnosis:
     sentence = first.sentence
     # The pods of an operator are workloads of their own, but they share their sentence.
     others = {group[step]: step.subject.workload for step in steps if group[step] != first}
-    if others and first.kind != STARTING:
+    if others and first.kind != Kind.STARTING:
         sentence += f", and the same goes for {_few([*map(cluster.called, others.values())])}"
     sources = list(dict.fromkeys(_source(step.subject.workload) for step in steps))
     mention = rf"(?<= in ){re.escape(str(steps[0].subject.workload))}(?![\w.-])"

@@ -16,7 +16,7 @@ from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 
 from . import gate_log, gates, programs
-from .answer import STARTING, Diagnosis, Step
+from .answer import Diagnosis, Kind, Step
 from .client_errors import ClientErrors
 from .cluster import Cluster
 from .dependencies import Dependencies
@@ -73,7 +73,7 @@ def _application(cluster: Cluster, monitor: Container, line: Line, node: Node | 
     ):
         return []
     step = StartedPod(cluster, pod).not_ready(monitor)
-    if isinstance(step.to, Diagnosis) and step.to.kind == STARTING:
+    if isinstance(step.to, Diagnosis) and step.to.kind == Kind.STARTING:
         return [step]
     # Without a readiness probe, a container is ready while its command still waits.
     if line.cause == Cause.REFUSED and (found := programs.waiting(cluster, server)):

@@ -16,7 +16,7 @@ from service_precheck.protocols.kube.fields import compare_fields
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.objects import Object, Reference, Workload
 
-from .answer import Diagnosis, Step, Subject
+from .answer import Diagnosis, Kind, Step, Subject
 from .cluster import Cluster
 from .pods import should_be_up
 
@@ -89,7 +89,7 @@ def _blockers(cluster: Cluster, resource: Object, verdict: Verdict) -> list[Subj
     )
     advice = verdict.hint or "then read the log of its operator"
     quotes = (f"it {verdict.seen}",)
-    cause = Diagnosis("dependency", sentence, (resource,), command, advice, quotes=quotes)
+    cause = Diagnosis(Kind.DEPENDENCY, sentence, (resource,), command, advice, quotes=quotes)
     return cluster.down_among(owned_by(cluster, resource.reference)) or [cause]
 
 

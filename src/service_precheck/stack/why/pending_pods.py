@@ -14,7 +14,7 @@ from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import part, parts, text
 from service_precheck.stack.objects import Object, Workload, as_selector
 
-from .answer import STARTING, Diagnosis, Step, Subject, immutable, listed, named
+from .answer import Diagnosis, Kind, Step, Subject, immutable, listed, named
 from .cluster import Cluster
 from .explainer import STUCK, Explainer
 from .pods import Container, time_of
@@ -44,7 +44,7 @@ def missing(cluster: Cluster, resource: Object, user: Workload) -> Diagnosis:
     command = cluster.command(resource.namespace, f"get {known.plural if known else kind}")
     advice = f"then create it, or correct its name in {user}"
     sentence = f"there is no {_WORDS.get(kind, kind)} {cluster.called(resource)}"
-    return Diagnosis("missing", sentence, (resource,), command, advice)
+    return Diagnosis(Kind.MISSING, sentence, (resource,), command, advice)
 
 
 def _missing_in(cluster: Cluster, message: str, user: Workload) -> Diagnosis | None:
@@ -57,7 +57,11 @@ def _missing_in(cluster: Cluster, message: str, user: Workload) -> Diagnosis | N
         sentence = f"the {kind.lower()} {cluster.called(resource)} has no key {key}"
         command = cluster.command(user.namespace, f"describe {kind.lower()}s {name}")
         return Diagnosis(
-            "missing", sentence, (resource,), command, f"then add the key, or correct it in {user}"
+            Kind.MISSING,
+            sentence,
+            (resource,),
+            command,
+            f"then add the key, or correct it in {user}",
         )
     return None
 
@@ -84,7 +88,7 @@ def rejected(cluster: Cluster, subject: Subject, message: str, time: float) -> S
         advice = f"then change the quota, or the resources of {workload}"
         objects = (quota_object if quota[1] == "exceeded" else workload,)
         cause = Diagnosis(
-            "rejected",
+            Kind.REJECTED,
             f"the quota {cluster.called(quota_object)} {problem}",
             objects,
             command,
@@ -94,7 +98,7 @@ def rejected(cluster: Cluster, subject: Subject, message: str, time: float) -> S
         sentence = f"a limit range does not allow the resources of {cluster.called(workload)}"
         command = cluster.command(workload.namespace, "describe limitrange")
         advice = f"then change the limit range, or the resources of {workload}"
-        cause = Diagnosis("rejected", sentence, (workload,), command, advice)
+        cause = Diagnosis(Kind.REJECTED, sentence, (workload,), command, advice)
     elif resource := _defaulted_limit(workload, message):
         sentence = (
             f"{cluster.called(workload)} requests more {resource} than the default limit of a "
@@ -102,11 +106,11 @@ def rejected(cluster: Cluster, subject: Subject, message: str, time: float) -> S
         )
         command = cluster.command(workload.namespace, "describe limitrange")
         advice = f"then raise the default, or set the {resource} limit in {workload}"
-        cause = Diagnosis("rejected", sentence, (workload,), command, advice)
+        cause = Diagnosis(Kind.REJECTED, sentence, (workload,), command, advice)
     sentence = f"Kubernetes refuses to create the pods of {cluster.called(workload)}"
     command = cluster.command(workload.namespace, f"get {workload} -o yaml")
     advice = f"then correct the template in {workload}"
-    cause = cause or Diagnosis("rejected", sentence, (workload,), command, advice)
+    cause = cause or Diagnosis(Kind.REJECTED, sentence, (workload,), command, advice)
     if workload.kind != "Job":
         # The pauses between attempts grow to 16 min, and the old refusal stays until the next
         # attempt.
@@ -142,7 +146,7 @@ def unlabelled(
         columns = "custom-columns=NAME:.metadata.name,TAINTS:.spec.taints"
         command = cluster.command("", f"get nodes -l {shlex.quote(labels)} -o {columns}")
         advice = f"then correct tolerations in {workload}, or nodeSelector if no node is listed"
-    return Diagnosis("scheduling", sentence, (workload,), command, advice)
+    return Diagnosis(Kind.SCHEDULING, sentence, (workload,), command, advice)
 
 
 def unbound(
@@ -165,7 +169,7 @@ def unbound(
         command = cluster.command("", "get storageclass")
         advice = f"then create it, or correct storageClassName in {_origin(cluster, claim)}"
         return Diagnosis(
-            "storage", f'there is no storage class "{found[1]}"', (claim,), command, advice
+            Kind.STORAGE, f'there is no storage class "{found[1]}"', (claim,), command, advice
         ), quotes
     if found := re.search(r'volume "([\w.-]+)" already bound to a different claim', message):
         sentence = f"the volume {found[1]} is reserved for another claim, which may no longer exist"
@@ -174,14 +178,14 @@ def unbound(
             "if it is Released and its data belongs to this claim, remove its claimRef; "
             f"otherwise correct volumeName in {_origin(cluster, claim)}"
         )
-        return Diagnosis("storage", sentence, (claim,), command, advice), quotes
+        return Diagnosis(Kind.STORAGE, sentence, (claim,), command, advice), quotes
     command = cluster.command(claim.namespace, f"describe pvc {claim.name}")
     if (
         "Failed" not in reason
         and cluster.now - time_of(claim.manifest, "metadata", "creationTimestamp") < STUCK
     ):
         return Diagnosis(
-            STARTING, f"{cluster.called(user)} waits for a new volume", (), command
+            Kind.STARTING, f"{cluster.called(user)} waits for a new volume", (), command
         ), quotes
     advice = ""
     if "no storage class is set" in message:
@@ -191,7 +195,7 @@ def unbound(
             "otherwise create a matching volume or a default storage class"
         )
     sentence = f"the claim {cluster.called(claim)} has no volume"
-    return Diagnosis("storage", sentence, (claim,), command, advice), quotes
+    return Diagnosis(Kind.STORAGE, sentence, (claim,), command, advice), quotes
 
 
 def _origin(cluster: Cluster, claim: Object) -> str:
@@ -216,17 +220,17 @@ class PendingPod(Explainer):
             return steps
         if gates := [text(gate, "name") for gate in parts(pod.pod, "schedulingGates")]:
             sentence = f"the scheduling gate {gates[0]} holds back {self._name}"
-            return [self._step("has no node", self._cause("scheduling", sentence))]
+            return [self._step("has no node", self._cause(Kind.SCHEDULING, sentence))]
         message = text(pod.condition("PodScheduled"), "message")
         message = re.split(r" (?:preemption:|no new claims to deallocate)", message)[0]
         if not message:
             scheduler = text(pod.pod, "schedulerName")
-            kind = STARTING if cluster.now - pod.created < 10 else "scheduling"
+            kind = Kind.STARTING if cluster.now - pod.created < 10 else Kind.SCHEDULING
             cause = self._cause(kind, f"{self._name} waits for the scheduler {scheduler}")
         elif cluster.now - pod.created < 5 * STUCK and any(
             cluster.events(pod, "reason=TriggeredScaleUp")
         ):
-            cause = self._cause(STARTING, f"{self._name} waits for a new node")
+            cause = self._cause(Kind.STARTING, f"{self._name} waits for a new node")
         else:
             cause = self._no_node(message)
         return [self._step("has no node", cause, message)]
@@ -245,14 +249,14 @@ class PendingPod(Explainer):
             sentence = f"the host port of {self._name} is in use on every suitable node"
             advice = f"then remove the pod that has it, or change the port in {self._workload}"
             command = self._cluster.command("", "get pods --all-namespaces -o wide")
-            return self._cause("scheduling", sentence, advice, command)
+            return self._cause(Kind.SCHEDULING, sentence, advice, command)
         if "match pod anti-affinity" in message:
             which = "suitable node" if message.count("node(s)") > 1 else "node"
             sentence = f"the pod anti-affinity of {self._name} rules out every {which}"
             advice = f"then add a node, or make podAntiAffinity preferred in {self._workload}"
             if self._workload.kind == "StatefulSet":
                 advice += " and delete its old pods"
-            return self._cause("scheduling", sentence, advice, command)
+            return self._cause(Kind.SCHEDULING, sentence, advice, command)
         if "existing pods anti-affinity" in message and (old := self._old_with_anti_affinity()):
             sentence = (
                 f"the old pods of {self._name} still require anti-affinity, which keeps the new "
@@ -266,8 +270,8 @@ class PendingPod(Explainer):
                 advice = (
                     f"then delete {listed(old)}, because the rollout waits for {self._pod.name}"
                 )
-            return self._cause("scheduling", sentence, advice, command)
-        return self._cause("scheduling", f"no node fits {self._name}")
+            return self._cause(Kind.SCHEDULING, sentence, advice, command)
+        return self._cause(Kind.SCHEDULING, f"no node fits {self._name}")
 
     def _shortage(self, message: str) -> Diagnosis:
         """Return the cause that names every resource that the scheduler's message calls short."""
@@ -286,7 +290,7 @@ class PendingPod(Explainer):
         if resources:
             plural = "s" * (len(resources) > 1)
             advice = f"then lower the request{plural} in {self._workload}, or add a node"
-        return self._cause("scheduling", sentence, advice, evidence=(message, *amounts))
+        return self._cause(Kind.SCHEDULING, sentence, advice, evidence=(message, *amounts))
 
     def _unlabelled(self, labels: str, message: str) -> Diagnosis:
         # The scheduler checks cordons and taints before labels, so such a node may have the right
@@ -300,7 +304,7 @@ class PendingPod(Explainer):
             f"then uncordon a listed node, or correct nodeSelector in {self._workload} if none is "
             "listed"
         )
-        return self._cause("scheduling", sentence, advice, command)
+        return self._cause(Kind.SCHEDULING, sentence, advice, command)
 
     def _old_with_anti_affinity(self) -> list[str]:
         """Return the names of pods that have an anti-affinity that their template lacks."""
@@ -339,7 +343,7 @@ class PendingPod(Explainer):
                     "then check the node's access to the registry, or correct the image in "
                     f"{self._workload}"
                 )
-            cause = self._cause("image", f"the image {image} cannot be pulled", advice)
+            cause = self._cause(Kind.IMAGE, f"the image {image} cannot be pulled", advice)
             # Each layer of the container runtime repeats the image before it adds its own words.
             return self._step(words, cause, message.rpartition('": ')[2])
         if found := _missing_in(self._cluster, message, self._workload):
@@ -350,7 +354,7 @@ class PendingPod(Explainer):
             sentence = f"{self._name} must not run as root, but its image names no other user ID"
             advice = f"then set runAsUser in {self._workload}"
         quotes = container.quoted([message.partition(" (pod: ")[0]])
-        cause = self._cause("container", sentence, advice, evidence=(image, *quotes))
+        cause = self._cause(Kind.CONTAINER, sentence, advice, evidence=(image, *quotes))
         return self._step(words, cause, *quotes)
 
     def not_set_up(self) -> list[Step]:
@@ -361,7 +365,7 @@ class PendingPod(Explainer):
                 return found
             if message := self._event("FailedCreatePodSandBox", "NetworkNotReady"):
                 sentence = f"the kubelet cannot set up the pod of {self._name}"
-                return [self._step("cannot start", self._cause("container", sentence), message)]
+                return [self._step("cannot start", self._cause(Kind.CONTAINER, sentence), message)]
         # The time without a node and the time in its init containers do not count.
         scheduled = time_of(self._pod.condition("PodScheduled"), "lastTransitionTime")
         arrived = max(self._pod.created, scheduled)
@@ -372,9 +376,9 @@ class PendingPod(Explainer):
         )
         begun = max([arrived, *ends])
         age = self._cluster.since(begun)
-        cause = self._cause(STARTING, f"{self._starter} is starting")
+        cause = self._cause(Kind.STARTING, f"{self._starter} is starting")
         if self._cluster.now - begun > 5 * STUCK:
-            cause = self._cause("unknown", f"the kubelet has still not started {self._name}")
+            cause = self._cause(Kind.UNKNOWN, f"the kubelet has still not started {self._name}")
         doing = "getting its image and its volumes"
         if begun > arrived:
             doing = "waiting for its next container to start"
@@ -392,10 +396,10 @@ class PendingPod(Explainer):
         for event in (event for event in events if event.time > events[0].time - 150):
             if cause := _missing_in(self._cluster, event.message, self._workload):
                 steps.setdefault(cause, self._step("cannot start", cause, event.message))
-        other = self._cause("storage", f"a volume of {self._name} cannot be mounted")
+        other = self._cause(Kind.STORAGE, f"a volume of {self._name} cannot be mounted")
         if self._cluster.now - self._pod.created < 15:
             # A first attempt often fails, and the kubelet retries within seconds.
-            other = self._cause(STARTING, f"{self._starter} is starting")
+            other = self._cause(Kind.STARTING, f"{self._starter} is starting")
         return [*steps.values()] or [
             self._step("cannot start", other, event.message) for event in events[:1]
         ]

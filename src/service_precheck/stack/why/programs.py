@@ -16,7 +16,7 @@ from service_precheck.net.addresses import is_address
 from service_precheck.stack.containers import command, commands_run
 from service_precheck.stack.mentions import addresses_in, targets_at, valid_targets
 from service_precheck.stack.names import Place
-from service_precheck.stack.waits import PROBE, STARTUP
+from service_precheck.stack.waits import PROBES, Where
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 
@@ -118,7 +118,7 @@ def in_command(cluster: Cluster, container: Container) -> list[Step]:
     """Return the blockers of the targets in a container's command and variables."""
     dependencies = Dependencies(cluster, container)
     leads = dependencies.follow_all(_targets(cluster, container))
-    waits = (wait for wait in cluster.waits(container) if wait.where not in (PROBE, STARTUP))
+    waits = (wait for wait in cluster.waits(container) if wait.where not in PROBES)
     if not leads or container.is_looping or any(wait.is_sure for wait in waits):
         return dependencies.steps(leads)
     # The container only names these hosts. If its log shows that it is busy with other things, it
@@ -131,7 +131,7 @@ def in_command(cluster: Cluster, container: Container) -> list[Step]:
 
 def in_probe(cluster: Cluster, container: Container) -> list[Step]:
     """Return the blockers of the hosts that a startup probe or readiness probe needs."""
-    probe = PROBE if container.status.get("started") else STARTUP
+    probe = Where.READINESS_PROBE if container.status.get("started") else Where.STARTUP_PROBE
     dependencies = Dependencies(cluster, container)
     leads = dependencies.follow_all(
         [wait.node for wait in cluster.waits(container) if wait.where == probe]
@@ -144,7 +144,7 @@ def in_probe_output(cluster: Cluster, container: Container) -> list[Step]:
 
     The spec alone proves nothing, because a container may listen on ports that it does not declare.
     """
-    probe = PROBE if container.status.get("started") else STARTUP
+    probe = Where.READINESS_PROBE if container.status.get("started") else Where.STARTUP_PROBE
     waits = (wait for wait in cluster.waits(container) if wait.where == probe)
     targets = [target for wait in waits for target in leaves(wait.node)]
     events = cluster.events(container.pod) if targets else []
@@ -231,7 +231,7 @@ def just_ready(cluster: Cluster, container: Container, log: str) -> list[Step]:
     spec = part(container.spec, "readinessProbe" if is_started else "startupProbe")
     period = number(spec, "periodSeconds", default=10) + number(spec, "timeoutSeconds", default=1)
     last_probe = cluster.now - period * number(spec, "successThreshold", default=1)
-    probe = PROBE if is_started else STARTUP
+    probe = Where.READINESS_PROBE if is_started else Where.STARTUP_PROBE
     targets = [
         leaf
         for wait in cluster.waits(container)
@@ -249,7 +249,7 @@ def just_ready(cluster: Cluster, container: Container, log: str) -> list[Step]:
 
 def _targets(cluster: Cluster, container: Container) -> list[Target]:
     """Return the likely targets of a command, also outside its namespace and the cluster."""
-    waits = (wait for wait in cluster.waits(container) if wait.where not in (PROBE, STARTUP))
+    waits = (wait for wait in cluster.waits(container) if wait.where not in PROBES)
     targets = [target for wait in waits for target in leaves(wait.node)]
     if not container.is_looping:
         return targets

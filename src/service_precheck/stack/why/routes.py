@@ -12,7 +12,7 @@ from service_precheck.stack.names import Place
 from service_precheck.stack.objects import Backend, Ingress, Service, Workload
 
 from . import services
-from .answer import Diagnosis, Step, Subject, listed
+from .answer import Diagnosis, Kind, Step, Subject, listed
 from .cluster import Cluster
 from .pods import controller_of
 
@@ -115,7 +115,7 @@ def _missing_class(cluster: Cluster, ingress: Ingress) -> Diagnosis | None:
     sentence += f", only {listed(names)}" if names else ""
     advice = f"then install its controller, or correct ingressClassName in {ingress}"
     return Diagnosis(
-        "missing", sentence, (ingress,), cluster.command("", "get ingressclass"), advice
+        Kind.MISSING, sentence, (ingress,), cluster.command("", "get ingressclass"), advice
     )
 
 
@@ -130,7 +130,7 @@ def _backend_blockers(
             sentence += f", but there is {similar}"
         command = cluster.command(ingress.namespace, "get services")
         advice = f"then create it, or correct the backend in {ingress}"
-        return [Diagnosis("missing", sentence, (ingress,), command, advice)]
+        return [Diagnosis(Kind.MISSING, sentence, (ingress,), command, advice)]
     if service.external_name:
         alias = services.broken_alias(cluster, service)
         return [alias] if alias else []
@@ -145,5 +145,5 @@ def _backend_blockers(
         sentence += shown and f", only {shown}"
         command = cluster.command(service.namespace, f"describe {service}")
         advice = f"then correct the port in {ingress}"
-        blockers.insert(0, Diagnosis("port", sentence, (ingress,), command, advice))
+        blockers.insert(0, Diagnosis(Kind.PORT, sentence, (ingress,), command, advice))
     return blockers

@@ -11,7 +11,16 @@ from graphlib import CycleError, TopologicalSorter
 from service_precheck.stack.objects import Ingress, Object, Service, Workload
 
 from . import operators, routes
-from .answer import STARTING, Answer, Diagnosis, Finding, Step, Subject, immutable, times
+from .answer import (
+    Answer,
+    Diagnosis,
+    Finding,
+    Kind,
+    Step,
+    Subject,
+    immutable,
+    times,
+)
 from .cluster import Cluster
 from .cycles import cycles
 from .merging import merged
@@ -48,12 +57,12 @@ def why(cluster: Cluster, question: str) -> Answer:
     ready = tuple(sum(pod.is_ready(cluster.now) for pod in own) for own in pods)
     findings = _findings(cluster, known) if known or not question else _of_clients(cluster, found)
     # If something is broken, leave out what is only slow.
-    findings = [finding for finding in findings if finding.cause.kind != STARTING] or findings
+    findings = [finding for finding in findings if finding.cause.kind != Kind.STARTING] or findings
     notes = tuple(cluster.requests.notes())
     # A workload may stay ready although it has lost a dependency.
     if question and (not findings or any(_is_unexplained(finding.cause) for finding in findings)):
         notes = (*_other_causes(cluster, findings), *notes)
-    if any(finding.cause.kind == "unknown" for finding in findings):
+    if any(finding.cause.kind == Kind.UNKNOWN for finding in findings):
         notes = (*_switched_off(cluster, findings), *notes)
     examined: list[Object] = [*found] if isinstance(found, list) else [found]
     examined += _fronts(cluster, workloads) if question else cluster.home_services
@@ -98,7 +107,7 @@ def _recent_restarts(cluster: Cluster, workloads: list[Workload]) -> list[str]:
 
 def _is_unexplained(cause: Diagnosis) -> bool:
     """Return True for a failing probe or a crash that may only follow from another cause."""
-    return cause.kind == "probe" or (cause.kind == "crash" and not cause.advice)
+    return cause.kind == Kind.PROBE or (cause.kind == Kind.CRASH and not cause.advice)
 
 
 def _other_causes(cluster: Cluster, findings: list[Finding]) -> list[str]:
@@ -107,7 +116,7 @@ def _other_causes(cluster: Cluster, findings: list[Finding]) -> list[str]:
     others = [
         finding.cause
         for finding in _findings(cluster, _search_namespace(cluster))
-        if finding.cause.kind != STARTING and explained.isdisjoint(finding.workloads)
+        if finding.cause.kind != Kind.STARTING and explained.isdisjoint(finding.workloads)
     ]
     sentences = [other.sentence for other in sorted(others, key=_is_unexplained)]
     return _note(f"{'Also broken' if findings else 'Broken'} in this namespace", sentences)
@@ -187,7 +196,7 @@ def _of_clients(cluster: Cluster, found: Topic) -> list[Finding]:
             for resource in cause.objects
             if resource.kind == "Service"
         }
-        return cause.kind == "missing" and any(
+        return cause.kind == Kind.MISSING and any(
             (workload.namespace, workload.name) in names for workload in up
         )
 

@@ -16,7 +16,7 @@ from service_precheck.stack.names import Place, place_of
 from service_precheck.stack.objects import Service, Workload, as_selector
 from service_precheck.stack.waits import containers
 
-from .answer import Diagnosis, Subject, immutable, listed, named
+from .answer import Diagnosis, Kind, Subject, immutable, listed, named
 from .cluster import Cluster
 from .pods import Pod
 
@@ -94,7 +94,7 @@ def no_object(
     elif kind == "job":
         advice = "then create it; if it has run already, remove its ttlSecondsAfterFinished"
     return Diagnosis(
-        "missing", sentence, (waiter,), cluster.command(namespace, f"get {kind}s"), advice
+        Kind.MISSING, sentence, (waiter,), cluster.command(namespace, f"get {kind}s"), advice
     )
 
 
@@ -127,7 +127,7 @@ def no_service(cluster: Cluster, place: Place, waiter: Workload) -> Diagnosis:
                 f"then create a Service for {candidate}",
             )
             objects = (named("Service", namespace, name),)
-            return Diagnosis("missing", sentence, objects, cause.command, advice)
+            return Diagnosis(Kind.MISSING, sentence, objects, cause.command, advice)
     known = (*cluster.stack.objects, *cluster.pods)
     if not any(candidate.namespace == namespace for candidate in known):
         sentence = f"{cause.sentence}, which has no workloads or does not exist"
@@ -205,14 +205,14 @@ def broken_alias(cluster: Cluster, service: Service) -> Diagnosis | None:
     if not any(service.namespace == place.namespace for service in cluster.stack.services.values()):
         # That list would be empty, and the Service may have moved.
         command = cluster.command("", "get services -A")
-    return Diagnosis("missing", sentence, (service,), command, advice)
+    return Diagnosis(Kind.MISSING, sentence, (service,), command, advice)
 
 
 def _no_port(cluster: Cluster, service: Service, port: int, waiter: Workload) -> Diagnosis:
     ports = listed(service.ports)
     sentence = f"the service {cluster.called(service)} has no port {port}, only {ports}"
     command = cluster.command(service.namespace, f"get service {service.name}")
-    return Diagnosis("port", sentence, (waiter,), command, f"then correct the port in {waiter}")
+    return Diagnosis(Kind.PORT, sentence, (waiter,), command, f"then correct the port in {waiter}")
 
 
 def _no_pods(cluster: Cluster, service: Service) -> Diagnosis:
@@ -223,7 +223,7 @@ def _no_pods(cluster: Cluster, service: Service) -> Diagnosis:
         sentence += f" (the pods of {near.name} have {near.labels_for(service)})"
         advice = "then correct the selector"
     command = cluster.command(service.namespace, "get pods --show-labels")
-    return Diagnosis("selector", sentence, (service,), command, advice)
+    return Diagnosis(Kind.SELECTOR, sentence, (service,), command, advice)
 
 
 def wrong_port(cluster: Cluster, service: Service, port: int, waiter: Workload) -> Diagnosis:
@@ -235,14 +235,16 @@ def wrong_port(cluster: Cluster, service: Service, port: int, waiter: Workload) 
         sentence = (
             f"the pods of the headless service {name} have no port {port}, only {listed(ports)}"
         )
-        return Diagnosis("port", sentence, (waiter,), command, f"then correct the port in {waiter}")
+        return Diagnosis(
+            Kind.PORT, sentence, (waiter,), command, f"then correct the port in {waiter}"
+        )
     own = [
         f"{declared} ({ports[declared] or 'no name'})" if isinstance(goal, str) else declared
         for declared in ports
     ]
     sentence = f"the service {name} has the targetPort {goal}, but its pods have "
     sentence += listed(own) if own else "no named ports"
-    return Diagnosis("port", sentence, (service,), command, "then correct targetPort")
+    return Diagnosis(Kind.PORT, sentence, (service,), command, "then correct targetPort")
 
 
 def _wrong_pod(cluster: Cluster, service: Service, pod: str, waiter: Workload) -> Diagnosis | None:
@@ -271,7 +273,7 @@ def _wrong_pod(cluster: Cluster, service: Service, pod: str, waiter: Workload) -
     else:
         return _old_subdomain(cluster, service, pod)
     command = cluster.command(service.namespace, "get statefulsets,services")
-    return Diagnosis("missing", sentence, (waiter,), command, advice)
+    return Diagnosis(Kind.MISSING, sentence, (waiter,), command, advice)
 
 
 def _old_subdomain(cluster: Cluster, service: Service, name: str) -> Diagnosis | None:
@@ -308,7 +310,7 @@ def kept_old(cluster: Cluster, pods: list[Pod]) -> Diagnosis | None:
     )
     command = cluster.command(owner.namespace, "get pods -L controller-revision-hash")
     advice = f"if the client needs the revision {newest}, {remedy}; otherwise check its request"
-    return Diagnosis("outdated", sentence, (owner,), command, advice)
+    return Diagnosis(Kind.OUTDATED, sentence, (owner,), command, advice)
 
 
 def outdated(cluster: Cluster, pod: Pod, sentence: str, what: str) -> Diagnosis:
@@ -316,4 +318,4 @@ def outdated(cluster: Cluster, pod: Pod, sentence: str, what: str) -> Diagnosis:
     command = cluster.command(pod.namespace, f"describe pod {pod.name}")
     delete = cluster.command(pod.namespace, f"delete pod {pod.name}")
     advice = f"then run {delete} so that its replacement gets the new {what}"
-    return Diagnosis("outdated", sentence, (pod,), command, advice)
+    return Diagnosis(Kind.OUTDATED, sentence, (pod,), command, advice)

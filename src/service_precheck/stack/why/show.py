@@ -15,7 +15,7 @@ from service_precheck.core.text import escaped
 from service_precheck.stack.diagram import diagram
 from service_precheck.stack.objects import Object
 
-from .answer import STARTING, UP, Answer, Diagnosis, Finding, Step, Subject, listed
+from .answer import Answer, Diagnosis, Finding, Kind, Status, Step, Subject, listed
 
 VERSION = 1
 # The first line contains at most this many causes, or names.
@@ -30,11 +30,11 @@ _NUMBERS = ("one", "two", "three", "four", "five", "six", "seven", "eight", "nin
 
 def headline(answer: Answer) -> str:
     """Return the whole answer in one sentence."""
-    if answer.verdict == UP:
+    if answer.verdict == Status.UP:
         return _up(answer)
     causes = [finding.cause for finding in answer.findings]
     sentences = "; ".join(cause.sentence for cause in causes[:MAX_CAUSES])
-    if answer.verdict == STARTING:
+    if answer.verdict == Status.STARTING:
         more = f"; {len(causes) - MAX_CAUSES} more are starting" if len(causes) > MAX_CAUSES else ""
         return f"Nothing is broken: {sentences}{more}."
     number = _NUMBERS[len(causes) - 1] if len(causes) <= len(_NUMBERS) else len(causes)
@@ -44,7 +44,7 @@ def headline(answer: Answer) -> str:
     if not answer.name and (len(answer.workloads) > 1 or _broken_routes(answer)):
         return f"{_namespace_state(answer)}, for {reasons}: {sentences}."
     # A step with a quote rests on a log, which may mislead.
-    cycles = (finding for finding in answer.findings if finding.cause.kind == "cycle")
+    cycles = (finding for finding in answer.findings if finding.cause.kind == Kind.CYCLE)
     is_final = any(not any(step.quotes for step in finding.steps) for finding in cycles)
     state = "will never be up" if is_final else "is not up"
     if count := sum(answer.ready_pods):
@@ -97,7 +97,7 @@ def _only_slow(answer: Answer) -> list[Object]:
 def text(answer: Answer) -> Iterator[str]:
     """Yield the lines of the answer for people."""
     yield escaped(headline(answer), 2000)
-    if answer.verdict == UP:
+    if answer.verdict == Status.UP:
         yield f"Checked {listed(answer.checked)}."
     for count, finding in enumerate(answer.findings):
         cause = finding.cause
@@ -121,7 +121,7 @@ def _remarks(answer: Answer) -> Iterator[str]:
         for key in {(step.subject, step.choice) for step in finding.steps if step.choice}
     )
     names = dict.fromkeys(subject.name for (subject, _), count in choices.items() if count > 1)
-    if names and answer.verdict != STARTING:
+    if names and answer.verdict != Status.STARTING:
         yield f"Fixing only some of these may be enough for {listed(names)}."
     counts = zip(answer.down, answer.ready_pods, strict=True)
     partly = [f"{amount.name} ({_ready(count)})" for amount, count in counts if count]
@@ -159,7 +159,7 @@ def _rows(answer: Answer, finding: Finding) -> Iterator[str]:
         yield ""
         lines = wrap(escaped(words, len(words)), WIDTH, break_on_hyphens=False)
         yield from (f"  {line}" for line in lines)
-    elif not answer.name and len(waiters) > 2 and finding.cause.kind != "cycle":
+    elif not answer.name and len(waiters) > 2 and finding.cause.kind != Kind.CYCLE:
         yield ""
         yield f"  {len(waiters)} workloads only wait, and need no change."
 

@@ -10,7 +10,7 @@ from service_precheck.kubernetes.objects import number, part, parts, text
 from service_precheck.stack import containers
 from service_precheck.targets.target import Target
 
-from .answer import STARTING, Diagnosis, Step, duration, listed, named, times
+from .answer import Diagnosis, Kind, Step, duration, listed, named, times
 from .explainer import ASK_AGAIN, STUCK, Explainer
 from .pods import Container, time_of
 from .quotes import errors_in, last_words
@@ -70,7 +70,7 @@ class StartedPod(Explainer):
             quotes = container.quoted(last_words(self.last_log(container))[-1:])
             words = f"was OOMKilled{which}"
             return self._step(
-                words, self._cause("crash", sentence, advice), *quotes, caption="its last words"
+                words, self._cause(Kind.CRASH, sentence, advice), *quotes, caption="its last words"
             )
         if reason in WITHOUT_WORDS:
             message = text(container.end, "message").rpartition("process: ")[2]
@@ -79,12 +79,14 @@ class StartedPod(Explainer):
             )
             advice = f"then correct the command or the image in {self._workload}"
             sentence = f"the command of {self._name} cannot run"
-            cause = self._cause("container", sentence, advice, evidence=(image, message))
+            cause = self._cause(Kind.CONTAINER, sentence, advice, evidence=(image, message))
             return self._step(f"cannot start{which}", cause, *container.quoted([message]))
         has_hook = status in _SIGNALS and "postStart" in part(container.spec, "lifecycle")
         if has_hook and (message := self._event("FailedPostStartHook", container=container.name)):
             sentence = f"the postStart hook of {self._name} fails, so the kubelet keeps killing it"
-            cause = self._cause("container", sentence, f"then correct the hook in {self._workload}")
+            cause = self._cause(
+                Kind.CONTAINER, sentence, f"then correct the hook in {self._workload}"
+            )
             return self._step(f"was killed{which}", cause, *container.quoted([message]))
         quotes = container.quoted(last_words(self.last_log(container)))
         for probe in ("liveness", "startup") if status in (0, *_SIGNALS) else ():
@@ -105,7 +107,7 @@ class StartedPod(Explainer):
                 elif container.is_ready and "readinessProbe" in container.spec:
                     advice = f"if the application works, correct the probe in {self._workload}"
                 words = f"was restarted {times(container.restarts)}{which}"
-                cause = self._cause("probe", sentence, advice, logs)
+                cause = self._cause(Kind.PROBE, sentence, advice, logs)
                 last = (f"its log: {line}" for line in quotes[-1:])
                 return self._step(words, cause, message, _probe_command(container, probe), *last)
         how = f"{status} ({_SIGNALS[status]})" if status in _SIGNALS else str(status)
@@ -126,7 +128,7 @@ class StartedPod(Explainer):
             or self._service_link(container, quotes)
             or self._read_only(container, quotes)
         )
-        cause = self._cause("crash", sentence, advice, logs, evidence)
+        cause = self._cause(Kind.CRASH, sentence, advice, logs, evidence)
         return self._step(words, cause, *quotes, *self._addresses(quotes), caption="its last words")
 
     def _wrong_probe_port(self, message: str) -> str:
@@ -204,12 +206,12 @@ class StartedPod(Explainer):
         elif is_replaced:
             remedy = f"{delete} retries at once, but discards the pod's temporary files"
         advice = "; ".join(filter(None, (remedy, advice)))
-        return self._step(words, self._cause("back-off", sentence, advice, command))
+        return self._step(words, self._cause(Kind.BACK_OFF, sentence, advice, command))
 
     def restarted(self, container: Container, dependency: str) -> Step:
         """Explain that a container has restarted after its dependency became ready."""
         sentence = f"{self._name} has started again, and {dependency} is ready now"
-        cause = self._cause(STARTING, sentence, command=self._logs(container, "--follow"))
+        cause = self._cause(Kind.STARTING, sentence, command=self._logs(container, "--follow"))
         runs = self._cluster.since(container.running_since)
         return self._step(f"has run for {runs}{self._which(container)}", cause)
 
@@ -250,7 +252,7 @@ class StartedPod(Explainer):
             words = f"is starting{which}"
             return self._step(
                 words,
-                self._cause(STARTING, sentence, command=f"{logs} --follow"),
+                self._cause(Kind.STARTING, sentence, command=f"{logs} --follow"),
                 *quotes,
                 caption="its log ends with",
             )
@@ -276,7 +278,7 @@ class StartedPod(Explainer):
             advice = (
                 f"a disk may be full: check the volumes of {self._workload}, and the node's disk"
             )
-        cause = self._cause("probe", sentence, advice, logs)
+        cause = self._cause(Kind.PROBE, sentence, advice, logs)
         quotes = (*(f"its log: {line}" for line in lines), *self._addresses(lines))
         return self._step(words, cause, message, _probe_command(container, probe), *quotes)
 
@@ -288,7 +290,7 @@ class StartedPod(Explainer):
         runs = self._cluster.since(container.running_since)
         what = f"the init container {container.name} of" if container.is_init else "the job"
         cause = self._cause(
-            STARTING,
+            Kind.STARTING,
             f"{what} {self._name} has been running for {runs}",
             command=self._logs(container, "--follow"),
         )
@@ -323,7 +325,7 @@ class StartedPod(Explainer):
             "so it may never end"
         )
         advice = f"if it is a sidecar, give it restartPolicy: Always in {self._workload}"
-        return self._cause("container", sentence, advice, self._logs(container))
+        return self._cause(Kind.CONTAINER, sentence, advice, self._logs(container))
 
     def _kept_open(self, last: Container) -> Diagnosis | None:
         """Return a diagnosis if a job's other containers run long after `last` has finished."""
@@ -342,13 +344,13 @@ class StartedPod(Explainer):
         )
         # The pods of a job finish at different times.
         evidence = (self._pod.namespace, str(self._workload), names)
-        return self._cause("job", sentence, advice, self._logs(running[0]), evidence)
+        return self._cause(Kind.JOB, sentence, advice, self._logs(running[0]), evidence)
 
     def unexplained(
         self, container: Container, quotes: tuple[str, ...], targets: Sequence[Target]
     ) -> Step:
         """Explain that an init container keeps waiting, although its `targets` seem to be ready."""
-        kind, sentence = "unknown", f"the cluster does not show what {self._name} waits for"
+        kind, sentence = Kind.UNKNOWN, f"the cluster does not show what {self._name} waits for"
         targets = [
             target for target in targets if self._cluster.place(target.host, self._pod.namespace)
         ]
@@ -359,16 +361,16 @@ class StartedPod(Explainer):
                 "waiting"
             )
         if self._cluster.now - container.running_since < 10:
-            kind, sentence = STARTING, f"{self._starter} is starting"
+            kind, sentence = Kind.STARTING, f"{self._starter} is starting"
         words = f"has waited {self._cluster.since(container.running_since)}{self._which(container)}"
-        advice = "" if kind == STARTING else ASK_AGAIN
+        advice = "" if kind == Kind.STARTING else ASK_AGAIN
         cause = self._cause(kind, sentence, advice, self._logs(container) if quotes else "")
         return self._step(words, cause, *quotes, caption="its log ends with")
 
     def opened(self, container: Container) -> Step:
         """Explain that a gate has opened, although its container still seems to run."""
         command = self._cluster.command(self._pod.namespace, "get pods --watch")
-        cause = self._cause(STARTING, f"the gate of {self._name} is opening", command=command)
+        cause = self._cause(Kind.STARTING, f"the gate of {self._name} is opening", command=command)
         return self._step(f"has found its dependencies ready{self._which(container)}", cause)
 
     def broken_loop(self, container: Container, line: str) -> Step:
@@ -378,14 +380,14 @@ class StartedPod(Explainer):
         )
         advice = f"then correct the command or the image in {self._workload}"
         evidence = (text(container.spec, "image"), line)
-        cause = self._cause("container", sentence, advice, self._logs(container), evidence)
+        cause = self._cause(Kind.CONTAINER, sentence, advice, self._logs(container), evidence)
         return self._step(f"keeps trying{self._which(container)}", cause, *container.quoted([line]))
 
     def mistakes(self, container: Container, lines: list[str]) -> Step:
         """Explain that a gate has found mistakes in its input. `lines` are its messages."""
         sentence = f"the gate of {self._name} rejects its arguments"
         cause = self._cause(
-            "target", sentence, f"then correct them in {self._workload}", self._logs(container)
+            Kind.TARGET, sentence, f"then correct them in {self._workload}", self._logs(container)
         )
         # The gate has masked its secrets already.
         return self._step("exited with 2", cause, *map(str.strip, lines))
@@ -395,15 +397,15 @@ class StartedPod(Explainer):
         cluster, pod = self._cluster, self._pod
         node = text(pod.pod, "nodeName")
         if pod.deleted:
-            kind = "node" if cluster.now - pod.deleted > 10 else STARTING
+            kind = Kind.NODE if cluster.now - pod.deleted > 10 else Kind.STARTING
             finalizers = part(pod.manifest, "metadata").get("finalizers")
             words = "is being deleted, and is about to end"
             if (left := pod.deleted - cluster.now) >= 1:
                 words = f"is being deleted, and may take {duration(left)} more to end"
-            elif kind == "node":
+            elif kind == Kind.NODE:
                 words = f"is being deleted, and should have ended {cluster.since(pod.deleted)} ago"
             reason = f"finalizers: {finalizers}" if finalizers else ""
-            if kind == "node" and not reason:
+            if kind == Kind.NODE and not reason:
                 reason = f"the kubelet of {node} has not confirmed its end"
             sentence = f"the old pod {cluster.called(pod)} has not ended yet"
             return self._step(words, self._cause(kind, sentence), reason)
@@ -413,21 +415,25 @@ class StartedPod(Explainer):
             )
             return self._step(
                 "has failed",
-                self._cause("node", f"the kubelet has stopped a pod of {self._name}"),
+                self._cause(Kind.NODE, f"the kubelet has stopped a pod of {self._name}"),
                 reason,
             )
         for gate in parts(pod.pod, "readinessGates"):
             name = text(gate, "conditionType")
             if text(pod.condition(name), "status") != "True":
-                cause = self._cause("probe", f"{self._name} waits for its readiness gate {name}")
+                cause = self._cause(Kind.PROBE, f"{self._name} waits for its readiness gate {name}")
                 return self._step("is not ready", cause, text(pod.condition(name), "message"))
         if cluster.now - time_of(pod.condition("Ready"), "lastTransitionTime") < 10:
             return self._step(
-                "is about to become ready", self._cause(STARTING, f"{self._starter} is starting")
+                "is about to become ready",
+                self._cause(Kind.STARTING, f"{self._starter} is starting"),
             )
         command = cluster.command("", f"describe node {node}")
         cause = Diagnosis(
-            "node", f"the node {node} does not report its pods", (named("Node", "", node),), command
+            Kind.NODE,
+            f"the node {node} does not report its pods",
+            (named("Node", "", node),),
+            command,
         )
         return self._step("is not ready", cause, self._event("NodeNotReady"))
 

@@ -14,7 +14,7 @@ from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 
 from . import gates, monitors, programs
-from .answer import STARTING, Diagnosis, Step, Subject, times
+from .answer import Diagnosis, Kind, Step, Subject, times
 from .client_errors import not_listening
 from .cluster import Cluster
 from .pending_pods import PendingPod, rejected, unlabelled
@@ -42,7 +42,7 @@ def steps(cluster: Cluster, subject: Subject) -> list[Step]:
         return found
     found = _present_steps(cluster, subject, pods)
     is_only_slow = all(
-        isinstance(step.to, Diagnosis) and step.to.kind == STARTING for step in found
+        isinstance(step.to, Diagnosis) and step.to.kind == Kind.STARTING for step in found
     )
     return (_failed_attempt(cluster, subject, pods) if is_only_slow else []) or found
 
@@ -86,7 +86,7 @@ def _if_outdated(cluster: Cluster, subject: Subject, pod: Pod, found: list[Step]
     def may_be_fixed(step: Step) -> bool:
         if isinstance(step.to, Diagnosis):
             # A slow pod needs only time, and deleting a pod does not help if its node is lost.
-            return step.to.kind not in (STARTING, "node")
+            return step.to.kind not in (Kind.STARTING, Kind.NODE)
         # Another workload is down. It remains the cause if the new template waits for it, too.
         return has_old_waits
 
@@ -152,7 +152,9 @@ def _off(cluster: Cluster, subject: Subject, state: str) -> Step:
     sentence = f"{'the job ' * (workload.kind == 'Job')}{cluster.called(workload)} {state}"
     start = cluster.command(workload.namespace, words)
     advice = f"unless somebody has stopped it on purpose, run {start}"
-    return Step(subject, "starts no pods", Diagnosis("off", sentence, (workload,), command, advice))
+    return Step(
+        subject, "starts no pods", Diagnosis(Kind.OFF, sentence, (workload,), command, advice)
+    )
 
 
 def _failed_job(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[Step]:
@@ -178,7 +180,7 @@ def _failed_job(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[Ste
         words = f"logs {job if len(pods) == 1 else crashed.pod.name} -c {crashed.name}"
     command = cluster.command(job.namespace, words)
     advice = "then fix it, and create the job again" if end else ""
-    cause = Diagnosis("job", f"the job {name} {state}", (job,), command, advice)
+    cause = Diagnosis(Kind.JOB, f"the job {name} {state}", (job,), command, advice)
     reason = (
         f"{text(end, 'reason')}: {text(end, 'message')}" if end else f"{failures} pods have failed"
     )
@@ -191,7 +193,7 @@ def _failed_job(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[Ste
     if others := [
         step
         for step in found
-        if not isinstance(step.to, Diagnosis) or step.to.kind not in ("back-off", "crash")
+        if not isinstance(step.to, Diagnosis) or step.to.kind not in (Kind.BACK_OFF, Kind.CRASH)
     ]:
         # Something else has made the job fail. If it has given up, somebody must also create it
         # again.
@@ -212,10 +214,10 @@ def _failed_attempt(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list
     if not count and not failed:
         return []
     sentence = f"the job {cluster.called(job)} has already failed {times(count)}, and is retrying"
-    cause = Diagnosis("job", sentence, (job,), cluster.command(job.namespace, f"describe {job}"))
+    cause = Diagnosis(Kind.JOB, sentence, (job,), cluster.command(job.namespace, f"describe {job}"))
     if number(job.manifest, "status", "succeeded") > 10 * count:
         # A job with many completions may have rare failures on its way.
-        cause = replace(cause, kind=STARTING, objects=())
+        cause = replace(cause, kind=Kind.STARTING, objects=())
     if not failed:
         return [Step(subject, "has lost a pod", cause)]
     step = StartedPod(cluster, failed[0].pod).crash(failed[0])
@@ -256,7 +258,7 @@ def _without_pods(cluster: Cluster, subject: Subject) -> Step:
     if workload.kind == "DaemonSet" and cluster.is_up(workload):
         advice = "then compare its affinity and tolerations with the labels and taints of the nodes"
         show = cluster.command(workload.namespace, f"get {workload} -o yaml")
-        cause = Diagnosis("scheduling", f"no node fits {name}", (workload,), show, advice)
+        cause = Diagnosis(Kind.SCHEDULING, f"no node fits {name}", (workload,), show, advice)
         if labels := as_selector(part(workload.pod, "nodeSelector")):
             cause = unlabelled(cluster, workload, name, labels, taints=True)
         return Step(subject, "has no pods", cause)
@@ -264,12 +266,12 @@ def _without_pods(cluster: Cluster, subject: Subject) -> Step:
         return StartedPod(cluster, pods[0]).other()
     progress = workload.condition("Progressing")
     if text(progress, "status") == "False":
-        cause = Diagnosis("unknown", f"the rollout of {name} is stuck", (workload,), command)
+        cause = Diagnosis(Kind.UNKNOWN, f"the rollout of {name} is stuck", (workload,), command)
         return Step(subject, "has too few pods", cause, (text(progress, "message"),))
     words = "has no pods yet" if workload.verdict.ready else workload.verdict.seen
     is_partly_up = any(pod.is_ready(cluster.now) for pod in pods)
     sentence = f"the rollout of {name} has not ended yet" if is_partly_up else f"{name} is starting"
-    return Step(subject, words, Diagnosis(STARTING, sentence, (), command))
+    return Step(subject, words, Diagnosis(Kind.STARTING, sentence, (), command))
 
 
 def _pod(cluster: Cluster, pod: Pod) -> list[Step]:
