@@ -131,7 +131,7 @@ def help_text() -> str:
 
 
 def _missing_dashes(target: Target, arguments: list[str], request: Request) -> str:
-    """Return a note if a target is the first program after other targets: `db:5432 npm start`."""
+    """Return a note if a target is the first program after other targets: `db:5432 nginx`."""
     if not target.bare or target.port or request.command or target.host not in arguments:
         return ""
     note = "this is also a program; to run it instead of waiting for a DNS name, put -- before it"

@@ -17,7 +17,12 @@ from service_precheck.core.errors import Masked, Mistake, MistakeKind, OperatorE
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import Json, number, part, parts, text
 from service_precheck.protocols.kube.options import Spec
-from service_precheck.targets.command_line import read_gate_arguments, starts_with_tool, with_advice
+from service_precheck.targets.command_line import (
+    misplaced_commands,
+    read_gate_arguments,
+    starts_with_tool,
+    with_advice,
+)
 from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
@@ -279,6 +284,8 @@ def read_arguments(
     if (mistakes or starts_with_tool(parsed)) and (replacement := suggest(words)):
         # The arguments of another tool are not targets, even if they look like hosts.
         return Gate(options, (), (replacement,), unknown, ())
+    if not mistakes and (commands := misplaced_commands(parsed)):
+        return Gate(options, (), tuple(commands), unknown, ())
     shown = with_advice(mistakes, arguments)
     if shown != mistakes:
         targets, partial = [], []

@@ -76,6 +76,32 @@ _TOOL_NAMES = (
     *("redis-cli", "service", "service-we", "service-wr", "sh", "tcp", "timeout", "wait-for"),
     *("wait-for-it", "wait-for-it.sh", "wait-on", "wait-port", "wait4x", "wget"),
 )
+# Programs, and a pattern for the words after them. Each word is a valid target, but together they
+# are a command, anywhere among the targets.
+_COMMANDS = {
+    "airflow": "db (?:check|check-migrations|init|migrate|reset|upgrade)",
+    "alembic": "check|current|upgrade",
+    "bundle": "exec",
+    "django-admin": "check|migrate",
+    "flask": "run|db (?:check|current|heads|upgrade)",
+    "influx": "ping",
+    "mc": "alias|ls|mb|ping|ready|stat",
+    "n8n": "start",
+    "node": r"\S+\.m?js",
+    "npm|pnpm|yarn": "run|start|test",
+    "occ": "check|status|upgrade",
+    "php": r"artisan|\S+\.php",
+    "python3?": r"\S+\.py",
+    "rollout": "status",
+    "temporal": "operator (?:cluster|namespace)",
+}
+# As the first operand, these words start a command, unless an address or a URL follows.
+_PROGRAMS = (
+    *("CMD", "CMD-SHELL", "aws", "cqlsh", "curl", "dig", "etcdctl", "exec", "getent", "kubectl"),
+    *("mysqladmin", "npx", "nslookup", "pg_isready", "ping", "psql", "rabbitmq-diagnostics"),
+    *("rabbitmqctl", "redis-cli", "tctl", "timeout", "wait-for", "wait-for-it", "wait-for-it.sh"),
+    *("wait-on", "wait-port", "wait4x", "wget", "zkServer.sh"),
+)
 
 _SHORT_NAMES = {"verbose": "-v", "quiet": "-q", "output": "-o", "namespace": "-n"}
 # What to write instead of the options of similar tools, such as wait-for-it.
@@ -207,6 +233,25 @@ def read_arguments(
 def starts_with_tool(parsed: Arguments) -> bool:
     """Return True if the first operand is more likely the name of a tool than that of a host."""
     return bool(parsed.operands) and parsed.operands[0][0] in _TOOL_NAMES
+
+
+def misplaced_commands(parsed: Arguments) -> list[Mistake]:
+    """Return a mistake if valid targets form a command, such as `alembic upgrade head`.
+
+    The gate would wait forever for hosts with these names.
+    """
+    words = [word for word, _ in parsed.operands]
+    command = "|".join(f"(?:{program}) (?:{rest})(?: |$)" for program, rest in _COMMANDS.items())
+    for index, (word, place) in enumerate(parsed.operands):
+        following = words[index + 1 : index + 3]
+        is_program = index == 0 and word in _PROGRAMS and ":" not in "".join(following[:1])
+        if is_program or (following and re.match(command, " ".join((word, *following)))):
+            advice = (
+                "to run it after the wait, write service-precheck TARGET... -- COMMAND. "
+                "For a host with this name, put dns:// before it"
+            )
+            return [Mistake(mask(word), "this is a command, not a target", advice, place)]
+    return []
 
 
 def with_advice(mistakes: Sequence[Mistake], arguments: Sequence[str]) -> list[Mistake]:

@@ -6,7 +6,8 @@ import shlex
 
 import pytest
 
-from service_precheck.core.errors import suggestion
+from service_precheck.cli.gate import understand
+from service_precheck.core.errors import OperatorError, suggestion
 from service_precheck.stack.shell.suggestions import suggest, suggest_for_variables
 from tests.protocols.kube.documented import TRANSLATIONS
 
@@ -132,3 +133,36 @@ def test_variables() -> None:
     mistake = suggest_for_variables({"WAIT_HOSTS": "a:1, b:2", "WAIT_AFTER": "5"})
     assert str(mistake).endswith("write a:1 b:2 (this leaves out WAIT_AFTER)")
     assert suggest_for_variables({"WAIT_AFTER": "5"}) is None
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        "alembic upgrade head",
+        "db:5432 alembic upgrade head",
+        "python manage.py migrate",
+        "db:5432 python manage.py migrate",
+        "npm start",
+        "db:5432 npm start",
+        "airflow db check",
+        "bundle exec rake",
+        "npx prisma migrate deploy",
+        "rabbitmqctl status",
+        "kubectl version",
+        "CMD redis-cli ping",
+        "ping db",
+    ],
+)
+def test_a_command_that_consists_of_valid_targets(arguments: str) -> None:
+    """A forgotten `--` is a mistake, and not an endless wait for DNS names."""
+    with pytest.raises(OperatorError, match="this is a command"):
+        understand(arguments.split(), {})
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    ["airflow db", "flask db redis", "ping db:80", "db ping", "dns://npm start", "db -- npm start"],
+)
+def test_hosts_with_the_names_of_programs(arguments: str) -> None:
+    """Services often have the name of their program."""
+    assert understand(arguments.split(), {}).root.members
