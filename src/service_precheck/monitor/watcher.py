@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
-from service_precheck.core.causes import Cause
+from service_precheck.core.causes import TLS_CAUSES, Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.engine.prober import FOREVER, Prober
 from service_precheck.engine.schedule import MIN_REFUSED_SECONDS
@@ -271,7 +271,7 @@ def _has_new_cause(node: Node, dependency: Dependency) -> bool:
 def _is_unfinished(verdict: Verdict) -> bool:
     """Return True if a probe broke off its exchange with the server, and requires a pause."""
     cause = verdict.cause or ""
-    broke_off = cause in (Cause.NO_REPLY, Cause.UNSUPPORTED) or cause.startswith("tls-")
+    broke_off = cause in (Cause.NO_REPLY, Cause.UNSUPPORTED, *TLS_CAUSES)
     return broke_off and verdict.retry_after is not None
 
 

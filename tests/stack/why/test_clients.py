@@ -412,7 +412,9 @@ def test_a_port_that_is_only_undeclared(output: str, age: int, ready: int) -> No
 def test_a_failing_probe_blames_nobody() -> None:
     """A failing probe does not prove that the application or the probe needs a change."""
     advice = Snapshot.of("65").answer("web").findings[0].cause.advice
-    assert advice.startswith("look for the reason there; if the application works, check the probe")
+    assert str(advice).startswith(
+        "look for the reason there; if the application works, check the probe"
+    )
 
 
 @pytest.mark.parametrize("is_over", [False, True])
@@ -571,7 +573,7 @@ def test_a_monitor_whose_application_has_no_probe(line: str, reason: str) -> Non
     assert first_line(snapshot, "web") == f"web is not up: {reason}."
     (finding,) = snapshot.answer("web").findings
     assert " -c app" in finding.cause.command
-    assert ("configmap/settings" in finding.cause.advice) == (line == REFUSED_LOCALLY)
+    assert ("configmap/settings" in str(finding.cause.advice)) == (line == REFUSED_LOCALLY)
 
 
 def test_a_monitor_whose_application_is_not_ready() -> None:

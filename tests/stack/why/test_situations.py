@@ -12,6 +12,7 @@ from datetime import UTC, datetime
 
 import pytest
 
+from service_precheck.stack.why.kubectl import Reply
 from tests.stack.snapshot import Json, Snapshot
 
 
@@ -1421,6 +1422,23 @@ def test_hosts_that_do_not_exist(line: str) -> None:
 def test_hosts_among_other_words(line: str, service: str) -> None:
     """The search still finds the host next to a scheme, a user or a path."""
     assert f"because it cannot reach {service}" in crashing_with(line, service).text("worker")
+
+
+def test_a_missing_key_in_any_words() -> None:
+    """The target and the cause decide, because another version of the gate may use other words."""
+    snapshot = waiting_for_api("kube://secret/db#key=url: other words [missing-object]")
+    assert "secret/db is missing, or has no key url" in first_line(snapshot, "web")
+
+
+def test_a_missing_kind_in_any_words(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The cluster shows whether it lacks the object or its whole kind."""
+    snapshot = waiting_for_api("kube://widget.example.com/a: other words [missing-object]")
+    assert "there is no widget.example.com a" in first_line(snapshot, "web")
+    run, refusal = snapshot.run, Reply(error="error: the server doesn't have a resource type")
+    monkeypatch.setattr(
+        snapshot, "run", lambda words: refusal if "widget.example.com" in words else run(words)
+    )
+    assert "does not have the kind widget.example.com" in first_line(snapshot, "web")
 
 
 def test_a_loop_that_prints_a_url() -> None:

@@ -6,11 +6,14 @@ All output formats show these objects.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.stack.objects import Object, Workload
+
+# A sentence lists at most this many names.
+MAX_NAMES = 4
 
 
 class Status(StrEnum):
@@ -86,7 +89,9 @@ KINDS = {
     Kind.PERMISSION: "The gate may not read the object that it waits for",
     Kind.TARGET: "The gate rejects its arguments",
     Kind.CYCLE: "Workloads wait for each other, or one waits for itself",
-    Kind.BACK_OFF: "The dependency is ready now, but the kubelet has not restarted the container yet",
+    Kind.BACK_OFF: (
+        "The dependency is ready now, but the kubelet has not restarted the container yet"
+    ),
     Kind.DEPENDENCY: (
         "The pods are ready, but the gate or the monitor cannot use them, for example because a "
         "login fails; or an operator's object is not ready"
@@ -119,6 +124,30 @@ class Subject:
 
 
 @dataclass(frozen=True)
+class Edit:
+    """Advice to change an object: "ACTION in RESOURCE", and then `rest`.
+
+    sources: the objects to change in place of `resource`, such as its operator's object, or all
+        workloads with the same problem.
+    """
+
+    action: str
+    resource: Object
+    rest: str = ""
+    sources: tuple[Object, ...] = ()
+
+    def __add__(self, more: str) -> Edit:
+        return replace(self, rest=self.rest + more)
+
+    def __str__(self) -> str:
+        names = dict.fromkeys(map(editable, self.sources or (self.resource,)))
+        return f"{self.action} in {first_few(list(names))}{self.rest}"
+
+
+Advice = str | Edit
+
+
+@dataclass(frozen=True)
 class Diagnosis:
     """One thing to fix. Causes with the same sentence are the same cause.
 
@@ -136,7 +165,7 @@ class Diagnosis:
     sentence: str
     objects: tuple[Object, ...] = field(compare=False)
     command: str = field(compare=False)
-    advice: str = field(default="", compare=False)
+    advice: Advice = field(default="", compare=False)
     evidence: tuple[str, ...] = field(default=(), compare=False)
     quotes: tuple[str, ...] = field(default=(), compare=False)
 
@@ -223,9 +252,24 @@ def named(kind: str, namespace: str, name: str) -> Object:
     return Object({"kind": kind, "metadata": {"name": name}}, namespace)
 
 
-def immutable(resource: object, what: str = "it") -> str:
-    """Return the name of an object in advice about an immutable field."""
-    return f"{resource} (create {what} again)"
+def create_again(what: str = "it") -> str:
+    """Return the remark after the name of an object in advice about an immutable field."""
+    return f" (create {what} again)"
+
+
+def editable(resource: Object) -> str:
+    """Return the name of an object in advice to change it.
+
+    Kubernetes rejects almost all updates of a Job or a pod.
+    """
+    return f"{resource}{create_again()}" if resource.kind in ("Job", "Pod") else str(resource)
+
+
+def first_few(names: list[str]) -> str:
+    """Return a list of names in words. If it is long, only count the last ones."""
+    if len(names) > MAX_NAMES:
+        names = [*names[: MAX_NAMES - 1], f"{len(names) - MAX_NAMES + 1} more"]
+    return listed(names)
 
 
 def listed(names: Iterable[object], word: str = "and") -> str:

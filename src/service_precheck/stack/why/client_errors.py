@@ -16,14 +16,16 @@ from service_precheck.kubernetes.objects import number, part, parts, text
 from service_precheck.net.addresses import is_address
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack import containers
+from service_precheck.stack.mentions import addresses_in
 from service_precheck.stack.names import LOCAL, Place, lacking_svc, set_of
 from service_precheck.stack.objects import Service
 from service_precheck.stack.roles import rbac_command
+from service_precheck.stack.shell.script import commands_of
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 
 from . import kube_targets, services
-from .answer import Diagnosis, Kind, Subject, listed, named
+from .answer import Advice, Diagnosis, Edit, Kind, Subject, editable, listed, named
 from .cluster import Cluster, namespace_in
 from .explainer import ASK_AGAIN
 from .lookups import NO_DNS, NO_NAME, Difference, difference
@@ -118,7 +120,7 @@ class ClientErrors:
         """
         cluster = self._cluster
         if target.scheme.name == "kube":
-            return self._object(target, cause, words) if cause else None
+            return self._object(target, cause) if cause else None
         if not target.host or target.host in LOCAL:
             return self.reported(target.name, cause) if cause else None
         namespace, alias = self._waiter.namespace, self._container.pod.aliases.get(target.host, "")
@@ -167,24 +169,25 @@ class ClientErrors:
         is_login = cause in (Cause.AUTH_REFUSED, Cause.AUTH_REQUIRED)
         kinds = ("configMap", "secret") if is_login else ("configMap",)
         own_kinds = ("secret",) if is_login else ()
-        places = listed([owner, *_settings(server, kinds)], "or")
+        places = listed([editable(owner), *_settings(server, kinds)], "or")
+        start = f"{cluster.called(owner)} is ready, so"
+        advice: Advice
         if cause == Cause.FORBIDDEN and target.scheme.name.startswith("http"):
             found = self.reported(target.name, cause, server)
             # A request through `port-forward` comes from 127.0.0.1, which an allow-list may accept.
-            check = f"look for an IP allow-list or another access rule in {places}"
+            advice = f"{start} look for an IP allow-list or another access rule in {places}"
         else:
             found = self.reported(target.name, cause)
-            own = listed([self._waiter, *_settings(self._container, own_kinds)], "or")
-            check = f"compare the target in {own} with the settings in {places}"
+            own = _or_settings(self._container, own_kinds)
+            rest = f"{own} with the settings in {places}"
+            advice = Edit(f"{start} compare the target", self._waiter, rest)
         users = (
             [self._waiter] if services.variable_sources([self._container.spec], own_kinds) else []
         )
         users += [owner] if services.variable_sources([server.spec], kinds) else []
-        check += services.restart_advice(cluster, users)
+        advice += services.restart_advice(cluster, users)
         objects = tuple(dict.fromkeys((owner, self._waiter)))
-        return replace(
-            found, objects=objects, advice=f"{cluster.called(owner)} is ready, so {check}"
-        )
+        return replace(found, objects=objects, advice=advice)
 
     def reported(self, name: str, cause: str, server: Container | None = None) -> Diagnosis:
         """Return a diagnosis that repeats the gate's cause. `server` is its source, if known."""
@@ -219,8 +222,10 @@ class ClientErrors:
             f"{cluster.called(owner)} runs, but refuses connections to its port {target.port} at "
             f"{target.host}"
         )
-        places = listed([owner, *_settings(server, ("configMap",))], "or")
-        advice = f"check the port and the address that it listens on, in {places}; {ASK_AGAIN}"
+        others = _or_settings(server, ("configMap",))
+        advice = Edit(
+            "check the port and the address that it listens on,", owner, f"{others}; {ASK_AGAIN}"
+        )
         return Diagnosis(Kind.PORT, sentence, (owner,), _logs(cluster, server), advice)
 
     def _missed(self, service: Service, found: Difference, *, is_ready: bool) -> Diagnosis:
@@ -236,7 +241,7 @@ class ClientErrors:
         )
         command = cluster.command(waiter.namespace, f"get {waiter} -o yaml")
         return Diagnosis(
-            Kind.LOOKUP, sentence, (waiter,), command, f"then {found.remedy} in {waiter}"
+            Kind.LOOKUP, sentence, (waiter,), command, Edit(f"then {found.remedy}", waiter)
         )
 
     def _server(
@@ -306,7 +311,7 @@ class ClientErrors:
             f"{cluster.called(server)} has only {count}, but {cluster.called(waiter)} needs {least}"
         )
         command = cluster.command(server.namespace, f"get {server}")
-        advice = f"then add replicas to {server}, or lower #min= in {waiter}"
+        advice = Edit(f"then add replicas to {server}, or lower #min=", waiter)
         return Diagnosis(Kind.MISSING, sentence, (server,), command, advice)
 
     def _unfinished_rollout(self, service: Service) -> Subject | None:
@@ -427,7 +432,7 @@ class ClientErrors:
         cluster, waiter = self._cluster, self._waiter
         if (short := lacking_svc(host)) and (place := cluster.place(short, waiter.namespace)):
             command = cluster.command(place.namespace, "get services")
-            advice = f"then write {place.host} in {waiter}"
+            advice = Edit(f"then write {place.host}", waiter)
             return Diagnosis(Kind.MISSING, "the name lacks .svc", (waiter,), command, advice)
         if not (last := namespace_in(host)):
             return None
@@ -463,7 +468,7 @@ class ClientErrors:
             Kind.POLICY, sentence, tuple(policies), command, "then allow this connection"
         )
 
-    def _object(self, target: Target, cause: str, words: str) -> Diagnosis:
+    def _object(self, target: Target, cause: str) -> Diagnosis:
         """Return the cause for a `kube:` target."""
         cluster, spec, name = self._cluster, Spec.from_target(target), described(target)
         namespace = spec.namespace or self._waiter.namespace
@@ -472,7 +477,7 @@ class ClientErrors:
             sentence = f"no role lets the service account {pod.account} read {name}"
             role = f"kubectl {rbac_command(pod, target, cluster.stack)}"
             command = cluster.command(namespace, "get rolebindings -o wide")
-            advice = (
+            advice: Advice = (
                 "correct a binding that names the wrong account, or else apply the output of "
                 f"{role} ({ASK_AGAIN})"
             )
@@ -486,9 +491,11 @@ class ClientErrors:
         command = cluster.command(
             namespace, f"describe {spec.kind} {spec.name or selector}".strip()
         )
-        if keys := re.search(r"has no keys? .*?(?= \[|$)", words):
-            return Diagnosis(Kind.MISSING, f"{name} {keys[0]}", (resource,), command, "then add it")
-        if "has no kind" in words:
+        if cause == Cause.MISSING_OBJECT and spec.keys:
+            # The search reads no Secrets or ConfigMaps. The gate's quoted line shows which it is.
+            sentence = f"{name} is missing, or has no key {listed(spec.keys, 'or')}"
+            return Diagnosis(Kind.MISSING, sentence, (resource,), command, "then add it")
+        if cause == Cause.MISSING_OBJECT and cluster.requests.lacks_kind(spec.kind, namespace):
             command = cluster.command("", "get crd")
             sentence = f"the cluster does not have the kind {spec.kind}"
             return Diagnosis(Kind.MISSING, sentence, (), command, "then install its operator")
@@ -499,7 +506,7 @@ class ClientErrors:
             return missing(cluster, resource, self._waiter)
         if cause == Cause.MISSING_OBJECT:
             command = cluster.command(namespace, f"get {spec.kind} --show-labels")
-            advice = f"then create it, or correct the selector in {self._waiter}"
+            advice = Edit("then create it, or correct the selector", self._waiter)
             return Diagnosis(Kind.SELECTOR, f"there is no {name}", (self._waiter,), command, advice)
         sentence = (
             f"{name} {'still exists' if spec.absent else _MEANINGS.get(cause, 'is not ready')}"
@@ -524,9 +531,10 @@ def not_listening(
     has_probe = any("readinessProbe" in container.spec for container in pod.main)
     sentence = f"{cluster.called(workload)} runs, but refuses connections to {where}"
     # A server that listens only on the loopback address still passes such a probe.
-    probe = " ".join(containers.command(part(pod.server(port).spec, "readinessProbe", "exec")))
-    if local := re.search(r"\b(?:127\.0\.0\.1|localhost)\b", probe):
-        sentence += f" at the pod's IP, and its readiness probe checks only {local[0]}"
+    probe = containers.command(part(pod.server(port).spec, "readinessProbe", "exec"))
+    hosts = (address.host for step in commands_of(probe) for address in addresses_in(step))
+    if local := next((host for host in hosts if host in LOCAL), ""):
+        sentence += f" at the pod's IP, and its readiness probe checks only {local}"
     other = ASK_AGAIN if has_probe else "if it is only slow, give it a readiness probe"
     if service and not pod.ports():
         # Only the Service claims that the pod has this port.
@@ -548,6 +556,11 @@ def _settings(container: Container, kinds: tuple[str, ...]) -> list[str]:
         if (name := text(volume, kind, "name") or text(volume, kind, "secretName"))
     ]
     return list(dict.fromkeys(files + services.variable_sources([container.spec], kinds)))
+
+
+def _or_settings(container: Container, kinds: tuple[str, ...]) -> str:
+    """Return the rest of a list that starts with a container's workload: " or secret/db"."""
+    return listed(["", *_settings(container, kinds)], "or")
 
 
 def _how_to_fetch(cluster: Cluster, pod: Pod, port: int | str) -> str:

@@ -2,7 +2,15 @@
 
 from __future__ import annotations
 
-from .answer import Diagnosis, Kind, Step, Subject, immutable, listed
+from .answer import (
+    Diagnosis,
+    Edit,
+    Kind,
+    Step,
+    Subject,
+    create_again,
+    listed,
+)
 from .cluster import Cluster
 
 MAX_NAMES = 5
@@ -84,7 +92,8 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
     )
     changes += [] if only_names or may_listen else ["wait only for their names, without a port"]
     if is_ordered:
-        advice = listed((f"then set podManagementPolicy: Parallel in {immutable(first)}", *changes))
+        rest = listed((create_again(), *changes))
+        advice = Edit("then set podManagementPolicy: Parallel", first, rest)
         return Diagnosis(
             Kind.CYCLE,
             f"{peers}, but start one after another (OrderedReady)",
@@ -103,5 +112,5 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
         f"{names[0]} waits for itself",
         workloads,
         command,
-        f"then remove this wait in {first}",
+        Edit("then remove this wait", first),
     )

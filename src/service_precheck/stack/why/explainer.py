@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from service_precheck.kubernetes.objects import parts
 
-from .answer import Diagnosis, Kind, Step, named
+from .answer import Advice, Diagnosis, Kind, Step, named
 from .cluster import Cluster
 from .pods import Container, Pod
 
@@ -39,7 +39,7 @@ class Explainer:
         self,
         kind: Kind,
         sentence: str,
-        advice: str = "",
+        advice: Advice = "",
         command: str = "",
         evidence: tuple[str, ...] = (),
     ) -> Diagnosis:

@@ -9,9 +9,11 @@ import json
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import takewhile
 
 from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.objects import Json, parts, text
+from service_precheck.targets.command_line import GATE
 
 _TIME = r"\d{4}-\d\d-\d\dT[\d:]{8}Z "
 _CHANGE = re.compile(rf"{_TIME}(ready|waiting|failed|optional): (.+?)(?: \(attempt \d+\))?$")
@@ -58,6 +60,13 @@ def read_monitor(log: str) -> list[Line]:
 def read_termination_log(log: str) -> list[Line]:
     """Return the lines of a gate's termination log, which start with the name."""
     return [line for row in log.splitlines() for line in _blocking(row.strip())]
+
+
+def read_mistakes(log: str) -> list[str]:
+    """Return the indented lines below a heading that starts with the name of the gate."""
+    heading, *rows = log.split("\n")
+    indented = takewhile(lambda row: row.startswith("  "), rows)
+    return list(indented) if heading.startswith(f"{GATE}: ") else []
 
 
 def _lines(row: str) -> Iterator[Line]:

@@ -11,6 +11,7 @@ import re
 from collections.abc import Sequence
 
 from service_precheck.core.causes import Cause
+from service_precheck.engine.state import ExitStatus
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.kubernetes.objects import number, text
 from service_precheck.stack.containers import command
@@ -77,8 +78,10 @@ def ended(cluster: Cluster, container: Container) -> list[Step]:
     started_pod = StartedPod(cluster, container.pod)
     # The kubelet keeps the gate's termination log in the pod's status.
     log = text(container.end, "message") or cluster.requests.log(container)
-    if re.match(r"service-precheck: \d+ mistake", log):
-        return [started_pod.mistakes(container, log.splitlines()[1:4])]
+    status = number(container.end, "exitCode")
+    # The command after `--` may exit with the same status.
+    if status == ExitStatus.MISTAKE and (mistakes := gate_log.read_mistakes(log)):
+        return [started_pod.mistakes(container, mistakes[:3])]
     lines = gate_log.read(log) or gate_log.read_termination_log(log)
     blocking = [line.name for line in lines if line.cause]
     if not blocking:
@@ -86,7 +89,7 @@ def ended(cluster: Cluster, container: Container) -> list[Step]:
     leads = follow(cluster, container, nodes_of(cluster, container), lines)
     if any(not isinstance(lead.to, Diagnosis) or lead.to.kind != Kind.STARTING for lead in leads):
         return Dependencies(cluster, container).steps(leads)
-    has_limit = number(container.end, "exitCode") != 1
+    has_limit = status != ExitStatus.FAILED
     advice = "then remove the gate's time limit" if has_limit else ""
     return [started_pod.back_off(container, without_values(blocking[0]), advice)]
 

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
-import re
 from dataclasses import replace
 
-from service_precheck.stack.objects import Workload
+from service_precheck.stack.objects import Object, Workload
 
-from .answer import Diagnosis, Kind, Step, Subject, listed
+from .answer import (
+    Diagnosis,
+    Edit,
+    Kind,
+    Step,
+    Subject,
+    first_few,
+    named,
+)
 from .cluster import Cluster
 from .pods import controller_of
-
-# A sentence lists at most this many names.
-MAX_NAMES = 4
 
 
 def merged(cluster: Cluster, known: dict[Subject, list[Step]]) -> dict[Subject, list[Step]]:
@@ -52,24 +56,18 @@ def _shared(cluster: Cluster, group: dict[Step, Diagnosis]) -> Diagnosis:
     # The pods of an operator are workloads of their own, but they share their sentence.
     others = {group[step]: step.subject.workload for step in steps if group[step] != first}
     if others and first.kind != Kind.STARTING:
-        sentence += f", and the same goes for {_few([*map(cluster.called, others.values())])}"
-    sources = list(dict.fromkeys(_source(step.subject.workload) for step in steps))
-    mention = rf"(?<= in ){re.escape(str(steps[0].subject.workload))}(?![\w.-])"
-    advice = re.sub(mention, lambda _: _few(sources), first.advice, count=1)
+        names = [*map(cluster.called, others.values())]
+        sentence += f", and the same goes for {first_few(names)}"
+    advice = first.advice
+    if isinstance(advice, Edit) and str(advice.resource) == str(steps[0].subject.workload):
+        advice = replace(advice, sources=tuple(_source(step.subject.workload) for step in steps))
     objects = tuple(
         dict.fromkeys(resource for cause in group.values() for resource in cause.objects)
     )
     return replace(first, sentence=sentence, advice=advice, objects=objects)
 
 
-def _source(workload: Workload) -> str:
+def _source(workload: Workload) -> Object:
     """Return the object to edit. An operator or a CronJob would undo a change to its workload."""
     kind, name = controller_of(workload.manifest)
-    return str(workload) if kind in ("", "Node") else f"{kind.lower()}/{name}"
-
-
-def _few(names: list[str]) -> str:
-    """Return a list of names in words. If it is long, only count the last ones."""
-    if len(names) > MAX_NAMES:
-        names = [*names[: MAX_NAMES - 1], f"{len(names) - MAX_NAMES + 1} more"]
-    return listed(names)
+    return workload if kind in ("", "Node") else named(kind, workload.namespace, name)

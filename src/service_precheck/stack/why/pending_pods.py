@@ -14,7 +14,18 @@ from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import part, parts, text
 from service_precheck.stack.objects import Object, Workload, as_selector
 
-from .answer import Diagnosis, Kind, Step, Subject, immutable, listed, named
+from .answer import (
+    Advice,
+    Diagnosis,
+    Edit,
+    Kind,
+    Step,
+    Subject,
+    create_again,
+    editable,
+    listed,
+    named,
+)
 from .cluster import Cluster
 from .explainer import STUCK, Explainer
 from .pods import Container, time_of
@@ -42,7 +53,7 @@ def missing(cluster: Cluster, resource: Object, user: Workload) -> Diagnosis:
     known = built_in(resource.kind)
     kind = known.name if known else resource.kind.lower()
     command = cluster.command(resource.namespace, f"get {known.plural if known else kind}")
-    advice = f"then create it, or correct its name in {user}"
+    advice = Edit("then create it, or correct its name", user)
     sentence = f"there is no {_WORDS.get(kind, kind)} {cluster.called(resource)}"
     return Diagnosis(Kind.MISSING, sentence, (resource,), command, advice)
 
@@ -61,7 +72,7 @@ def _missing_in(cluster: Cluster, message: str, user: Workload) -> Diagnosis | N
             sentence,
             (resource,),
             command,
-            f"then add the key, or correct it in {user}",
+            Edit("then add the key, or correct it", user),
         )
     return None
 
@@ -85,7 +96,7 @@ def rejected(cluster: Cluster, subject: Subject, message: str, time: float) -> S
         if short := re.findall(r"([\w./-]+)=", message.partition("limited: ")[2]):
             problem += f" ({listed(short)})"
         command = cluster.command(workload.namespace, f"describe resourcequota {quota_object.name}")
-        advice = f"then change the quota, or the resources of {workload}"
+        advice: Advice = f"then change the quota, or the resources of {editable(workload)}"
         objects = (quota_object if quota[1] == "exceeded" else workload,)
         cause = Diagnosis(
             Kind.REJECTED,
@@ -97,7 +108,7 @@ def rejected(cluster: Cluster, subject: Subject, message: str, time: float) -> S
     elif re.search(r"(?:usage|ratio) per (?:Container|Pod)", message):
         sentence = f"a limit range does not allow the resources of {cluster.called(workload)}"
         command = cluster.command(workload.namespace, "describe limitrange")
-        advice = f"then change the limit range, or the resources of {workload}"
+        advice = f"then change the limit range, or the resources of {editable(workload)}"
         cause = Diagnosis(Kind.REJECTED, sentence, (workload,), command, advice)
     elif resource := _defaulted_limit(workload, message):
         sentence = (
@@ -105,17 +116,17 @@ def rejected(cluster: Cluster, subject: Subject, message: str, time: float) -> S
             "limit range"
         )
         command = cluster.command(workload.namespace, "describe limitrange")
-        advice = f"then raise the default, or set the {resource} limit in {workload}"
+        advice = Edit(f"then raise the default, or set the {resource} limit", workload)
         cause = Diagnosis(Kind.REJECTED, sentence, (workload,), command, advice)
     sentence = f"Kubernetes refuses to create the pods of {cluster.called(workload)}"
     command = cluster.command(workload.namespace, f"get {workload} -o yaml")
-    advice = f"then correct the template in {workload}"
+    advice = Edit("then correct the template", workload)
     cause = cause or Diagnosis(Kind.REJECTED, sentence, (workload,), command, advice)
     if workload.kind != "Job":
         # The pauses between attempts grow to 16 min, and the old refusal stays until the next
         # attempt.
         restart = cluster.command(workload.namespace, f"rollout restart {workload}")
-        cause = replace(cause, advice=f"{cause.advice}; after a fix, {restart} retries at once")
+        cause = replace(cause, advice=cause.advice + f"; after a fix, {restart} retries at once")
     age = f" (last reported {cluster.since(time)} ago)" if time else ""
     return Step(subject, f"cannot create a pod{age}", cause, (message,))
 
@@ -140,12 +151,14 @@ def unlabelled(
     """
     sentence = f"no node fits {name}, which needs {labels}"
     command = cluster.command("", "get nodes --show-labels")
-    advice = f"then correct nodeSelector in {workload}"
+    advice = Edit("then correct nodeSelector", workload)
     if taints:
         sentence += " and may lack a toleration"
         columns = "custom-columns=NAME:.metadata.name,TAINTS:.spec.taints"
         command = cluster.command("", f"get nodes -l {shlex.quote(labels)} -o {columns}")
-        advice = f"then correct tolerations in {workload}, or nodeSelector if no node is listed"
+        advice = Edit(
+            "then correct tolerations", workload, ", or nodeSelector if no node is listed"
+        )
     return Diagnosis(Kind.SCHEDULING, sentence, (workload,), command, advice)
 
 
@@ -167,16 +180,18 @@ def unbound(
     quotes = (message,) if message else ()
     if found := re.search(r'storageclass\S* "([^"]+)" not found', message):
         command = cluster.command("", "get storageclass")
-        advice = f"then create it, or correct storageClassName in {_origin(cluster, claim)}"
+        advice: Advice = _edit_claim(cluster, claim, "then create it, or correct storageClassName")
         return Diagnosis(
             Kind.STORAGE, f'there is no storage class "{found[1]}"', (claim,), command, advice
         ), quotes
     if found := re.search(r'volume "([\w.-]+)" already bound to a different claim', message):
         sentence = f"the volume {found[1]} is reserved for another claim, which may no longer exist"
         command = cluster.command("", f"get pv {found[1]}")
-        advice = (
+        advice = _edit_claim(
+            cluster,
+            claim,
             "if it is Released and its data belongs to this claim, remove its claimRef; "
-            f"otherwise correct volumeName in {_origin(cluster, claim)}"
+            "otherwise correct volumeName",
         )
         return Diagnosis(Kind.STORAGE, sentence, (claim,), command, advice), quotes
     command = cluster.command(claim.namespace, f"describe pvc {claim.name}")
@@ -198,16 +213,18 @@ def unbound(
     return Diagnosis(Kind.STORAGE, sentence, (claim,), command, advice), quotes
 
 
-def _origin(cluster: Cluster, claim: Object) -> str:
-    """Return the object whose manifest contains the spec of a claim, for advice to change it."""
+def _edit_claim(cluster: Cluster, claim: Object, action: str) -> Edit:
+    """Return advice to change the object whose manifest contains the spec of a claim."""
     for workload in cluster.stack.workloads:
         templates = parts(workload.manifest, "spec", "volumeClaimTemplates")
         stems = (f"{text(template, 'metadata', 'name')}-{workload.name}" for template in templates)
         if workload.namespace == claim.namespace and claim.name.rpartition("-")[0] in stems:
-            return immutable(workload, "it and its claims")
+            return Edit(action, workload, create_again("it and its claims"))
     # A pod owns the claim of its ephemeral volume.
-    owners = (pod for pod in cluster.pods if pod.reference in claim.owners)
-    return next((str(cluster.subject(pod).workload) for pod in owners), immutable(claim))
+    for pod in cluster.pods:
+        if pod.reference in claim.owners:
+            return Edit(action, cluster.subject(pod).workload)
+    return Edit(action, claim, create_again())
 
 
 class PendingPod(Explainer):
@@ -247,13 +264,15 @@ class PendingPod(Explainer):
         command = self._cluster.command(self._pod.namespace, "get pods -o wide")
         if "free ports" in message:
             sentence = f"the host port of {self._name} is in use on every suitable node"
-            advice = f"then remove the pod that has it, or change the port in {self._workload}"
+            advice: Advice = Edit(
+                "then remove the pod that has it, or change the port", self._workload
+            )
             command = self._cluster.command("", "get pods --all-namespaces -o wide")
             return self._cause(Kind.SCHEDULING, sentence, advice, command)
         if "match pod anti-affinity" in message:
             which = "suitable node" if message.count("node(s)") > 1 else "node"
             sentence = f"the pod anti-affinity of {self._name} rules out every {which}"
-            advice = f"then add a node, or make podAntiAffinity preferred in {self._workload}"
+            advice = Edit("then add a node, or make podAntiAffinity preferred", self._workload)
             if self._workload.kind == "StatefulSet":
                 advice += " and delete its old pods"
             return self._cause(Kind.SCHEDULING, sentence, advice, command)
@@ -262,9 +281,8 @@ class PendingPod(Explainer):
                 f"the old pods of {self._name} still require anti-affinity, which keeps the new "
                 "one out"
             )
-            advice = (
-                f"then raise maxUnavailable in {self._workload}, so that the rollout can remove "
-                "them"
+            advice = Edit(
+                "then raise maxUnavailable", self._workload, ", so that the rollout can remove them"
             )
             if self._workload.kind == "StatefulSet":
                 advice = (
@@ -286,10 +304,10 @@ class PendingPod(Explainer):
         short = [*resources, "free pod slots"] if "Too many pods" in message else resources
         sentence = f"no {which} has enough {listed(short)} for {self._name}"
         sentence += f", which requests {listed(amounts)}" if amounts else ""
-        advice = "then add a node"
+        advice: Advice = "then add a node"
         if resources:
             plural = "s" * (len(resources) > 1)
-            advice = f"then lower the request{plural} in {self._workload}, or add a node"
+            advice = Edit(f"then lower the request{plural}", self._workload, ", or add a node")
         return self._cause(Kind.SCHEDULING, sentence, advice, evidence=(message, *amounts))
 
     def _unlabelled(self, labels: str, message: str) -> Diagnosis:
@@ -300,9 +318,10 @@ class PendingPod(Explainer):
             return unlabelled(self._cluster, self._workload, self._name, labels, taints=taints)
         sentence = f"no node fits {self._name}, which needs {labels}, and a node is cordoned"
         command = self._cluster.command("", f"get nodes -l {shlex.quote(labels)}")
-        advice = (
-            f"then uncordon a listed node, or correct nodeSelector in {self._workload} if none is "
-            "listed"
+        advice = Edit(
+            "then uncordon a listed node, or correct nodeSelector",
+            self._workload,
+            " if none is listed",
         )
         return self._cause(Kind.SCHEDULING, sentence, advice, command)
 
@@ -337,11 +356,11 @@ class PendingPod(Explainer):
         words, image = f"cannot start{self._which(container)}", text(container.spec, "image")
         if reason in _IMAGE_REASONS:
             message = self._event("Failed", start=f'Failed to pull image "{image}"') or message
-            advice = f"then correct the image or imagePullSecrets in {self._workload}"
+            advice: Advice = Edit("then correct the image or imagePullSecrets", self._workload)
             if "dial tcp" in message:
-                advice = (
-                    "then check the node's access to the registry, or correct the image in "
-                    f"{self._workload}"
+                advice = Edit(
+                    "then check the node's access to the registry, or correct the image",
+                    self._workload,
                 )
             cause = self._cause(Kind.IMAGE, f"the image {image} cannot be pulled", advice)
             # Each layer of the container runtime repeats the image before it adds its own words.
@@ -349,10 +368,10 @@ class PendingPod(Explainer):
         if found := _missing_in(self._cluster, message, self._workload):
             return self._step(words, found, message)
         sentence = f"the kubelet cannot create a container of {self._name}"
-        advice = f"then correct {self._workload}"
+        advice = f"then correct {editable(self._workload)}"
         if "runAsNonRoot" in message:
             sentence = f"{self._name} must not run as root, but its image names no other user ID"
-            advice = f"then set runAsUser in {self._workload}"
+            advice = Edit("then set runAsUser", self._workload)
         quotes = container.quoted([message.partition(" (pod: ")[0]])
         cause = self._cause(Kind.CONTAINER, sentence, advice, evidence=(image, *quotes))
         return self._step(words, cause, *quotes)

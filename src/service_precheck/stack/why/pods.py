@@ -16,6 +16,7 @@ from service_precheck.kubernetes.objects import Json, number, part, parts, text
 from service_precheck.stack.containers import commands_run
 from service_precheck.stack.objects import HOOK, Stack, Workload
 from service_precheck.stack.shell.script import Command
+from service_precheck.stack.shell.tools import INERT
 from service_precheck.stack.shell.waits import is_waiting, waits_of
 from service_precheck.stack.waits import is_gate
 
@@ -242,6 +243,13 @@ class Container:
     def commands(self) -> list[Command]:
         """The commands that the container runs, as far as its own spec shows them."""
         return commands_run(self.spec, self.pod, Stack(()))
+
+    @cached_property
+    def messages(self) -> list[str]:
+        """The texts that the container's script prints, with `${NAME}` for its variables."""
+        names = [{"name": text(variable, "name")} for variable in parts(self.spec, "env")]
+        commands = commands_run({**self.spec, "env": names}, self.pod, Stack(()))
+        return [" ".join(step.arguments) for step in commands if step.program in INERT]
 
     @property
     def _schemes(self) -> set[str]:

@@ -13,7 +13,7 @@ from dataclasses import replace
 from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.objects import number, part
 from service_precheck.net.addresses import is_address
-from service_precheck.stack.containers import command, commands_run
+from service_precheck.stack.containers import commands_run
 from service_precheck.stack.mentions import addresses_in, targets_at, valid_targets
 from service_precheck.stack.names import Place
 from service_precheck.stack.waits import PROBES, Where
@@ -55,9 +55,14 @@ _UNKNOWN_HOST = re.compile(
     r"|UnknownHostException: (?![\w.-]+ [a-z]))"
     rf"(?!(?:\d+|error|failed|null|undefined)(?![\w.-]))({_LABEL}(?:\.{_LABEL})*){_END}"
 )
-# A script that prints the host from a variable, and the line that it prints.
-_PRINTS_HOST = re.compile(r"[Ww]aiting for \$[{(]?\w*HOST\b")
+# What a script prints about its host, before and after the variable gets its value.
+_AWAITED_VARIABLE = re.compile(r"[Ww]aiting for \$\{\w*HOST\}")
 _AWAITED = re.compile(rf"^[Ww]aiting for ({_LABEL}){_END}")
+# How the kubelet's event about each probe starts.
+_FAILED = {
+    Where.READINESS_PROBE: "Readiness probe failed",
+    Where.STARTUP_PROBE: "Startup probe failed",
+}
 _NO_COMMAND = re.compile(r"sh: .*: (?:command )?not found$|: (?:invalid|unrecognized) option")
 
 
@@ -149,9 +154,7 @@ def in_probe_output(cluster: Cluster, container: Container) -> list[Step]:
     targets = [target for wait in waits for target in leaves(wait.node)]
     events = cluster.events(container.pod) if targets else []
     own = (event for event in events if event.container == container.name)
-    event = next(
-        (event for event in own if event.message.lower().startswith(f"{probe} failed")), None
-    )
+    event = next((event for event in own if event.message.startswith(_FAILED[probe])), None)
     if event is None or event.time < container.running_since:
         return []
     dependencies, namespace, leads = Dependencies(cluster, container), container.pod.namespace, []
@@ -267,14 +270,15 @@ def _targets(cluster: Cluster, container: Container) -> list[Target]:
 def _complaints(cluster: Cluster, container: Container, log: str) -> Iterator[tuple[Target, str]]:
     """Yield each other Service or peer that a log complains about, with the last line."""
     pod, seen = container.pod, set()
-    prints_host = _PRINTS_HOST.search(" ".join(command(container.spec)))
+    messages = container.messages if container.must_end else []
+    prints_host = any(map(_AWAITED_VARIABLE.search, messages))
     clear = complaints(log)
     for line in dict.fromkeys((*clear, *setbacks(log))):
         unknown = _UNKNOWN_HOST.findall(line[:500])
-        if prints_host and container.must_end:
+        if prints_host:
             # A word that the script itself contains may be prose.
             unknown += (
-                word for word in _AWAITED.findall(line[:500]) if word not in prints_host.string
+                word for word in _AWAITED.findall(line[:500]) if word not in " ".join(messages)
             )
         for host, port in _WORD.findall(_NO_HOST.sub(r" \1\2 ", _PORT.sub(":", line[:500]))):
             # Each other namespace costs a request, so a name with a dot must look like a host.

@@ -122,6 +122,12 @@ class Requests:
         reply = self._ask(_get(kind, namespace, *options))
         return None if reply.error else reply.items
 
+    def lacks_kind(self, kind: str, namespace: str) -> bool:
+        """Return True if kubectl reports that the cluster does not have a custom kind."""
+        if built_in(kind) or not _KIND.fullmatch(kind):
+            return False
+        return "doesn't have a resource type" in self._ask(_get(kind, namespace)).error
+
     def log(
         self,
         container: Container,

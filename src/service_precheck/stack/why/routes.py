@@ -12,7 +12,7 @@ from service_precheck.stack.names import Place
 from service_precheck.stack.objects import Backend, Ingress, Service, Workload
 
 from . import services
-from .answer import Diagnosis, Kind, Step, Subject, listed
+from .answer import Diagnosis, Edit, Kind, Step, Subject, listed
 from .cluster import Cluster
 from .pods import controller_of
 
@@ -113,7 +113,7 @@ def _missing_class(cluster: Cluster, ingress: Ingress) -> Diagnosis | None:
         return None
     sentence = f'there is no ingress class "{ingress.class_name}"'
     sentence += f", only {listed(names)}" if names else ""
-    advice = f"then install its controller, or correct ingressClassName in {ingress}"
+    advice = Edit("then install its controller, or correct ingressClassName", ingress)
     return Diagnosis(
         Kind.MISSING, sentence, (ingress,), cluster.command("", "get ingressclass"), advice
     )
@@ -129,7 +129,7 @@ def _backend_blockers(
         if similar := services.similar_names(cluster, "service", place.namespace, place.service):
             sentence += f", but there is {similar}"
         command = cluster.command(ingress.namespace, "get services")
-        advice = f"then create it, or correct the backend in {ingress}"
+        advice = Edit("then create it, or correct the backend", ingress)
         return [Diagnosis(Kind.MISSING, sentence, (ingress,), command, advice)]
     if service.external_name:
         alias = services.broken_alias(cluster, service)
@@ -144,6 +144,6 @@ def _backend_blockers(
         sentence = f"the service {service.name} has no port {backend.port}"
         sentence += shown and f", only {shown}"
         command = cluster.command(service.namespace, f"describe {service}")
-        advice = f"then correct the port in {ingress}"
+        advice = Edit("then correct the port", ingress)
         blockers.insert(0, Diagnosis(Kind.PORT, sentence, (ingress,), command, advice))
     return blockers

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from contextlib import suppress
 from dataclasses import replace
@@ -18,7 +17,6 @@ from .answer import (
     Kind,
     Step,
     Subject,
-    immutable,
     times,
 )
 from .cluster import Cluster
@@ -270,19 +268,8 @@ def _findings(cluster: Cluster, known: Steps) -> list[Finding]:
             new = [arrival for arrival in arrivals.get(step.subject, ()) if arrival not in found]
             found.update(new)
             queue += new
-        findings.append(
-            Finding(_with_immutables(cause), tuple(sorted(found, key=order.__getitem__)))
-        )
+        findings.append(Finding(cause, tuple(sorted(found, key=order.__getitem__))))
     return sorted(findings, key=lambda finding: -len(finding.workloads))
-
-
-def _with_immutables(cause: Diagnosis) -> Diagnosis:
-    """Mark each Job and each pod that the advice asks to change.
-
-    Kubernetes rejects almost all such updates.
-    """
-    advice = re.sub(r"(?<= )(?:job|pod)/[\w.-]+", lambda found: immutable(found[0]), cause.advice)
-    return replace(cause, advice=advice)
 
 
 def _in_order(known: Steps) -> list[Step]:

@@ -16,7 +16,16 @@ from service_precheck.stack.names import Place, place_of
 from service_precheck.stack.objects import Service, Workload, as_selector
 from service_precheck.stack.waits import containers
 
-from .answer import Diagnosis, Kind, Subject, immutable, listed, named
+from .answer import (
+    Advice,
+    Diagnosis,
+    Edit,
+    Kind,
+    Subject,
+    create_again,
+    listed,
+    named,
+)
 from .cluster import Cluster
 from .pods import Pod
 
@@ -80,16 +89,15 @@ def no_object(
     `kind` is in lower case.
     """
     sentence = f"there is no {kind} {cluster.called(named(kind, namespace, name))}"
-    advice = f"then create it, or correct the wait {_source(cluster, waiter, name)}"
+    advice = _edit_name(cluster, waiter, name, "then create it, or correct the wait")
     if near := similar_names(cluster, kind, namespace, name):
         sentence += f", but there is {near}"
-        advice = f"then correct the name {_source(cluster, waiter, name)}"
+        advice = _edit_name(cluster, waiter, name, "then correct the name")
     elif kind == "job" and (time := cluster.completed(namespace, name)):
         job = cluster.called(named(kind, namespace, name))
         sentence = f"the job {job} succeeded {cluster.since(time)} ago, but no longer exists"
-        advice = (
-            f"then remove the wait in {waiter}, or run the job again without "
-            "ttlSecondsAfterFinished"
+        advice = Edit(
+            "then remove the wait", waiter, ", or run the job again without ttlSecondsAfterFinished"
         )
     elif kind == "job":
         advice = "then create it; if it has run already, remove its ttlSecondsAfterFinished"
@@ -116,7 +124,7 @@ def no_service(cluster: Cluster, place: Place, waiter: Workload) -> Diagnosis:
     for candidate in cluster.stack.workloads:
         governing = text(candidate.manifest, "spec", "serviceName")
         if candidate.namespace == namespace and governing and name in candidate.pods:
-            advice = f"then write {name}.{governing} {_source(cluster, waiter, name)}"
+            advice = _edit_name(cluster, waiter, name, f"then write {name}.{governing}")
             return replace(cause, sentence=f"{name} is a pod, not a service", advice=advice)
     if similar_names(cluster, "service", namespace, name):
         return cause
@@ -140,20 +148,20 @@ def no_service(cluster: Cluster, place: Place, waiter: Workload) -> Diagnosis:
     others = [text(candidate, "metadata", "namespace") for candidate in found]
     hosts = listed((f"{name}.{other}.svc" for other in others), "or")
     return replace(
-        cause, advice=f"then create it, or write {hosts} {_source(cluster, waiter, name)}"
+        cause, advice=_edit_name(cluster, waiter, name, f"then create it, or write {hosts}")
     )
 
 
-def _source(cluster: Cluster, waiter: Workload, name: str) -> str:
-    """Return where to correct a name: in a workload, a ConfigMap or a Secret."""
+def _edit_name(cluster: Cluster, waiter: Workload, name: str, action: str) -> Advice:
+    """Return advice to correct a name in a workload, a ConfigMap or a Secret."""
     specs = [waiter_spec for waiter_spec, _ in containers(waiter)]
     words = [word for spec in specs for word in command_of(spec)]
     words += [text(variable, "value") for spec in specs for variable in parts(spec, "env")]
     sources = variable_sources(specs, ("configMap", "secret"))
     if not sources or name in re.findall(r"[\w-]+", " ".join(words)):
-        return f"in {waiter}"
+        return Edit(action, waiter)
     where = f"where {waiter} gets this name, probably in {listed(sources, 'or')}"
-    return f"{where}{restart_advice(cluster, [waiter])}"
+    return f"{action} {where}{restart_advice(cluster, [waiter])}"
 
 
 def variable_sources(specs: list[Json], kinds: tuple[str, ...]) -> list[str]:
@@ -197,10 +205,10 @@ def broken_alias(cluster: Cluster, service: Service) -> Diagnosis | None:
     sentence = (
         f"the service {cluster.called(service)} is another name for {host}, which does not exist"
     )
-    advice = f"then create it, or correct externalName in {service}"
+    advice = Edit("then create it, or correct externalName", service)
     if near := similar_names(cluster, "service", place.namespace, place.service):
         sentence += f" (but there is {near})"
-        advice = f"then correct externalName in {service}"
+        advice = Edit("then correct externalName", service)
     command = cluster.command(place.namespace, "get services")
     if not any(service.namespace == place.namespace for service in cluster.stack.services.values()):
         # That list would be empty, and the Service may have moved.
@@ -212,7 +220,7 @@ def _no_port(cluster: Cluster, service: Service, port: int, waiter: Workload) ->
     ports = listed(service.ports)
     sentence = f"the service {cluster.called(service)} has no port {port}, only {ports}"
     command = cluster.command(service.namespace, f"get service {service.name}")
-    return Diagnosis(Kind.PORT, sentence, (waiter,), command, f"then correct the port in {waiter}")
+    return Diagnosis(Kind.PORT, sentence, (waiter,), command, Edit("then correct the port", waiter))
 
 
 def _no_pods(cluster: Cluster, service: Service) -> Diagnosis:
@@ -236,7 +244,7 @@ def wrong_port(cluster: Cluster, service: Service, port: int, waiter: Workload) 
             f"the pods of the headless service {name} have no port {port}, only {listed(ports)}"
         )
         return Diagnosis(
-            Kind.PORT, sentence, (waiter,), command, f"then correct the port in {waiter}"
+            Kind.PORT, sentence, (waiter,), command, Edit("then correct the port", waiter)
         )
     own = [
         f"{declared} ({ports[declared] or 'no name'})" if isinstance(goal, str) else declared
@@ -252,7 +260,7 @@ def _wrong_pod(cluster: Cluster, service: Service, pod: str, waiter: Workload) -
     workloads = cluster.behind(service)
     sets = {candidate.name: candidate for candidate in workloads if candidate.kind == "StatefulSet"}
     owner = sets.get(pod.rpartition("-")[0])
-    advice = f"then correct the name in {waiter}"
+    advice = Edit("then correct the name", waiter)
     if owner is None:
         if cluster.selected(service, pod) or any(
             pod == text(candidate.pod, "hostname") for candidate in workloads
@@ -263,9 +271,11 @@ def _wrong_pod(cluster: Cluster, service: Service, pod: str, waiter: Workload) -
         sentence = (
             f"the pods of {cluster.called(owner)} have no names under the service {service.name}"
         )
-        advice = f"then set serviceName: {service.name} in {immutable(owner, 'it and its pods')}"
+        advice = Edit(
+            f"then set serviceName: {service.name}", owner, create_again("it and its pods")
+        )
         if (service.namespace, name) in cluster.stack.services:
-            advice = f"then write {pod}.{name} in {waiter}"
+            advice = Edit(f"then write {pod}.{name}", waiter)
         sentence += f", because its serviceName is {name or 'empty'}"
     elif owner.pods and pod not in owner.pods and not owner.is_off:
         count = f"{owner.replicas} replica{'s' * (owner.replicas != 1)}"
@@ -309,7 +319,9 @@ def kept_old(cluster: Cluster, pods: list[Pod]) -> Diagnosis | None:
         f"{who} an old revision, because the StatefulSet {cluster.called(owner)} has {setting}"
     )
     command = cluster.command(owner.namespace, "get pods -L controller-revision-hash")
-    advice = f"if the client needs the revision {newest}, {remedy}; otherwise check its request"
+    advice: Advice = (
+        f"if the client needs the revision {newest}, {remedy}; otherwise check its request"
+    )
     return Diagnosis(Kind.OUTDATED, sentence, (owner,), command, advice)
 
 

@@ -199,7 +199,7 @@ def as_json(answer: Answer) -> Iterator[str]:
             "workloads": names(finding.workloads),
             "steps": [fields(step) for step in finding.steps],
             "command": finding.cause.command,
-            "advice": finding.cause.advice,
+            "advice": str(finding.cause.advice),
         }
         for finding in answer.findings
     ]

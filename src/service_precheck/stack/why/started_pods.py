@@ -10,7 +10,17 @@ from service_precheck.kubernetes.objects import number, part, parts, text
 from service_precheck.stack import containers
 from service_precheck.targets.target import Target
 
-from .answer import Diagnosis, Kind, Step, duration, listed, named, times
+from .answer import (
+    Advice,
+    Diagnosis,
+    Edit,
+    Kind,
+    Step,
+    duration,
+    listed,
+    named,
+    times,
+)
 from .explainer import ASK_AGAIN, STUCK, Explainer
 from .pods import Container, time_of
 from .quotes import errors_in, last_words
@@ -56,16 +66,17 @@ class StartedPod(Explainer):
         if reason == "OOMKilled":
             limit = text(container.spec, "resources", "limits", "memory")
             sentence = f"{self._name} runs out of memory{limit and f' at its limit of {limit}'}"
-            advice = f"then raise the memory {'limit' if limit else 'request'} in {self._workload}"
+            advice: Advice = Edit(
+                f"then raise the memory {'limit' if limit else 'request'}", self._workload
+            )
             if (new := self._template_limit(container)) not in ("", limit):
                 advice = (
                     f"{self._workload} sets a limit of {new}, which this pod does not have; "
                     f"{ASK_AGAIN}"
                 )
             elif not new and self._has_default_limit(container):
-                advice = (
-                    "the limit is the default of a LimitRange; set a higher one in "
-                    f"{self._workload}"
+                advice = Edit(
+                    "the limit is the default of a LimitRange; set a higher one", self._workload
                 )
             quotes = container.quoted(last_words(self.last_log(container))[-1:])
             words = f"was OOMKilled{which}"
@@ -77,7 +88,7 @@ class StartedPod(Explainer):
             message = message.removeprefix("error during container init: ").removesuffix(
                 ": unknown"
             )
-            advice = f"then correct the command or the image in {self._workload}"
+            advice = Edit("then correct the command or the image", self._workload)
             sentence = f"the command of {self._name} cannot run"
             cause = self._cause(Kind.CONTAINER, sentence, advice, evidence=(image, message))
             return self._step(f"cannot start{which}", cause, *container.quoted([message]))
@@ -85,7 +96,7 @@ class StartedPod(Explainer):
         if has_hook and (message := self._event("FailedPostStartHook", container=container.name)):
             sentence = f"the postStart hook of {self._name} fails, so the kubelet keeps killing it"
             cause = self._cause(
-                Kind.CONTAINER, sentence, f"then correct the hook in {self._workload}"
+                Kind.CONTAINER, sentence, Edit("then correct the hook", self._workload)
             )
             return self._step(f"was killed{which}", cause, *container.quoted([message]))
         quotes = container.quoted(last_words(self.last_log(container)))
@@ -97,15 +108,15 @@ class StartedPod(Explainer):
                     f"the {probe} probe of {self._name} fails, so the kubelet keeps killing it"
                 )
                 allowed = duration(_allowed(container, probe))
-                advice = (
-                    f"if it needs more than {allowed} to start, set a startup probe with more time "
-                    f"in {self._workload}"
+                advice = Edit(
+                    f"if it needs more than {allowed} to start, set a startup probe with more time",
+                    self._workload,
                 )
                 if mismatch := self._wrong_probe_port(message):
                     sentence += f" ({mismatch})"
-                    advice = f"then correct the port of the {probe} probe in {self._workload}"
+                    advice = Edit(f"then correct the port of the {probe} probe", self._workload)
                 elif container.is_ready and "readinessProbe" in container.spec:
-                    advice = f"if the application works, correct the probe in {self._workload}"
+                    advice = Edit("if the application works, correct the probe", self._workload)
                 words = f"was restarted {times(container.restarts)}{which}"
                 cause = self._cause(Kind.PROBE, sentence, advice, logs)
                 last = (f"its log: {line}" for line in quotes[-1:])
@@ -159,7 +170,7 @@ class StartedPod(Explainer):
             if (service := self._cluster.service(self._cluster.place(address, "")))
         ]
 
-    def _service_link(self, container: Container, quotes: tuple[str, ...]) -> str:
+    def _service_link(self, container: Container, quotes: tuple[str, ...]) -> Advice:
         """Return advice if a log ends with the value of a service link `NAME_PORT`, or ""."""
         found = re.search(r"tcp://([\d.]+):\d", " ".join(quotes))
         place = self._cluster.place(found[1], self._pod.namespace) if found else None
@@ -169,19 +180,21 @@ class StartedPod(Explainer):
         name = f"{place.service.upper().replace('-', '_')}_PORT"
         if any(text(variable, "name") == name for variable in parts(container.spec, "env")):
             return ""
-        return (
-            f"Kubernetes sets {name} to this tcp:// address; if the application expects a number, "
-            f"set enableServiceLinks: false in {self._workload}"
+        return Edit(
+            f"Kubernetes sets {name} to this tcp:// address; "
+            f"if the application expects a number, set enableServiceLinks: false",
+            self._workload,
         )
 
-    def _read_only(self, container: Container, quotes: tuple[str, ...]) -> str:
+    def _read_only(self, container: Container, quotes: tuple[str, ...]) -> Advice:
         """Return advice if a container with a read-only root has failed to write, or ""."""
         is_set = part(container.spec, "securityContext").get("readOnlyRootFilesystem")
         if not is_set or "read-only file system" not in " ".join(quotes).lower():
             return ""
-        return (
+        return Edit(
             "the container has readOnlyRootFilesystem: true; "
-            f"if the path is not on a volume, mount an emptyDir there in {self._workload}"
+            "if the path is not on a volume, mount an emptyDir there",
+            self._workload,
         )
 
     def back_off(self, container: Container, dependency: str, advice: str) -> Step:
@@ -264,9 +277,8 @@ class StartedPod(Explainer):
                 f"{self._name} runs, but its {probe} probe finds nothing on port {refused[1]}"
             )
         # The application, something that it needs, or the probe itself may be at fault.
-        advice = (
-            "look for the reason there; if the application works, "
-            f"check the probe in {self._workload}"
+        advice: Advice = Edit(
+            "look for the reason there; if the application works, check the probe", self._workload
         )
         if refused:
             # The application may be in a pause between two attempts to reach a dependency.
@@ -324,7 +336,7 @@ class StartedPod(Explainer):
             f"the init container {container.name} of {self._name} seems to be a server, "
             "so it may never end"
         )
-        advice = f"if it is a sidecar, give it restartPolicy: Always in {self._workload}"
+        advice = Edit("if it is a sidecar, give it restartPolicy: Always", self._workload)
         return self._cause(Kind.CONTAINER, sentence, advice, self._logs(container))
 
     def _kept_open(self, last: Container) -> Diagnosis | None:
@@ -338,9 +350,10 @@ class StartedPod(Explainer):
             f"the container {last.name} of the job {self._name} exited with 0, but {names} still "
             f"{'runs' if len(running) == 1 else 'run'} {self._cluster.since(end)} later"
         )
-        advice = (
+        advice = Edit(
             f"a job ends only when all its containers do; if {running[0].name} is a sidecar, "
-            f"move it to initContainers with restartPolicy: Always in {self._workload}"
+            "move it to initContainers with restartPolicy: Always",
+            self._workload,
         )
         # The pods of a job finish at different times.
         evidence = (self._pod.namespace, str(self._workload), names)
@@ -378,7 +391,7 @@ class StartedPod(Explainer):
         sentence = (
             f"the wait loop of {self._name} can never succeed, because its command cannot run"
         )
-        advice = f"then correct the command or the image in {self._workload}"
+        advice = Edit("then correct the command or the image", self._workload)
         evidence = (text(container.spec, "image"), line)
         cause = self._cause(Kind.CONTAINER, sentence, advice, self._logs(container), evidence)
         return self._step(f"keeps trying{self._which(container)}", cause, *container.quoted([line]))
@@ -387,7 +400,7 @@ class StartedPod(Explainer):
         """Explain that a gate has found mistakes in its input. `lines` are its messages."""
         sentence = f"the gate of {self._name} rejects its arguments"
         cause = self._cause(
-            Kind.TARGET, sentence, f"then correct them in {self._workload}", self._logs(container)
+            Kind.TARGET, sentence, Edit("then correct them", self._workload), self._logs(container)
         )
         # The gate has masked its secrets already.
         return self._step("exited with 2", cause, *map(str.strip, lines))
