@@ -88,20 +88,24 @@ _COMMANDS = {
     "mc": "alias|ls|mb|ping|ready|stat",
     "n8n": "start",
     "node": r"\S+\.m?js",
-    "npm|pnpm|yarn": "run|start|test",
+    "npm pnpm yarn": "run|start|test",
     "occ": "check|status|upgrade",
     "php": r"artisan|\S+\.php",
-    "python3?": r"\S+\.py",
+    "python python3": r"\S+\.py",
     "rollout": "status",
     "temporal": "operator (?:cluster|namespace)",
 }
-# As the first operand, these words start a command, unless an address or a URL follows.
-_PROGRAMS = (
-    *("CMD", "CMD-SHELL", "aws", "cqlsh", "curl", "dig", "etcdctl", "exec", "getent", "kubectl"),
-    *("mysqladmin", "npx", "nslookup", "pg_isready", "ping", "psql", "rabbitmq-diagnostics"),
-    *("rabbitmqctl", "redis-cli", "tctl", "timeout", "wait-for", "wait-for-it", "wait-for-it.sh"),
-    *("wait-on", "wait-port", "wait4x", "wget", "zkServer.sh"),
-)
+# These count only at the start of the targets.
+_FIRST_COMMANDS = {
+    "CMD CMD-SHELL": ".*",
+    "aws cqlsh etcdctl kubectl mysqladmin pg_isready psql redis-cli tctl": ".*",
+    "curl dig getent nslookup wget": ".*",
+    "rabbitmq-diagnostics rabbitmqctl zkServer.sh": ".*",
+    "wait-for wait-for-it wait-for-it.sh wait-on wait-port wait4x": ".*",
+    "exec npx": r"[\w.-]+ \S+",
+    "ping": r"[\w.-]+",
+    "timeout": r"\d+[hms]?",
+}
 
 _SHORT_NAMES = {"verbose": "-v", "quiet": "-q", "output": "-o", "namespace": "-n"}
 # What to write instead of the options of similar tools, such as wait-for-it.
@@ -241,11 +245,11 @@ def misplaced_commands(parsed: Arguments) -> list[Mistake]:
     The gate would wait forever for hosts with these names.
     """
     words = [word for word, _ in parsed.operands]
-    command = "|".join(f"(?:{program}) (?:{rest})(?: |$)" for program, rest in _COMMANDS.items())
     for index, (word, place) in enumerate(parsed.operands):
-        following = words[index + 1 : index + 3]
-        is_program = index == 0 and word in _PROGRAMS and ":" not in "".join(following[:1])
-        if is_program or (following and re.match(command, " ".join((word, *following)))):
+        table = _COMMANDS if index else _COMMANDS | _FIRST_COMMANDS
+        rest = next((rest for names, rest in table.items() if word in names.split()), None)
+        following = " ".join(words[index + 1 : index + 3])
+        if rest and re.match(f"(?:{rest})(?: |$)", following):
             advice = (
                 "to run it after the wait, write service-precheck TARGET... -- COMMAND. "
                 "For a host with this name, put dns:// before it"
