@@ -243,7 +243,7 @@ def test_an_application_in_back_off() -> None:
     """Deleting the pod ends the wait. It may hold files, so the command itself still only reads."""
     (finding,) = with_ready_server(NC, 1).answer("worker").findings
     assert finding.cause.command.startswith("kubectl get pod --watch worker-")
-    assert finding.cause.advice.startswith("kubectl delete pod worker-")
+    assert str(finding.cause.advice).startswith("kubectl delete pod worker-")
 
 
 @pytest.mark.parametrize(

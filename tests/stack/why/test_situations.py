@@ -12,6 +12,7 @@ from datetime import UTC, datetime
 
 import pytest
 
+from service_precheck.stack.why.answer import Kind
 from service_precheck.stack.why.kubectl import Reply
 from tests.stack.snapshot import Json, Snapshot
 
@@ -822,7 +823,7 @@ def test_a_missing_permission_in_each_state_of_a_job(stack: str, count: int) -> 
     of its own."""
     snapshot = with_gate_line(stack, "kube://job/migrate: 403 Forbidden [forbidden]")
     kinds = [finding.cause.kind for finding in snapshot.answer("shop").findings]
-    assert (kinds.count("permission"), len(kinds)) == (1, count)
+    assert (kinds.count(Kind.PERMISSION), len(kinds)) == (1, count)
 
 
 @pytest.mark.parametrize("cause", ["auth-refused", "tls-untrusted", "connect-timeout", "local"])
