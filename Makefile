@@ -26,9 +26,14 @@ WORKERS ?= $(shell cores=$$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 1); \
 
 BIN := .venv/bin
 PYTEST = $(BIN)/python -m pytest
-LOCAL_TESTS = -n $(WORKERS) --ignore=tests/image --ignore=tests/cluster --ignore-glob='*/real'
+LOCAL_TESTS = -n $(WORKERS) --dist worksteal \
+	--ignore=tests/image --ignore=tests/cluster --ignore-glob='*/real'
 # The tests of the code that uses libraries.
-LIBRARY_TESTS = $(LOCAL_TESTS) -m 'not system' tests/cli
+LIBRARY_TESTS = $(LOCAL_TESTS) -m 'not system' tests/cli tests/report tests/stack/shell \
+	tests/net/test_http1.py tests/net/test_http2.py tests/net/test_tls.py \
+	tests/protocols/test_tls.py tests/protocols/http tests/protocols/grpc tests/protocols/mysql \
+	tests/kubernetes/test_kubeconfig.py tests/monitor/test_pages.py tests/monitor/test_server.py \
+	tests/monitor/test_status_page.py tests/test_imports.py
 # uv can write one lock file for all supported versions of Python. It has its own environment, so
 # that `make lock` works even if the lock files are broken.
 UV := uv==0.13.9

@@ -271,12 +271,6 @@ zone:
         return int(found[1]) if found else 0
 
 
-def coredns() -> str:
-    """Return the path of CoreDNS, or skip the test."""
-    program = need_cached("coredns")
-    return program
-
-
 class CoreDNS(Authoritative):
     """The DNS server CoreDNS. Its program is in the tests' cache folder or in PATH."""
 
@@ -312,7 +306,7 @@ class CoreDNS(Authoritative):
             }}
             """
         )
-        return [coredns(), "-conf", str(corefile)]
+        return [need_cached("coredns"), "-conf", str(corefile)]
 
     def add(self, name: str, rdtype: str, *values: str, ttl: int = 60) -> None:
         """Set the records of a name and type."""
@@ -517,7 +511,7 @@ class ClusterDNS(NameServer):
             }}
             """
         )
-        return [coredns(), "-conf", str(corefile)]
+        return [need_cached("coredns"), "-conf", str(corefile)]
 
     def _answers(self) -> bool:
         return super()._answers() and self.ask("dev.svc.cluster.local").rcode() == 0

@@ -15,6 +15,8 @@ from tests.bed.nameservers import Authoritative, Bind, CoreDNS, Dnsmasq, Knot, N
 from tests.bed.process import need, run
 from tests.bed.world import Etc, World, resolv_conf
 
+pytestmark = pytest.mark.system
+
 Zoned = Authoritative | Dnsmasq
 
 

@@ -25,6 +25,7 @@ PYTHON = [sys.executable, "-I", "-S", "-c"]
 WAITER = ["/bin/sh", "-c", 'trap "exit 7" TERM; echo up; while :; do sleep 0.01; done']
 
 
+@pytest.mark.system
 def test_a_cached_program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A test finds a program that `tools.servers` has installed.
 
@@ -150,12 +151,14 @@ def test_metering_keeps_the_exit_status() -> None:
         assert gate.wait().status == 137
 
 
+@pytest.mark.system
 def test_another_user() -> None:
     """A program can run as a user who is not in the passwd file."""
     with Gate(command=["id", "-u"], user=54321) as gate:
         assert gate.wait().stdout == "54321\n"
 
 
+@pytest.mark.system
 def test_pid_1() -> None:
     """If the program is process 1, the kernel ignores SIGTERM, unless the program handles the
     signal (fault 46b)."""
@@ -173,6 +176,7 @@ def test_pid_1() -> None:
         assert gate.wait().status == 7
 
 
+@pytest.mark.system
 def test_memory_limit() -> None:
     """The kernel kills a program that exceeds its memory limit, but not one that stays below it
     (fault 40)."""
@@ -184,6 +188,7 @@ def test_memory_limit() -> None:
         assert not any(folder.exists() for folder in group.folders.values())
 
 
+@pytest.mark.system
 def test_cpu_limit() -> None:
     """With a tenth of a CPU, a busy program takes about ten times as long (fault 41)."""
     script = "import time\nwhile time.process_time() < 0.1: pass"
@@ -192,6 +197,7 @@ def test_cpu_limit() -> None:
         assert group.stat("cpu", "cpu.stat", "nr_throttled") > 0
 
 
+@pytest.mark.system
 def test_process_limit() -> None:
     """When a program has as many threads as its cgroup allows, it cannot start another one (fault
     10b)."""

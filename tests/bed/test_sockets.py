@@ -147,6 +147,7 @@ def test_free_port() -> None:
             probe.bind(("127.0.0.1", port))
 
 
+@pytest.mark.system
 def test_loopback_address() -> None:
     """Two servers that both need port 53 can have different addresses."""
     first, second = loopback_address(), loopback_address()

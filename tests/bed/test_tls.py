@@ -80,6 +80,7 @@ def test_replacing_the_certificate(authority: Authority) -> None:
         handshake(server.host, server.port, authority).close()
 
 
+@pytest.mark.system
 def test_the_hashed_folder(authority: Authority) -> None:
     """OpenSSL finds the root certificate in `authority.directory`."""
     context = ssl.create_default_context(capath=str(authority.directory))

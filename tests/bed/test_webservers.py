@@ -15,11 +15,15 @@ import urllib.request
 from functools import partial
 from pathlib import Path
 
+import pytest
+
 from tests.bed.fixtures import Enter
 from tests.bed.sockets import Server, hang
 from tests.bed.tls import Authority
 from tests.bed.webservers import Asgi, Health, Nginx
 from tests.bed.world import World
+
+pytestmark = pytest.mark.system
 
 
 class Stay(urllib.request.HTTPRedirectHandler):

@@ -20,6 +20,8 @@ from tests.bed.process import Gate, Wrapper, need, run
 from tests.bed.sockets import Server, say
 from tests.bed.world import HOST, NET, PORT, PROHIBITED, RESET, Etc, World, resolv_conf
 
+pytestmark = pytest.mark.system
+
 FOUR, SIX = "10.9.0.1", "fd00:9::1"
 
 

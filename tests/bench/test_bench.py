@@ -24,6 +24,8 @@ from bench.signals import flooded
 from tests.bed.process import need, need_root
 from tests.bed.world import Etc
 
+pytestmark = pytest.mark.system
+
 ROOT = Path(__file__).parents[2]
 BURN = "import time\nwhile time.process_time() < {}: pass"
 MIB = 1 << 20

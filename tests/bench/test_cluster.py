@@ -368,6 +368,7 @@ def test_dns_queries_are_recognised() -> None:
         question(good[:size], server)
 
 
+@pytest.mark.system
 def test_dns_queries_are_captured(enter: Enter) -> None:
     """The capture groups the times of DNS queries by the first label of the name.
 
@@ -391,6 +392,7 @@ def test_dns_queries_are_captured(enter: Enter) -> None:
     assert first < capture.times["gate-1"][0] < second
 
 
+@pytest.mark.system
 def test_interface_to_a_server_is_found(enter: Enter) -> None:
     """`route` returns the interface of the most specific route to a server.
 

@@ -122,6 +122,7 @@ COMPLETED = {
 }
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("shell", SHELLS)
 def test_tab_completes_what_was_typed(shell: str, tmp_path: Path) -> None:
     """Tab completes options, values, files, schemes and verbs, also in quotes and in groups."""

@@ -136,6 +136,7 @@ def test_the_search_domains_of_the_node(pod: Path) -> None:
     assert "trusts" not in told("--resolv-conf", str(pod), "db:5432").stdout
 
 
+@pytest.mark.system
 def test_the_gate_looks_up_the_names_in_the_output(enter: Enter) -> None:
     """The gate's first lookup sends queries for exactly the names that the output lists."""
     world = enter(World("10.96.0.10"))
@@ -249,6 +250,7 @@ def test_only_a_named_object_can_be_missing(server: str, option: str) -> None:
     assert fields(told(f"not({server}{option})").stdout)["proof"][0].endswith("missing-object")
 
 
+@pytest.mark.system
 def test_a_host_that_needs_no_dns_query(pod: Path) -> None:
     """An address needs no DNS query, and neither does a name in /etc/hosts.
 

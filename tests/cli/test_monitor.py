@@ -58,6 +58,7 @@ def log(monitor: Gate) -> list[str]:
     return [line.partition("Z ")[2] for line in monitor.stderr.splitlines()]
 
 
+@pytest.mark.system
 def test_log_has_a_line_for_each_change(enter: Enter) -> None:
     """The log says when a dependency goes down, why and what to do, and when it is up again.
 
@@ -85,6 +86,7 @@ def test_log_has_a_line_for_each_change(enter: Enter) -> None:
     assert monitor.stdout == ""
 
 
+@pytest.mark.system
 def test_log_names_what_is_down_from_the_start(enter: Enter) -> None:
     """A dependency that has never been up is news, too. One that is up from the start is not."""
     good, shut = enter(Server(hang)), enter(Server(hang, opened=False))
@@ -98,6 +100,7 @@ def test_log_names_what_is_down_from_the_start(enter: Enter) -> None:
     ]
 
 
+@pytest.mark.system
 def test_log_after_a_restart_names_what_is_still_down(enter: Enter) -> None:
     """`kubectl logs` shows only the log since the last restart.
 
@@ -117,6 +120,7 @@ def test_log_after_a_restart_names_what_is_still_down(enter: Enter) -> None:
     assert status(port) == 200
 
 
+@pytest.mark.system
 def test_a_group_is_not_down_before_its_members_have_answered(enter: Enter) -> None:
     """While one member of `any` is down and the other one has not answered yet, nobody knows the
     group's state."""
@@ -170,6 +174,7 @@ def test_port_in_use(enter: Enter) -> None:
     assert f"cannot listen on port {server.port}: Address already in use; choose" in done.stderr
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("address", ["127.0.0.2", "[::1]"])
 def test_one_address(enter: Enter, address: str) -> None:
     """With an address in `--port`, the monitor listens only there."""
@@ -182,6 +187,7 @@ def test_one_address(enter: Enter, address: str) -> None:
         status(port)
 
 
+@pytest.mark.system
 def test_targets_of_the_gate(enter: Enter, tmp_path: Path) -> None:
     """The monitor reads `--from` and `PRECHECK_TARGETS`, like the gate, so that both can share
     them."""
@@ -193,6 +199,7 @@ def test_targets_of_the_gate(enter: Enter, tmp_path: Path) -> None:
     assert "watching 2 targets" in monitor.stderr
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(("number", "code"), [(signal.SIGTERM, 143), (signal.SIGINT, 130)])
 def test_a_signal_ends_process_one_at_once(enter: Enter, number: int, code: int) -> None:
     """As process 1, the monitor ends at once after a signal, even while a dependency is silent."""
@@ -205,6 +212,7 @@ def test_a_signal_ends_process_one_at_once(enter: Enter, number: int, code: int)
     assert time.monotonic() - began < 5
 
 
+@pytest.mark.system
 def test_process_1_reaps_orphans(enter: Enter) -> None:
     """As process 1, the monitor reaps the processes that `exec` targets leave behind."""
     target = "exec:///bin/sh#arg=-c#arg=(sleep 0.01 & ) ; exit 0"
@@ -219,6 +227,7 @@ def test_process_1_reaps_orphans(enter: Enter) -> None:
     assert most < 10
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("pids", [1, 2])
 def test_too_few_threads(enter: Enter, pids: int) -> None:
     """The monitor needs a thread for its pages, and one for its probes.

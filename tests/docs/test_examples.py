@@ -237,6 +237,7 @@ def test_airflow_workers_have_a_monitor(tmp_path: Path) -> None:
     assert [target.option("on-lost") for target in targets] == ["stay", "stay", "stay", "leave"]
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("story", ["mysql/shop.yaml", "zookeeper/names.yaml"])
 def test_names_manifests_run(story: str, enter: Enter) -> None:
     """The gates of two examples wait until all names resolve, and then exit with status 0 (fault

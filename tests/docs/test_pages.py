@@ -137,6 +137,7 @@ def in_contribution(copy: Path, *words: str) -> str:
     return done.stdout
 
 
+@pytest.mark.system
 @pytest.mark.timeout(180)
 def test_the_contributed_protocol_works(contribution: Path) -> None:
     """If you follow CONTRIBUTING.md, the new scheme passes its own tests and the shared tests."""
@@ -154,6 +155,7 @@ def test_the_contributed_protocol_works(contribution: Path) -> None:
     assert "memcached" in (contribution / "docs/schemes/index.md").read_text()
 
 
+@pytest.mark.system
 @pytest.mark.timeout(180)
 def test_the_contributed_protocol_is_good_style(contribution: Path) -> None:
     """The files that CONTRIBUTING.md shows pass the linter, the formatter and the type checker."""

@@ -119,6 +119,7 @@ def test_error_without_any_login(tmp_path: Path, ask: Ask, monkeypatch: pytest.M
     )
 
 
+@pytest.mark.system
 def test_user_without_name_and_home() -> None:
     """The client works for a user without an entry in /etc/passwd and without HOME (fault 43)."""
     need_root("another user")

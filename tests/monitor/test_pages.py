@@ -339,6 +339,7 @@ def test_hammered() -> None:
         assert len(db.connections) == before
 
 
+@pytest.mark.system
 def test_deaf(world: World) -> None:
     """No DNS server replies, and every page still arrives within 50 ms."""
     world.drop("10.53.0.2", 53, "udp")

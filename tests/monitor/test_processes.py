@@ -21,6 +21,8 @@ from tests.bed.sockets import Server
 from tests.bed.world import Pod
 from tests.monitor.replicas import Replica, ready_all_the_time
 
+pytestmark = pytest.mark.system
+
 
 def test_all_at_once(enter: Enter) -> None:
     """When a dependency that all replicas share is lost, no replica is unready at any moment."""

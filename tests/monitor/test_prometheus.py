@@ -32,6 +32,7 @@ QUERIES = {alert["alert"]: alert["expr"] for alert in ALERTS} | {
 }
 
 
+@pytest.mark.system
 def test_alerts_fire_when_they_should() -> None:
     """promtool runs the tests in `alerts.yaml`, next to this file."""
     command = [need("promtool", "prometheus"), "test", "rules", "alerts.yaml"]
@@ -106,6 +107,7 @@ def result(prometheus: str, query: str) -> list[Any]:
     return found
 
 
+@pytest.mark.system
 def test_every_query_finds_data(prometheus: str) -> None:
     """Each query of the alerts and of the dashboard finds data that a real monitor serves."""
     missing = set(QUERIES)

@@ -50,6 +50,7 @@ def ask(mesh: Mesh, target: str) -> tuple[Verdict, float]:
     return verdict, time.monotonic() - begun
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(("host", "port"), SERVERS)
 def test_a_closed_port_behind_a_proxy(mesh: Mesh, host: str, port: int) -> None:
     """The proxy accepts a connection to a closed port, then closes it (fault 2b).
@@ -63,6 +64,7 @@ def test_a_closed_port_behind_a_proxy(mesh: Mesh, host: str, port: int) -> None:
             assert "#settle" not in verdict.hint
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(("host", "port"), SERVERS)
 def test_a_silent_server_behind_a_proxy(mesh: Mesh, host: str, port: int) -> None:
     """A port is ready once the proxy has kept a connection open for two seconds (fault 2b).
@@ -78,6 +80,7 @@ def test_a_silent_server_behind_a_proxy(mesh: Mesh, host: str, port: int) -> Non
     assert took > SETTLE
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("delay", [0.0, 0.3])
 def test_a_server_that_speaks_first_behind_a_proxy(mesh: Mesh, delay: float) -> None:
     """Only the server itself can send a greeting, so the port is ready at once."""
@@ -92,6 +95,7 @@ def test_a_server_that_speaks_first_behind_a_proxy(mesh: Mesh, delay: float) -> 
     assert took < SETTLE
 
 
+@pytest.mark.system
 def test_a_host_that_never_answers_behind_a_proxy(mesh: Mesh) -> None:
     """With `settle`, the gate waits until the proxy gives up (fault 2b).
 
@@ -101,6 +105,7 @@ def test_a_host_that_never_answers_behind_a_proxy(mesh: Mesh) -> None:
     assert ask(mesh, f"{SILENT}:80#settle=6s")[0].cause == "closed-early"
 
 
+@pytest.mark.system
 def test_a_port_that_the_mesh_excludes(mesh: Mesh) -> None:
     """Connections to an excluded port do not go through the proxy, so the usual rules apply."""
     assert ask(mesh, f"{SERVER}:{EXCLUDED}")[0].cause == "refused"
@@ -110,6 +115,7 @@ def test_a_port_that_the_mesh_excludes(mesh: Mesh) -> None:
     assert took < SETTLE
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(("host", "port"), SERVERS)
 def test_a_proxy_that_is_not_running(host: str, port: int) -> None:
     """A classic sidecar starts only after the gate, which then waits for ever (fault 2b).
@@ -129,6 +135,7 @@ def test_a_proxy_that_is_not_running(host: str, port: int) -> None:
         assert ask(mesh, server.address)[0].ready
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("host", [SERVER, SERVER6])
 def test_a_firewall_is_not_a_mesh(plain: Mesh, host: str) -> None:
     """A server or a firewall that refuses connections does not look like a proxy that is not
@@ -163,6 +170,7 @@ def traffic(mesh: Mesh) -> Iterator[None]:
             thread.join()
 
 
+@pytest.mark.system
 def test_other_connections_do_not_look_like_a_proxy(plain: Mesh) -> None:
     """Other programs in the pod may also accept and refuse connections."""
     with traffic(plain), Server(hang, host=SERVER, place=plain.network) as server:
@@ -192,6 +200,7 @@ def test_no_search_for_a_proxy_in_front_of_this_machine(monkeypatch: pytest.Monk
         assert len(reads) == 2
 
 
+@pytest.mark.system
 def test_an_address_that_cannot_be_checked_is_not_local(monkeypatch: pytest.MonkeyPatch) -> None:
     """Without a free file descriptor or a route, the gate cannot find out whether an address
     belongs to this machine. It then still searches for a proxy (fault 2b)."""

@@ -286,6 +286,7 @@ def test_a_refused_address_does_not_delay_the_next(enter: Enter) -> None:
         assert client.peer == f"127.0.0.3:{good.port}"
 
 
+@pytest.mark.system
 def test_a_silent_address_does_not_delay_the_next(enter: Enter) -> None:
     """If one address drops all packets, we try the next one after 250 ms (fault 8)."""
     world = enter(World("10.53.0.2", "10.53.0.3"))

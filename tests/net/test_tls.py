@@ -78,6 +78,7 @@ def test_a_context_is_shared_until_a_file_changes(authority: Authority, tmp_path
         assert contexts.get(settings) is not before
 
 
+@pytest.mark.system
 def test_a_folder_is_read_for_each_connection(
     enter: Enter, authority: Authority, tmp_path: Path
 ) -> None:

@@ -170,6 +170,7 @@ def test_parent_ignores_sigchld() -> None:
     assert run(command=[*ignoring, *TOOLBOX, "check", "exec:///bin/true"]).status == 0
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("inside", [[], [PID1]], ids=["child", "process 1"])
 def test_no_child_process_is_left(inside: list[object], tmp_path: Path) -> None:
     """If an `exec` target's program is still running when the gate opens, the gate kills and reaps

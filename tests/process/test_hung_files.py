@@ -14,6 +14,8 @@ from tests.bed.process import TOOLBOX, Gate, run
 from tests.bed.sockets import Server, hang
 from tests.bed.world import HUNG
 
+pytestmark = pytest.mark.system
+
 # The gate may take this many seconds longer than it should, because the machine may be busy.
 SOON = 5.0
 

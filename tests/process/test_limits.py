@@ -41,6 +41,7 @@ def open_port() -> Iterator[str]:
         yield f"127.0.0.1:{server.port}"
 
 
+@pytest.mark.system
 def test_32_mib_of_memory(open_port: str) -> None:
     """32 MiB of memory is enough to probe names and ports (fault 40)."""
     with Cgroup(memory=32 << 20) as group:
@@ -49,6 +50,7 @@ def test_32_mib_of_memory(open_port: str) -> None:
         assert run("--timeout=1s", *closed_ports, inside=[group]).status == 124
 
 
+@pytest.mark.system
 def test_48_mib_of_memory(open_port: str, authority: Authority) -> None:
     """48 MiB of memory is enough to probe names, ports, pages and TLS, even with the memory that
     the kernel uses for the gate (fault 40)."""
@@ -69,6 +71,7 @@ def test_48_mib_of_memory(open_port: str, authority: Authority) -> None:
         assert (done.status, group.peak <= 48 << 20) == (0, True), done.stderr
 
 
+@pytest.mark.system
 def test_little_cpu_time(open_port: str, closed: str) -> None:
     """With a twentieth of a CPU, the gate still opens, gives up and handles signals
     (fault 41)."""
@@ -83,6 +86,7 @@ def test_little_cpu_time(open_port: str, closed: str) -> None:
             assert gate.wait(20).status == 143
 
 
+@pytest.mark.system
 def test_little_cpu_time_and_a_late_server(closed: str) -> None:
     """With a twentieth of a CPU, the gate still notices a server that starts later (fault 41)."""
     with Cgroup(cpu=0.05) as group, Server(hang, opened=False) as server, Server(hang) as other:
@@ -107,6 +111,7 @@ def requires_a_long_computation(connection: Connection) -> None:
     hang(connection)
 
 
+@pytest.mark.system
 def test_a_signal_during_a_login() -> None:
     """With a twentieth of a CPU, computing this login takes 6 s. SIGTERM ends the gate much sooner,
     because the main thread does not compute (faults 38, 41)."""
@@ -131,6 +136,7 @@ def test_a_signal_during_a_login() -> None:
     assert sorted(delays)[2] < 1.0
 
 
+@pytest.mark.system
 def test_a_read_only_file_system(open_port: str) -> None:
     """The gate works on a read-only file system, because it needs no temporary files (fault 42)."""
     need_root("a mount namespace")
@@ -147,6 +153,7 @@ def test_a_read_only_file_system(open_port: str) -> None:
     assert done.status == 0, done.stderr
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("user", [12345, 2**31 - 2])
 def test_a_user_without_a_name(user: int, open_port: str, closed: str, tmp_path: Path) -> None:
     """The gate works for a user without an entry in the passwd file. It can also start a command as
@@ -159,6 +166,7 @@ def test_a_user_without_a_name(user: int, open_port: str, closed: str, tmp_path:
     assert run(*words, user=user).status == 124
 
 
+@pytest.mark.system
 def test_a_user_without_capabilities(open_port: str) -> None:
     """The gate needs no capabilities. It also works if the process must not gain new privileges
     (fault 43)."""
@@ -177,6 +185,7 @@ def test_a_user_without_capabilities(open_port: str) -> None:
     assert done.status == 0, done.stderr
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("more", [0, 1])
 def test_few_threads(more: int, open_port: str, closed: str) -> None:
     """If the gate can start few threads or none, it probes the targets one after the other. All
@@ -196,6 +205,7 @@ def test_few_threads(more: int, open_port: str, closed: str) -> None:
         assert f"ready: {port} accepts" in done.stderr
 
 
+@pytest.mark.system
 def test_no_threads_and_a_signal(closed: str) -> None:
     """If no other thread can start, the main thread makes the attempts.
 
@@ -311,6 +321,7 @@ def test_deadlines_do_not_use_the_wall_clock() -> None:
             assert not re.search(r"time\.time|datetime", path.read_text()), path
 
 
+@pytest.mark.system
 @pytest.mark.timeout(180)
 def test_a_thousand_targets_in_48_mib() -> None:
     """With 48 MiB of memory, the gate returns the right verdict on each of a thousand targets,
@@ -347,6 +358,7 @@ def test_a_thousand_targets_in_48_mib() -> None:
     assert all("[refused]" in line for line in closed)
 
 
+@pytest.mark.system
 @pytest.mark.timeout(180)
 def test_any_of_a_thousand_targets() -> None:
     """With 48 MiB of memory, the gate opens for a group in which only the last of a thousand
@@ -372,6 +384,7 @@ def test_a_hundred_targets_need_little_cpu_time(closed: str) -> None:
     assert done.cpu < 1.5
 
 
+@pytest.mark.system
 def test_process_1_reaps_orphans() -> None:
     """As process 1, the gate reaps the processes that `exec` targets leave behind.
 
@@ -396,6 +409,7 @@ def test_process_1_reaps_orphans() -> None:
     assert all("exited with status 3" in line for line in attempts)
 
 
+@pytest.mark.system
 def test_process_1_keeps_every_exit_status() -> None:
     """As process 1, the gate runs many `exec` targets at once.
 
@@ -418,6 +432,7 @@ def test_silent_targets_do_not_block_others() -> None:
     assert done.status == 0
 
 
+@pytest.mark.system
 def test_a_pods_resolver(world: World) -> None:
     """The names of two pods appear in DNS one after the other.
 

@@ -17,6 +17,8 @@ from tests.bed.webservers import Nginx
 from tests.kubernetes.objects import READY_OBJECTS, Object
 from tests.kubernetes.scripted import ApiServer, kubeconfig, listed
 
+pytestmark = pytest.mark.system
+
 # Debian's root certificates, as one file and as a folder.
 BUNDLE = Path("/etc/ssl/certs/ca-certificates.crt")
 

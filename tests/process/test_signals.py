@@ -192,6 +192,7 @@ def test_a_signal_while_services_are_probed(number: int, status: int, authority:
         assert gate.wait(SOON).status == status
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(("number", "status"), SIGNALS)
 @pytest.mark.parametrize("phase", ["reading targets", "connecting", "running a child"])
 def test_a_signal_for_process_1(phase: str, number: int, status: int) -> None:
@@ -214,6 +215,7 @@ def test_a_signal_for_process_1(phase: str, number: int, status: int) -> None:
             assert gate.wait(SOON).status == status
 
 
+@pytest.mark.system
 def test_sigquit_for_process_1() -> None:
     """SIGQUIT ends the gate, because it is the stop signal of the images of nginx and php-fpm."""
     with Gate("127.0.0.1:1", inside=[PID1]) as gate:
@@ -224,6 +226,7 @@ def test_sigquit_for_process_1() -> None:
     assert "ended by SIGQUIT" in done.stderr
 
 
+@pytest.mark.system
 def test_a_signal_while_dns_is_silent(world: World) -> None:
     """A signal ends the gate while it waits for a DNS server that a network policy may block
     (fault 38)."""

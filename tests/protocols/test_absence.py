@@ -154,6 +154,7 @@ def test_every_member_of_etcd_must_be_gone(enter: Enter) -> None:
     assert is_gone(f"etcd://{closed}%2C127.0.0.1:{free_port()}#member")
 
 
+@pytest.mark.system
 def test_all_addresses_must_be_gone(world: World, enter: Enter) -> None:
     """A name may have several addresses.
 
@@ -172,6 +173,7 @@ def test_all_addresses_must_be_gone(world: World, enter: Enter) -> None:
         )
 
 
+@pytest.mark.system
 def test_name_that_only_the_cluster_denies(world: World, enter: Enter) -> None:
     """The cluster's DNS server denies its own names.
 

@@ -204,6 +204,7 @@ def test_json_with_an_empty_text(tmp_path: Path, ask: Ask) -> None:
     assert ask(f"file://{file}#json=v:2").seen == f"in {file}, v is empty, expected 2"
 
 
+@pytest.mark.system
 def test_an_unreadable_path_is_local(tmp_path: Path, ask: Ask) -> None:
     """The cause is `local` if a path is too long, links form a loop, or the user may not read the
     file."""

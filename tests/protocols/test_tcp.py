@@ -346,6 +346,7 @@ def test_a_full_connection_queue_is_a_timeout(ask: Ask) -> None:
         assert verdict.seen == f"{server.address} did not answer within 0.4 s"
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("host", [FOUR, SIX])
 @pytest.mark.parametrize(
     ("how", "causes"),
@@ -365,6 +366,7 @@ def test_a_firewall_that_rejects(world: World, host: str, how: str, causes: set[
         assert probe_inside(server.address, world, 30).cause in causes
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("host", [FOUR, SIX])
 def test_a_firewall_that_drops_packets(world: World, host: str) -> None:
     """If a firewall drops packets, the cause is `connect-timeout` (fault 7).
@@ -378,6 +380,7 @@ def test_a_firewall_that_drops_packets(world: World, host: str) -> None:
         assert probe_inside(server.address, world).ready
 
 
+@pytest.mark.system
 def test_a_missing_route_is_unreachable(world: World) -> None:
     """If there is no route to the server, the gate reports that at once (fault 6).
 
@@ -408,6 +411,7 @@ def named(world: World, *addresses: str) -> Callable[[str], Verdict]:
     return ask
 
 
+@pytest.mark.system
 def test_many_addresses_are_watched_at_the_same_time() -> None:
     """With `each`, the time limit is long enough for sixty addresses.
 
@@ -422,6 +426,7 @@ def test_many_addresses_are_watched_at_the_same_time() -> None:
         assert time.monotonic() - begun < 5
 
 
+@pytest.mark.system
 def test_one_of_several_addresses_is_dead() -> None:
     """If one address of a name does not work, another one is enough (fault 8).
 
@@ -450,6 +455,7 @@ def test_one_of_several_addresses_is_dead() -> None:
             )
 
 
+@pytest.mark.system
 def test_a_name_with_ipv4_and_ipv6_addresses(world: World) -> None:
     """If a name has an IPv4 and an IPv6 address, one of them is enough (faults 8, 34).
 
@@ -579,6 +585,7 @@ def test_a_port_that_opens_gets_one_connection(names: ScriptedDNS) -> None:
         assert len(server.connections) == 3
 
 
+@pytest.mark.system
 def test_a_pod_that_moves_is_found_at_once(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     """If the old address no longer refuses connections, because its pod is gone, the same attempt
     looks up the name and connects to the new address (fault 35). Even a short attempt has enough
@@ -598,6 +605,7 @@ def test_a_pod_that_moves_is_found_at_once(world: World, monkeypatch: pytest.Mon
         assert world.inside(lambda: ask(target)).ready
 
 
+@pytest.mark.system
 def test_lost_packets(world: World) -> None:
     """If 30% of packets are lost, most attempts still connect, and the others time out (fault
     9)."""

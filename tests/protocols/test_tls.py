@@ -119,6 +119,7 @@ def test_fault_13_an_unknown_authority(enter: Enter, authority: Authority, ask: 
         assert "#ca=" in verdict.hint
 
 
+@pytest.mark.system
 def test_system_certificates_come_from_the_usual_places(
     enter: Enter, authority: Authority, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -134,6 +135,7 @@ def test_system_certificates_come_from_the_usual_places(
     assert ask(target).ready
 
 
+@pytest.mark.system
 def test_ca_can_be_a_file_a_folder_or_an_intermediate_certificate(
     enter: Enter, authority: Authority, ask: Ask
 ) -> None:
@@ -442,6 +444,7 @@ def test_a_server_that_closes_after_the_handshake_is_ready(
     assert ask(f"tls://localhost:{server.port}#ca={authority.file}").ready
 
 
+@pytest.mark.system
 def test_nginx(enter: Enter, authority: Authority, ask: Ask) -> None:
     """The TLS port of a real nginx is ready.
 

@@ -28,6 +28,7 @@ def test_a_listening_socket_is_ready(enter: Enter, folder: Path, ask: Ask) -> No
         server.__exit__(None, None, None)
 
 
+@pytest.mark.system
 def test_nginx(enter: Enter, ask: Ask) -> None:
     """The Unix socket of a real nginx is ready."""
     assert ask(f"unix://{enter(Nginx('location / { return 200; }')).socket}").ready
@@ -83,6 +84,7 @@ def test_a_path_without_a_listening_stream_socket(folder: Path, ask: Ask) -> Non
         assert ask(f"file://{path}").ready
 
 
+@pytest.mark.system
 def test_an_unusable_path_is_local(folder: Path, ask: Ask) -> None:
     """If the path is too long, or this user may not open its folder, the cause is `local`."""
     assert ask(f"unix:///{'x' * 200}").cause == "local"

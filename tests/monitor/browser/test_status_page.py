@@ -25,6 +25,8 @@ if TYPE_CHECKING:
 
     from tests.monitor.browser.conftest import Page
 
+pytestmark = pytest.mark.system
+
 # Let repeated calls happen 25 times as often, so that no test has to wait for seconds.
 QUICK = "const slow = setInterval; setInterval = (call, pause) => slow(call, pause / 25)"
 HOSTILE = (

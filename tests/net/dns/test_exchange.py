@@ -248,6 +248,7 @@ def test_silence_over_tcp_ends_at_the_deadline(names: ScriptedDNS) -> None:
     assert "did not answer over TCP" in verdict.seen
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("fault", "cause", "problem"),
     [
@@ -269,6 +270,7 @@ def test_a_firewall_blocks_only_tcp(world: World, fault: str, cause: str, proble
     assert problem in verdict.seen
 
 
+@pytest.mark.system
 def test_this_machines_firewall_blocks_the_query(world: World) -> None:
     """If this machine's own firewall blocks the query, the verdict says so at once."""
     world._change_filter("add chain inet bed out { type filter hook output priority 0; }")
@@ -343,6 +345,7 @@ def test_a_server_with_an_ipv6_address(enter: Enter) -> None:
     assert shown(("192.0.2.1", 53)) == "192.0.2.1"
 
 
+@pytest.mark.system
 def test_an_unreachable_server_is_reported(world: World) -> None:
     """If there is no route to the DNS server, or if an ICMP message reports an error, the verdict
     says so before the deadline (fault 6)."""
@@ -357,6 +360,7 @@ def test_an_unreachable_server_is_reported(world: World) -> None:
     assert "no route to its network" in verdicts[1].seen
 
 
+@pytest.mark.system
 def test_lost_packets(world: World) -> None:
     """With 30% loss in each direction, most queries still succeed (fault 9)."""
     with ScriptedDNS(host="10.53.0.2", place=world) as server:

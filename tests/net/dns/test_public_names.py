@@ -60,6 +60,7 @@ def wait_for(resolver: Resolver, name: str) -> tuple[str, ...]:
     return found
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("name", "service"),
     [
@@ -92,6 +93,7 @@ def test_a_stranger_does_not_replace_a_missing_service(
     assert seen.cause == "name-not-found"
 
 
+@pytest.mark.system
 def test_the_service_is_found_as_soon_as_it_exists(
     internet: ScriptedDNS, cluster: ClusterDNS, pod: Resolver
 ) -> None:
@@ -102,6 +104,7 @@ def test_the_service_is_found_as_soon_as_it_exists(
     assert wait_for(pod, "mysql.dev") == ("10.96.0.7",)
 
 
+@pytest.mark.system
 def test_a_headless_service_without_ready_pods(
     internet: ScriptedDNS, cluster: ClusterDNS, pod: Resolver
 ) -> None:
@@ -119,6 +122,7 @@ def test_a_headless_service_without_ready_pods(
         assert wait_for(pod, name) == ("2001:db8::5",)
 
 
+@pytest.mark.system
 def test_an_external_name_service(
     internet: ScriptedDNS, cluster: ClusterDNS, pod: Resolver
 ) -> None:
@@ -130,6 +134,7 @@ def test_an_external_name_service(
         assert look_up(pod, name, login=True) == ("198.51.100.7",)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("rcode", "cause", "unknown"),
     [("SERVFAIL", "resolver-failure", True), ("NXDOMAIN", "no-addresses", False)],
@@ -148,6 +153,7 @@ def test_an_external_name_that_cannot_be_looked_up(
     assert (seen.cause, seen.inconclusive) == (cause, unknown)
 
 
+@pytest.mark.system
 def test_public_names(internet: ScriptedDNS, pod: Resolver) -> None:
     """A public name resolves as before.
 
@@ -168,6 +174,7 @@ def test_public_names(internet: ScriptedDNS, pod: Resolver) -> None:
     assert look_up(pod, "example.com.", login=True) == (STRANGER,)
 
 
+@pytest.mark.system
 def test_a_private_name_gets_the_login(internet: ScriptedDNS, pod: Resolver) -> None:
     """A name of the company's own DNS leads to a private address, so a stranger cannot get the
     login."""
@@ -189,6 +196,7 @@ def test_dns_that_does_not_know_namespaces(names: ScriptedDNS) -> None:
     assert look_up(pod, "www.example.com") == (STRANGER,)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("address", ["203.0.113.{}", "203.0.113.1"])
 def test_a_dns_server_that_answers_for_every_name(
     internet: ScriptedDNS, pod: Resolver, address: str
@@ -212,6 +220,7 @@ def test_a_dns_server_that_answers_for_every_name(
         assert look_up(pod, "real.example.com") == ("198.51.100.7",)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("reply", [Reply("SERVFAIL"), Reply(silent=True)])
 def test_a_public_name_while_dns_fails(internet: ScriptedDNS, pod: Resolver, reply: Reply) -> None:
     """The cluster denies every public name.
@@ -230,6 +239,7 @@ def test_a_public_name_while_dns_fails(internet: ScriptedDNS, pod: Resolver, rep
     assert (seen.cause, seen.inconclusive) == ("name-not-found", False)
 
 
+@pytest.mark.system
 def test_a_wildcard_in_a_public_domain_is_normal(internet: ScriptedDNS, pod: Resolver) -> None:
     """Many platforms have a wildcard record for their applications.
 
@@ -239,6 +249,7 @@ def test_a_wildcard_in_a_public_domain_is_normal(internet: ScriptedDNS, pod: Res
     assert look_up(pod, "shop.apps.example.com") == (STRANGER,)
 
 
+@pytest.mark.system
 def test_a_dns_server_that_tries_the_search_list(enter: Enter, internet: ScriptedDNS) -> None:
     """With its plugin `autopath`, CoreDNS returns a stranger's address as an alias of a name in the
     cluster. The same rules apply as without this plugin (fault 36f)."""
@@ -260,6 +271,7 @@ def test_a_dns_server_that_tries_the_search_list(enter: Enter, internet: Scripte
     assert wait_for(pod, "mysql.dev") == ("10.96.0.7",)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     "target",
     [

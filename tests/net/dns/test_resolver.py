@@ -235,6 +235,7 @@ def test_a_name_with_only_ipv6_addresses(names: ScriptedDNS) -> None:
     assert resolver.addresses("db.shop", clock.monotonic() + 5) == ("fd00::9",)
 
 
+@pytest.mark.system
 def test_ipv6_and_ipv4_addresses_take_turns(names: ScriptedDNS, world: World) -> None:
     """The resolver sorts a name's addresses for connecting: IPv6 and IPv4 addresses alternate (RFC
     8305 section 4)."""
@@ -252,6 +253,7 @@ def test_ipv6_and_ipv4_addresses_take_turns(names: ScriptedDNS, world: World) ->
     assert pod().addresses("192.0.2.1", 0.0) == ("192.0.2.1",)
 
 
+@pytest.mark.system
 def test_without_ipv6_on_this_machine_aaaa_is_not_needed(names: ScriptedDNS) -> None:
     """If this machine has no IPv6 address except `::1` and link-local ones, the resolver sends no
     query for AAAA."""
@@ -265,6 +267,7 @@ def test_without_ipv6_on_this_machine_aaaa_is_not_needed(names: ScriptedDNS) -> 
         assert inside.count(rdtype="AAAA") == 0
 
 
+@pytest.mark.system
 def test_queries_for_aaaa_are_dropped(world: World) -> None:
     """If a server ignores queries for AAAA, the IPv4 addresses arrive without delay.
 
@@ -525,6 +528,7 @@ def test_absolute_ignores_the_search_list(names: ScriptedDNS) -> None:
     assert [query.name for query in names.queries] == ["db.shop."]
 
 
+@pytest.mark.system
 def test_a_missing_resolv_conf_is_mentioned(tmp_path: Path, world: World) -> None:
     """Without resolv.conf, the resolver uses the default server 127.0.0.1. If this server does not
     answer, the verdict says why the resolver used it (fault 32)."""

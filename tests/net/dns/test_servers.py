@@ -18,6 +18,8 @@ from tests.bed.names import ScriptedDNS
 from tests.bed.nameservers import Authoritative, Bind, CoreDNS, Dnsmasq, Knot, NameServer, Unbound
 from tests.net.dns.simulated import Set
 
+pytestmark = pytest.mark.system
+
 SERVERS = [Bind, Knot, CoreDNS]
 # BIND accepts at most a hundred records for a name.
 MANY = [f"192.0.2.{i}" for i in range(1, 100)]

@@ -265,6 +265,7 @@ def test_fault_16_alternating_statuses(pages: ScriptedHTTP, ask: Ask) -> None:
     assert verdicts == ["unexpected-status", None] * 3
 
 
+@pytest.mark.system
 def test_fault_17_login(enter: Enter, ask: Ask, tmp_path: Path) -> None:
     """The status 401 leads to `auth-required` or `auth-refused`, and 403 to `forbidden` (fault 17).
 
@@ -334,6 +335,7 @@ def test_503_is_not_ready(enter: Enter, ask: Ask) -> None:
     assert ask(f"{server.url}#json=status:UP").seen == "GET / returned 200, status is UP"
 
 
+@pytest.mark.system
 def test_502_and_504_come_from_a_proxy(enter: Enter, ask: Ask) -> None:
     """If the service behind nginx is down or hangs, the hint names the service, not nginx."""
     dead, silent = enter(Server(opened=False)), enter(Server(hang))
@@ -897,6 +899,7 @@ def test_http_1_1_is_offered_but_not_required(enter: Enter, authority: Authority
     assert chosen == [None, "http/1.1"]
 
 
+@pytest.mark.system
 def test_plain_text_to_a_tls_port(enter: Enter, authority: Authority, ask: Ask) -> None:
     """If an http target reaches a TLS port, the cause is `protocol`, and the hint suggests
     https."""
@@ -914,6 +917,7 @@ def test_plain_text_to_a_tls_port(enter: Enter, authority: Authority, ask: Ask) 
     assert verdict.hint == "use https://"
 
 
+@pytest.mark.system
 def test_tls_to_a_plain_port(enter: Enter, ask: Ask) -> None:
     """If an https target reaches a port that does not use TLS, the cause is `tls-plaintext`, and
     the hint suggests http."""
@@ -923,6 +927,7 @@ def test_tls_to_a_plain_port(enter: Enter, ask: Ask) -> None:
     assert verdict.hint == "use http://"
 
 
+@pytest.mark.system
 def test_real_nginx(enter: Enter, authority: Authority, ask: Ask) -> None:
     """A page of a real nginx is ready over TCP, over TLS and through a Unix socket.
 
