@@ -117,8 +117,7 @@ class Client:
             for end in ends:
                 line += end
                 if line and not line.isspace():
-                    yield self._event(bytes(line))
-                    line.clear()
+                    yield self._take_event(line)
             line += start
             if len(line) > MAX_OBJECT_BYTES:
                 raise blocked(
@@ -130,8 +129,10 @@ class Client:
     def _peer(self) -> str:
         return "the API server" if self._stream is None else self._stream.peer
 
-    def _event(self, raw: bytes) -> Json:
-        event = self._parse(raw)
+    def _take_event(self, line: bytearray) -> Json:
+        """Return the event in a line, and empty the line to free its memory."""
+        event = self._parse(bytes(line))
+        line.clear()
         if event.get("type") == "ERROR":
             status = part(event, "object")
             code = number(status, "code")

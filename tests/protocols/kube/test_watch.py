@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import queue
 import time
+import tracemalloc
 from contextlib import closing
 from pathlib import Path
 
@@ -48,6 +49,24 @@ def test_next_watch_continues_from_the_bookmark(api: ApiServer, config: Path) ->
     assert "resourceVersion=25" in api.requests[2]
     second.put(event("DELETED", named("a", "31")))
     assert next(verdicts).cause == "missing-object"
+
+
+def test_a_watch_does_not_keep_its_last_event(api: ApiServer, config: Path) -> None:
+    """Between two events, a watch keeps neither the last object nor its text (fault 40)."""
+    events: queue.Queue[Object | None] = queue.Queue()
+    api.lists, api.watches = [listed("10")], [events]
+    verdicts = watching(f"kube://secret/a#jsonpath=data.k#kubeconfig={config}")
+    assert next(verdicts).cause == "missing-object"
+    events.put(event("ADDED", named("a", "11", data={"k": "x" * 1_400_000})))
+    tracemalloc.start()
+    try:
+        assert next(verdicts).ready
+        snapshot = tracemalloc.take_snapshot()
+    finally:
+        tracemalloc.stop()
+    # The server runs in this process, too.
+    ours = snapshot.filter_traces([tracemalloc.Filter(True, "*/service_precheck/*")])
+    assert 0 < sum(trace.size for trace in ours.traces) < 200_000
 
 
 @pytest.mark.parametrize("how", ["event", "status"])

@@ -153,6 +153,8 @@ class _Objects:
                 view.take(resource, gone=kind == "DELETED")
                 view.drop_replaced()
             self.version = text(resource, "metadata", "resourceVersion") or self.version
+            # An object can take megabytes, and the next event may be hours away.
+            del event, resource
             yield
 
     def _prepare(self, client: Client) -> tuple[Query, View]:
