@@ -311,6 +311,9 @@ def _receive(connection: Connection, size: int, patience: float | None) -> bool:
     while received < size:
         # The first byte may take a while. The rest of the message follows at once.
         wait = 0.05 if received else patience
+        if received and size - received == 1:
+            # HTTP/2 compresses the server's port, so a request may be one byte shorter.
+            wait = 0
         if not _wait_for_data(connection, wait):
             return bool(received)
         got = connection.read(size - received)
@@ -362,9 +365,9 @@ def record(name: str, text: str, host: str, port: int, token: str = "") -> Recor
         except NotReady:
             if errors:
                 # The probe only saw that the proxy closed the connection.
-                wrong = f"cannot connect to {host}:{port}: {errors[0].strerror}"
+                message = f"cannot connect to {host}:{port}: {errors[0].strerror}"
                 raise ConnectionError(
-                    f"{wrong}; start the server, or correct its address"
+                    f"{message}; start the server, or correct its address"
                 ) from None
             raise
         assert verdict.ready, verdict.seen
@@ -440,8 +443,8 @@ if __name__ == "__main__":
             sys.exit("a replay has only the recording, so write the password in the URL")
         scheme = text.partition("://")[0]
         if scheme in schemes.BUILT_IN and name.partition("-")[0] != (folder := folder_of(scheme)):
-            wrong = f"the name {name} does not start with the name of the scheme's test folder"
-            sys.exit(f"{wrong}; write {folder} or {folder}-SUFFIX")
+            message = f"the name {name} does not start with the name of the scheme's test folder"
+            sys.exit(f"{message}; write {folder} or {folder}-SUFFIX")
         host, _, port = address.rpartition(":")
         record(name, text, host, int(port), *more).save()
     except NotReady as error:

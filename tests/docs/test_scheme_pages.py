@@ -126,7 +126,7 @@ def test_causes_match_the_code(page: Path) -> None:
         if scheme.option("ca") is not None:
             known |= causes_in(PACKAGE / "net/tls.py", set())
         if name == "unix":
-            known |= causes_in(PACKAGE / "net/stream.py", set())
+            known |= causes_in(PACKAGE / "net/connect.py", set())
     missing, impossible = sorted(own - listed), sorted(listed - known)
     where = f"the table of causes in docs/schemes/{page.name}"
     assert not missing, f"add {missing} to {where}"

@@ -86,8 +86,8 @@ def test_help_docs_and_table_list_the_same_schemes() -> None:
     Each scheme states what "ready" proves, and what it does not prove.
     """
     help_text = run("--help", command=GATE).stdout
-    (line,) = [line for line in help_text.splitlines() if line.startswith("Schemes: ")]
-    listed = line.removeprefix("Schemes: ").partition(".")[0].split(", ")
+    section = help_text.partition("\nschemes:\n")[2].partition("\n\n")[0]
+    listed = section.replace(",", " ").split()
     assert listed == list(schemes.BUILT_IN)
     assert first_column(DOCS / "schemes/index.md", "schemes") == listed
     for name in listed:

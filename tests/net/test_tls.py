@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import gc
 import os
 import shutil
 import ssl
 import threading
+import weakref
 from pathlib import Path
 
 import pytest
@@ -98,15 +98,13 @@ def test_contexts_do_not_pile_up(authority: Authority, tmp_path: Path) -> None:
     """A gate with many different certificates keeps only a few in memory, and none after its
     end."""
     contexts = Contexts()
-    gc.collect()
+    alive: weakref.WeakSet[ssl.SSLContext] = weakref.WeakSet()
     for n in range(20):
         os.link(authority.file, tmp_path / str(n))
-        contexts.get(Settings(ca=str(tmp_path / str(n))))
-    kinds = [type(value).__name__ for value in gc.get_objects()]
-    assert kinds.count("_CachedContext") <= 4
+        alive.add(contexts.get(Settings(ca=str(tmp_path / str(n)))))
+    assert 0 < len(alive) <= 4
     del contexts
-    kinds = [type(value).__name__ for value in gc.get_objects()]
-    assert kinds.count("_CachedContext") == 0
+    assert not alive
 
 
 def test_older_ciphers(enter: Enter, authority: Authority) -> None:

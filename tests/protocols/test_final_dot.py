@@ -5,6 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from h2.config import H2Configuration
+from h2.connection import H2Connection
+from h2.events import RequestReceived
 
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
@@ -37,6 +40,16 @@ GREETED = {name for name in schemes.BUILT_IN if protocol_of(name) == "grpc"} | {
 SETTINGS = b"\0\0\0\4\0\0\0\0\0"
 
 
+def readable(connection: Connection) -> bytes:
+    """Return the data from a client. For HTTP/2, which compresses headers, return their values."""
+    data = bytes(connection.received)
+    if not data.startswith(b"PRI * HTTP/2.0"):
+        return data
+    events = H2Connection(H2Configuration(client_side=False)).receive_data(data)
+    requests = [event for event in events if isinstance(event, RequestReceived)]
+    return b" ".join(value for request in requests for _, value in request.headers)
+
+
 def pod(names: ScriptedDNS) -> Shared:
     return Shared(Resolver(Set(*SEARCH, servers=(names.address,))))
 
@@ -56,7 +69,7 @@ def test_every_scheme_accepts_a_final_dot(names: ScriptedDNS, scheme: str) -> No
         if scheme in GREETED and scheme not in OVER_TLS:
             connection.write(SETTINGS)
         wanted = b"db.example.com" if scheme in NAMED else b""
-        while connection.read() and wanted not in connection.received:
+        while connection.read() and wanted not in readable(connection):
             pass
 
     names.add("db.example.com", "A", "127.0.0.1")
@@ -69,7 +82,7 @@ def test_every_scheme_accepts_a_final_dot(names: ScriptedDNS, scheme: str) -> No
         if scheme == "dns":
             return
         server.wait_connections(1)
-    sent = b"".join(bytes(connection.received) for connection in server.connections)
+    sent = b"".join(map(readable, server.connections))
     assert (b"db.example.com" in sent) == (scheme in NAMED), (
         "NAMED in this file must contain exactly the schemes that send the server's name"
     )
