@@ -11,7 +11,7 @@ from enum import IntEnum
 from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.verdict import Verdict
+from service_precheck.core.verdict import NO_ANSWER, Verdict
 from service_precheck.targets.groups import Group
 
 # The sentence about a group names at most this many members, and counts the others.
@@ -137,7 +137,7 @@ def group_verdict(group: Group, ready: bool, members: tuple[State, ...]) -> Verd
 
 
 def _explained(member: State) -> str:
-    seen = "no answer yet" if member.verdict is None else member.verdict.seen
+    seen = NO_ANSWER if member.verdict is None else member.verdict.seen
     return seen if seen.startswith(f"{member.name} ") else f"{member.name}: {seen}"
 
 

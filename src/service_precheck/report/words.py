@@ -10,6 +10,7 @@ import signal
 from collections.abc import Iterable
 
 from service_precheck.core.text import escaped, seconds
+from service_precheck.core.verdict import NO_ANSWER
 from service_precheck.engine.state import ExitStatus, Outcome, State, blocking, unready_optional
 
 MAX_NAME_LENGTH = 120
@@ -45,7 +46,7 @@ def reason(state: State) -> str:
     """Return the text of the last verdict. Add the cause if the dependency is not ready."""
     verdict, expired = state.verdict, has_expired(state)
     if verdict is None:
-        return "no answer within its time limit" if expired else "no answer yet"
+        return "no answer within its time limit" if expired else NO_ANSWER
     if state.ready or verdict.cause is None:
         return verdict.seen
     return f"{verdict.seen}{', and its time limit has passed' if expired else ''} [{verdict.cause}]"

@@ -24,7 +24,7 @@ from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
-from service_precheck.core.verdict import Verdict
+from service_precheck.core.verdict import NO_SUCH_NAME, Verdict
 from service_precheck.net import sockets
 from service_precheck.net.addresses import is_address
 from service_precheck.system import clock
@@ -74,7 +74,7 @@ class _NoSuchName(NotReady):
     """Raised if a candidate does not exist. `description` contains its name and its alias."""
 
     def __init__(self, description: str) -> None:
-        super().__init__(Verdict(Cause.NAME_NOT_FOUND, f"no such name: {description}"))
+        super().__init__(Verdict(Cause.NAME_NOT_FOUND, f"{NO_SUCH_NAME}: {description}"))
         self.description = description
 
 
@@ -515,7 +515,7 @@ class _Poll:
         plural = "s" if len(self.config.servers) > 1 else ""
         return blocked(
             Cause.NAME_NOT_FOUND,
-            f"no such name: {' or '.join(names)} (DNS server{plural} {servers})",
+            f"{NO_SUCH_NAME}: {' or '.join(names)} (DNS server{plural} {servers})",
             retry_after=retry_after,
         )
 

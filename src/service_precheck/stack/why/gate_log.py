@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from itertools import takewhile
 
 from service_precheck.core.causes import Cause
+from service_precheck.core.verdict import NO_ANSWER
 from service_precheck.kubernetes.objects import Json, parts, text
 from service_precheck.targets.command_line import GATE
 
@@ -74,7 +75,7 @@ def _lines(row: str) -> Iterator[Line]:
         word, words = change.groups()
         yield from _blocking(words) if word in ("waiting", "failed") else [_line(words, "")]
     elif reminder := _REMINDER.match(row):
-        for words in re.split(r"(?<=\]); |(?<=no answer yet); ", reminder[1]):
+        for words in re.split(rf"(?<=\]); |(?<={NO_ANSWER}); ", reminder[1]):
             yield from _blocking(words)
     elif last := _GAVE_UP.match(row):
         yield from _blocking(last[1])

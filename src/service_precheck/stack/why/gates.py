@@ -11,6 +11,7 @@ import re
 from collections.abc import Sequence
 
 from service_precheck.core.causes import Cause
+from service_precheck.core.verdict import NO_SUCH_NAME
 from service_precheck.engine.state import ExitStatus
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.kubernetes.objects import number, text
@@ -165,6 +166,6 @@ def node_in(line: Line) -> Node | None:
     words = line.name
     if not re.search(r"[:(.]", words):
         # This may be the text of `#name=`. Then only the rest of the line can show the host.
-        found = re.search(r"no such name: ([\w.-]+)|([\w.-]+:\d+)", line.text)
+        found = re.search(rf"{NO_SUCH_NAME}: ([\w.-]+)|([\w.-]+:\d+)", line.text)
         words = found[1] or found[2] if found else ""
     return next(iter(valid_targets([words])), None)
