@@ -29,6 +29,8 @@ def servers(script: str) -> str:
         'again() { until "$@"; do :; done; }; again nc -z db 80',
         "w() { nc -z db 80; w; w; }; w",
         ". /lib; until up db; do :; done",
+        "cp -f /lib /tmp/; . /tmp/lib; up db",
+        'until [ "$R" ]; do R=$(redis-cli -h db -p 80 ping); done',
         "A=db:80; nc -z ${A%%:*} ${A##*:}",
         "A=db:80; nc -z ${A/:/ }",
         "A=db:80; nc -z $(echo $A | cut -d: -f1) `echo $A | cut -d : -f 2`",
@@ -81,6 +83,7 @@ def test_text_that_never_runs(script: str) -> None:
     [
         f"{LOOP} &",
         "if nc -z db 80; then echo up; fi",
+        'PRIMARY="$(redis-cli -h db -p 80 role | head -1)"',
         "while true; do nc -z db 80; sleep 9; done",
         "until nc -z db 80; do sleep 1 done",
     ],

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 from itertools import dropwhile, takewhile, zip_longest
-from posixpath import basename
+from posixpath import basename, join
 
 from tree_sitter import Node
 
@@ -140,7 +140,7 @@ class _Walk:
         end = arguments.index("--") if "--" in arguments and "wait" in program else len(arguments)
         self.commands.append(Command(program, tuple(arguments[:end]), context, variables))
         self.run(arguments[end + 1 :], context)
-        self._apply_builtin(program, arguments, context)
+        self._apply_effect(program, arguments, context)
         return self._output(program, arguments, context.stdin)
 
     def _call(self, words: list[str], context: Context) -> str:
@@ -178,8 +178,8 @@ class _Walk:
         self._spend(len(script) // 5)
         return self._visit(parse(script), replace(context, stdin=UNKNOWN))
 
-    def _apply_builtin(self, program: str, arguments: list[str], context: Context) -> None:
-        """Apply a command that changes the shell's own state."""
+    def _apply_effect(self, program: str, arguments: list[str], context: Context) -> None:
+        """Apply a command that changes the shell's own state, or the known files."""
         match [program, *arguments]:
             case ["." | "source", path, *_] if path in self._files:
                 self._evaluate(self._files[path], context)
@@ -187,6 +187,10 @@ class _Walk:
                 self._evaluate(" ".join(words), context)
             case ["." | "source" | "eval", *_]:
                 self._has_loaded_variables = True
+            case ["cp" | "install", *_, path, destination] if path in self._files:
+                # The destination may be a file or a folder.
+                for copy in (destination, join(destination, basename(path))):
+                    self._files[copy] = self._files[path]
             case ["shift", *count]:
                 del self._scope.arguments[1 : 1 + len(sequence(count))]
             case ["set", "--", *words]:
@@ -270,9 +274,14 @@ class _Walk:
         return outputs[0] if len(outputs) == 1 else UNKNOWN
 
     def _substitute(self, node: Node) -> str:
+        """Follow `$(...)`. Outside a loop, a script that only stores a reply may do without it."""
+        context = replace(self._contexts[-1], goal=None, is_inspected=True)
+        parent = node.parent
+        while parent and parent.type in ("concatenation", "string"):
+            parent = parent.parent
+        is_stored = parent is not None and parent.type == "variable_assignment"
         with self._subshell():
-            context = replace(self._contexts[-1], goal=None, is_inspected=True)
-            return self._block(node.children, context)
+            return self._block(node.children, context.doubted(is_stored and not context.is_retried))
 
     def _command(self, node: Node, context: Context) -> str:
         """Follow a simple command with its assignments and redirections."""
