@@ -28,6 +28,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.http1 import Location
 from service_precheck.net.stream import Stream
 from service_precheck.protocols.http import probe as http_probe
+from service_precheck.protocols.s3 import client as s3_client
 from service_precheck.system.command import Command
 
 # Private characters around marked text that an f-string has inserted. Some probes percent-encode
@@ -162,6 +163,11 @@ def _written(original: Callable[..., None]) -> Callable[..., None]:
     return write
 
 
+def _signed(original: Callable[..., object]) -> Callable[..., object]:
+    """Sign a region from an earlier reply as the server will receive it: without marks."""
+    return lambda keys, region, *more: original(keys, unmarked(region), *more)
+
+
 def _followed(original: Callable[..., Location | None]) -> Callable[..., Location | None]:
     """Mark the host and the path of a redirect, but not the marks in them."""
 
@@ -192,6 +198,7 @@ def outside() -> Iterator[None]:
             (protobuf.Message, "text", _marks_result),
             (grpc, "unquote", _marks_result),
             (http_probe, "follow", _followed),
+            (s3_client, "sign", _signed),
             (secrets, "redacted", _unmarks_text),
             (secrets, "escaped", _unmarks_text),
             (Verdict, "__init__", _checked),

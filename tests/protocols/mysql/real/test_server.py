@@ -544,7 +544,7 @@ def test_bad_targets(gate: Callable[..., Gate]) -> None:
         "mysql://a@h#query=DELETE FROM orders": "is not a query that reads",
         "mysql://a@h#query=SELECT 1 INTO OUTFILE '/tmp/x'": "writes a file",
         "mysql://a@h#query=SELECT 1 /*!50000INTO*/\nDumpFile '/tmp/x'": "writes a file",
-        "mysql://a@h#role=master": "write #role=primary",
+        "mysql://a@h#role=master": "use primary or replica",
         "mysql://h#password-env=X": "#password-env= needs a user",
         "mysql://h/shop": "a database needs a user",
         "mysql://h#galera": "#galera needs a user",
