@@ -211,6 +211,12 @@ def test_an_alias_without_the_addresses_of_its_name(names: ScriptedDNS) -> None:
     assert verdict(pod(names), "a.example.").cause == "resolver-failure"
 
 
+def test_an_alias_that_is_not_a_host_name(names: ScriptedDNS) -> None:
+    """The resolver does not look up such an alias, whose escaped form may be too long."""
+    names.script("a.example", Reply(records=[("a.example", "CNAME", r"\001" * 20 + ".example")]))
+    assert verdict(pod(names), "a.example.").cause == "no-addresses"
+
+
 def test_the_hosts_file_comes_first(names: ScriptedDNS, tmp_path: Path) -> None:
     """If the hosts file contains an address of the right type, the resolver sends no query (fault
     33)."""

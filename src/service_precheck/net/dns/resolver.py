@@ -26,7 +26,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import NO_SUCH_NAME, Verdict
 from service_precheck.net import sockets
-from service_precheck.net.addresses import is_address
+from service_precheck.net.addresses import is_address, is_name
 from service_precheck.system import clock
 
 from . import macos, message, public_names
@@ -406,6 +406,7 @@ class _Poll:
         # alias. So look up that name, which raises NotReady if DNS fails.
         if (
             via != candidate.name
+            and is_name(via)
             and answer.denial_ttl() is None
             and self._query(via, rtype, limit).values(via, rtype)[0]
         ):
