@@ -50,7 +50,11 @@ demo: .venv/package.stamp ## watch a gate wait for services that start one after
 
 .PHONY: test
 test: .venv/dev.stamp ## run the main tests (four minutes on two cores; needs only Python)
-	$(PYTEST) $(LOCAL_TESTS) -m 'not system' $(ARGS)
+	$(PYTEST) $(LOCAL_TESTS) -m 'not system and not slow' $(ARGS)
+
+.PHONY: slow-test
+slow-test: .venv/dev.stamp ## run the tests with thousands of attempts or damaged replies (needs only Python)
+	$(PYTEST) $(LOCAL_TESTS) -m slow $(ARGS)
 
 .PHONY: lowest-test
 lowest-test: .venv/lowest/stamp ## test with the lowest versions of the libraries (needs Python 3.11 or 3.12)

@@ -223,8 +223,8 @@ exit 0
     )
     assert ran.returncode == status, ran.stderr
     log = (tmp_path / "log").read_text().splitlines()
-    targets = ["check", "test", "lowest-test", "newest-test", "system-test", "services-test"]
-    targets += ["image", "image-test", "cluster-test"]
+    targets = ["check", "test", "slow-test", "lowest-test", "newest-test", "system-test"]
+    targets += ["services-test", "image", "image-test", "cluster-test"]
     expected = [f"make {target}" for target in targets]
     if times:
         done = targets.index(fails) + 1

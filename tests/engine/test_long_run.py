@@ -54,6 +54,7 @@ Gate(root, Settings(interval=0.001), Report(2, False, True), workers=workers.Wor
 
 
 @pytest.mark.timeout(400)
+@pytest.mark.slow
 def test_many_attempts() -> None:
     """The memory and the number of open descriptors do not grow with the number of attempts (faults
     10, 40)."""
@@ -87,6 +88,7 @@ class Nothing(list[float]):
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.slow
 def test_half_a_year() -> None:
     """In 180 simulated days of all kinds of verdicts, the engine keeps no more objects than on the
     first."""

@@ -62,6 +62,7 @@ def test_inputs_that_once_broke_the_code(file: Path, run: Run) -> None:
 
 
 @pytest.mark.parametrize("name", HARNESSES)
+@pytest.mark.slow
 def test_new_inputs(name: str, run: Run) -> None:
     """Whatever a server sends or a file contains, the code only raises the errors that it promises
     (fault 67)."""
@@ -117,6 +118,7 @@ def test_skipped_lies(unless: bytes, replies: tuple[bytes, ...], skipped: bool) 
 
 
 @pytest.mark.parametrize("recording", RECORDED, ids=lambda recording: recording.name)
+@pytest.mark.slow
 def test_never_ready_early(recording: Recording) -> None:
     """If a server reports the opposite of what the target requires, no other change to its replies
     makes the target ready."""

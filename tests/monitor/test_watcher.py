@@ -466,6 +466,7 @@ def test_changed_clock(sim: Simulation, monkeypatch: pytest.MonkeyPatch) -> None
     assert (known.last_good, known.since, known.checked) == (clock, clock, clock)
 
 
+@pytest.mark.slow
 def test_memory_does_not_grow(sim: Simulation) -> None:
     """After a day of failures, the watcher keeps no more objects than after six hours."""
     sim.script("a", lambda t: REFUSED if t % HOUR < 600 else ACCEPTED)

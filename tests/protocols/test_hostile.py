@@ -488,6 +488,7 @@ def test_the_server_sends_one_byte_at_a_time(name: str, ask: Ask, authority: Aut
 
 
 @recorded
+@pytest.mark.slow
 def test_the_connection_closes_after_any_byte(name: str, ask: Ask, authority: Authority) -> None:
     """The connection may close after any byte.
 
@@ -515,6 +516,7 @@ def test_the_connection_closes_after_any_byte(name: str, ask: Ask, authority: Au
 
 
 @recorded
+@pytest.mark.slow
 def test_the_server_sends_a_huge_length(name: str, ask: Ask, authority: Authority) -> None:
     """A server may send a huge length anywhere in its replies.
 
@@ -560,6 +562,7 @@ def test_the_server_reports_the_opposite(name: str, ask: Ask, authority: Authori
 
 
 @recorded
+@pytest.mark.slow
 def test_the_server_sends_random_changes(name: str, ask: Ask, authority: Authority) -> None:
     """Whatever a server changes in its replies, the probe returns a verdict and never crashes
     (fault 67).
