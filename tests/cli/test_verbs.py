@@ -33,10 +33,11 @@ def test_version_is_the_package_s() -> None:
 
 
 @pytest.mark.parametrize("verb", sorted(VERBS))
-def test_every_verb_has_help(verb: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_every_verb_has_help(verb: str) -> None:
     """Each verb accepts `--help`, and its help fits into 80 columns."""
-    assert verbs.run([verb, "--help"], {}) == 0
-    lines = capsys.readouterr().out.splitlines()
+    done = precheck(verb, "--help")
+    assert done.status == 0
+    lines = done.stdout.splitlines()
     assert lines[0].startswith(f"usage: precheck {verb}")
     assert max(map(len, lines)) <= 80
 
