@@ -24,7 +24,7 @@ from .syntax import UNKNOWN, TooComplex, children, parse, redirects, source
 MAX_STEPS = 30_000
 MAX_DEPTH = 60
 SHELLS = ("ash", "bash", "dash", "ksh", "sh", "zsh")
-# The program of the command that stands in for a redirection to /dev/tcp/HOST/PORT.
+# A redirection to /dev/tcp/HOST/PORT counts as a command with this program.
 DEV_TCP = "/dev/tcp"
 
 # These programs run the command that follows their own options.

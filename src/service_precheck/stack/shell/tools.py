@@ -49,7 +49,7 @@ class Tool:
     implied: flags whose effect the tool always has.
     variables: the variables that it reads in place of missing arguments.
     repeats: True if the last operand may occur several times.
-    retries: True if the tool waits by itself.
+    retries: True if the tool retries on its own.
     is_local: True if the host is localhost by default.
     """
 
