@@ -1,0 +1,1 @@
+"""Connects the monitor to other libraries. Each module needs its library to be installed."""
