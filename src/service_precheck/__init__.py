@@ -20,10 +20,14 @@ if TYPE_CHECKING:
         wait_async,
     )
     from service_precheck.monitor.api import Monitor
+    from service_precheck.monitor.calls import CallLimits
+    from service_precheck.monitor.changes import Event
 
 __all__ = [
+    "CallLimits",
     "DependencyError",
     "DependencyFailed",
+    "Event",
     "Mistake",
     "Monitor",
     "OperatorError",
@@ -43,7 +47,7 @@ if not TYPE_CHECKING:
     def __getattr__(name: str) -> object:
         if name not in __all__:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        module = ".monitor.api" if name == "Monitor" else ".library"
+        module = ".monitor.api" if name in ("CallLimits", "Event", "Monitor") else ".library"
         return getattr(import_module(module, __name__), name)
 
     def __dir__() -> list[str]:

@@ -108,6 +108,15 @@ class Prober:
         self._plans += 1
         heappush(self._planned, (when, self._plans, leaf, soonest))
 
+    def hasten(self, leaf: Leaf, when: float) -> None:
+        """Move the next attempt forward to this time, within the pauses that protect servers."""
+        verdict = leaf.verdict
+        if verdict is None or verdict.final or leaf.running or leaf.refusals or leaf.greetings:
+            return
+        when = max(when, leaf.checked + max(leaf.target.scheme.floor, verdict.retry_after or 0))
+        if when < leaf.due:
+            self.plan(leaf, when)
+
     @property
     def next_due(self) -> float:
         """The `monotonic()` time at which `due` has something to do."""

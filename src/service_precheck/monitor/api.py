@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, overload
 
@@ -16,14 +16,16 @@ from service_precheck.system import clock
 from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.masking import mask
-from service_precheck.targets.target import ON_LOST
+from service_precheck.targets.target import DESCRIPTION, ON_LOST, RUNBOOK, URGENCY, Option, Target
 from service_precheck.targets.values import PORT, Kind
 
-from .changes import log_change, warn
+from .calls import CallLimits, require_number
+from .changes import Event, Listener, log_change, state_of, warn
 from .checks import LOOP_ADVICE, Checks, is_async
 from .health import Health
 from .runner import Runner
-from .settings import Settings, Site
+from .settings import DEFAULT_LIMITS, Settings, Site
+from .tracking import Ignored, Recorder, Tracker, require_ignored
 from .worker import Worker, wait_until
 from .wrap import App, FlaskApp, StarletteApp, wrapped
 
@@ -31,6 +33,7 @@ if TYPE_CHECKING:
     from prometheus_client import Metric
 
 Function = TypeVar("Function", bound=Callable[[], object])
+EventHandler = TypeVar("EventHandler", bound=Callable[[Event], object])
 FrameworkApp = TypeVar("FrameworkApp", bound=StarletteApp | FlaskApp)
 
 # In a restarted worker, `wait` waits at most this long for the first results.
@@ -44,8 +47,9 @@ class Monitor:
 
     Without targets, the monitor reads them from the variable `PRECHECK_TARGETS`, one per line.
     Mistakes in the targets raise `OperatorError`. `every` is the time between two probes of a
-    dependency, in seconds. `changed` receives the state of each dependency that is lost, fails
-    with a new cause, cannot be probed, or comes back. By default, the monitor logs a warning.
+    dependency, in seconds. `limits` decides when failed calls make a dependency degraded, for all
+    dependencies or by name. The monitor logs a warning for each change. If there is a function
+    `changed`, it receives the new `State` instead.
 
     A process is passive until it calls `start`, `serve`, `wrap` or `wait`, and so is a forked
     child. A passive process only reads the results of the others.
@@ -55,18 +59,17 @@ class Monitor:
         self,
         *targets: str,
         every: float = 10,
+        limits: CallLimits | Mapping[str, CallLimits] = DEFAULT_LIMITS,
         changed: Callable[[State], None] | None = None,
     ) -> None:
         require_positive(every=every)
-        if changed is not None and not callable(changed):
-            raise TypeError(f"changed must be a function, not {type(changed).__name__}")
-        if is_async(changed):
-            raise TypeError(
-                "changed must not be an async function, because it runs in a thread; "
-                "pass a plain function that calls asyncio.run or asyncio.run_coroutine_threadsafe"
-            )
-        report = log_change if changed is None else lambda dependency: changed(dependency.state)
-        self._settings = Settings(_parse_targets(targets), every)
+        if changed is not None:
+            _require_listener("changed", changed)
+        for value in limits.values() if isinstance(limits, Mapping) else (limits,):
+            if not isinstance(value, CallLimits):
+                raise TypeError('limits must be CallLimits(...), or {"NAME": CallLimits(...)}')
+        report = log_change if changed is None else lambda dependency: changed(state_of(dependency))
+        self._settings = Settings(_parse_targets(targets), every, limits=limits)
         self._runner = Runner(self._settings, report)
         self._checks = Checks()
         self._has_wrapped = False
@@ -89,12 +92,8 @@ class Monitor:
             return False
         if results:
             return None if None in results else True
-        names = self._settings.names()
-        if name in names:
-            return None
-        similar = closest(name, names, 0.5)
-        advice = f"did you mean {similar!r}?" if similar else f"the names are {', '.join(names)}"
-        raise KeyError(f"there is no dependency {mask(name)!r}; {advice}")
+        _require_name(name, self._settings.names())
+        return None
 
     def __contains__(self, name: object) -> bool:
         """Return True if a dependency has this name, even if it is down."""
@@ -108,9 +107,13 @@ class Monitor:
         """Return `pass`, `warn` or `fail`. Only `fail` makes the replica unready."""
         return self._read().status.value
 
+    def severity(self) -> str:
+        """Return `ok`, `minor`, `major` or `outage`. It has no effect on readiness."""
+        return self._read().severity.value
+
     def states(self) -> tuple[State, ...]:
         """Return the state of each dependency."""
-        return tuple(dependency.state for dependency in self._read().dependencies)
+        return tuple(map(state_of, self._read().dependencies))
 
     def health(self) -> Health:
         """Return the results for all dependencies, with their histories."""
@@ -129,12 +132,65 @@ class Monitor:
 
         return HealthCollector(self.health()).collect()
 
+    def track(
+        self, name: str, *, ignore: Ignored = (), slow_seconds: float | None = None
+    ) -> Tracker:
+        """Record calls to a dependency: in `with` or `async with`, or as a decorator.
+
+        A call fails if it raises an exception, or once it has taken longer than `slow_seconds`
+        (default: that of the limits). Cancellation is not a failure. Neither are the exceptions
+        that `ignore` selects: a class, a tuple of classes, or a function that tests them.
+
+        This never blocks or swallows an exception. Only the calls of a process that has started
+        the monitor count. Raises KeyError for an unknown name.
+        """
+        recorder = self.recorder(name)
+        if ignore != ():
+            require_ignored(ignore)
+        if slow_seconds is None:
+            return Tracker(recorder, ignore, recorder.limits.slow_seconds)
+        require_number("slow_seconds", slow_seconds)
+        return Tracker(recorder, ignore, slow_seconds)
+
+    def recorder(self, name: str) -> Recorder:
+        """Return the recorder of a dependency's calls, for our integrations. Raises KeyError."""
+        recorders = self._runner.recorders
+        if name not in recorders:
+            _require_name(name, self._tracked_names())
+            recorders.setdefault(name, Recorder(name, self._settings.limits_of(name)))
+        return recorders[name]
+
+    def targets(self) -> tuple[Target | Group, ...]:
+        """Return the parsed target of each dependency, for our integrations."""
+        return self._settings.targets.members
+
+    def _tracked_names(self) -> list[str]:
+        return [*(target.name for target in self.targets()), *self._settings.check_names()]
+
+    def listen(self, function: EventHandler) -> EventHandler:
+        """Pass an `Event` to a function after each change. This also works as a decorator.
+
+        Each listener has its own thread and queue, so one that fails or hangs harms nothing. Only
+        the process that probes a dependency calls its listeners, so register them in all workers.
+        """
+        _require_listener("a listener", function)
+        self._runner.listeners.append(Listener(lambda dependency: function(Event.of(dependency))))
+        return function
+
     @overload
     def check(self, function: Function, /) -> Function: ...
 
     @overload
     def check(
-        self, /, *, name: str = "", optional: bool = False, on_lost: str = "stay"
+        self,
+        /,
+        *,
+        name: str = "",
+        optional: bool = False,
+        on_lost: str = "stay",
+        urgency: str = "",
+        description: str = "",
+        runbook: str = "",
     ) -> Callable[[Function], Function]: ...
 
     def check(
@@ -145,20 +201,27 @@ class Monitor:
         name: str = "",
         optional: bool = False,
         on_lost: str = "stay",
+        urgency: str = "",
+        description: str = "",
+        runbook: str = "",
     ) -> object:
         """Watch a function of the application, as a decorator.
 
         The function fails if it raises an exception, returns False, or has not returned after 5 s.
         Every process that has started the monitor calls it, and the worst result counts. `name` is
-        the name to show (default: the function's).
+        the name to show (default: the function's). The other arguments are options of targets.
 
         Declare all checks before the start. Otherwise, the replica could be ready before they are.
         """
+        labels = {URGENCY: urgency, DESCRIPTION: description, RUNBOOK: runbook}
+        options = {ON_LOST: on_lost} | {option: text for option, text in labels.items() if text}
         if function is None:
-            return lambda function: self._add_check(function, name, optional, on_lost)
-        return self._add_check(function, name, optional, on_lost)
+            return lambda function: self._add_check(function, name, optional, options)
+        return self._add_check(function, name, optional, options)
 
-    def _add_check(self, function: Function, name: str, optional: bool, on_lost: str) -> Function:
+    def _add_check(
+        self, function: Function, name: str, optional: bool, options: dict[Option, str]
+    ) -> Function:
         if not callable(function):
             raise _mistake("check", "the argument is not a function", "write check(name=...)")
         name = name or function.__name__
@@ -168,11 +231,13 @@ class Monitor:
             raise _mistake(given, "the monitor is already running", advice)
         if name in self:
             raise _mistake(given, "another dependency has the same name", "write check(name=...)")
-        _require(ON_LOST.kind, given, on_lost)
-        if optional and on_lost == "leave":
+        for option, text in options.items():
+            _require(option.kind, given, text)
+        if optional and options[ON_LOST] == "leave":
             message = "optional=True and on_lost='leave' contradict each other"
             raise _mistake(given, message, "remove one of them")
-        self._checks.add(function, name, (("optional", optional), ("on-lost", on_lost)))
+        values = ((option.name, text) for option, text in options.items())
+        self._checks.add(function, name, (("optional", optional), *values))
         self._settings.checks = self._checks.root()
         return function
 
@@ -236,8 +301,7 @@ class Monitor:
         """
         if timeout is not None:
             require_positive(timeout=timeout)
-        if self._runner.worker is None:
-            self._checks.reset()
+        self._prepare()
         worker = self._runner.start(with_checks=not self._checks.lacking_loop())
         is_first_call, self._waited = self._waited is not worker, worker
         takes_requests = self._has_wrapped or self._settings.app is not None
@@ -253,10 +317,17 @@ class Monitor:
         """Stop the monitor in this process, for example at the end of a test."""
         self._runner.close()
 
-    def _require_loop(self) -> None:
-        """Give the caller's event loop to the checks. Raise OperatorError if they lack one."""
+    def _prepare(self) -> None:
+        """Before a start, reset the checks. Only now are all names known that `limits` may use."""
         if self._runner.worker is None:
             self._checks.reset()
+            if isinstance(self._settings.limits, Mapping):
+                for name in self._settings.limits:
+                    _require_name(name, self._tracked_names())
+
+    def _require_loop(self) -> None:
+        """Give the caller's event loop to the checks. Raise OperatorError if they lack one."""
+        self._prepare()
         self._checks.find_loop()
         if names := self._checks.lacking_loop():
             message = "an async check needs an event loop, but none is running"
@@ -290,6 +361,27 @@ def _agrees(probes: Health, outcome: Outcome) -> bool:
 def _mistake(given: str, message: str, advice: str = "") -> OperatorError:
     """Return the error for a wrong argument. `given` must not contain a secret."""
     return OperatorError((Mistake(Masked(given), message, advice),))
+
+
+def _require_name(name: object, names: list[str]) -> None:
+    """Raise KeyError unless a dependency has this name."""
+    if name not in names:
+        similar = closest(str(name), names, 0.5)
+        advice = f"did you mean {similar!r}? The" if similar else "the"
+        raise KeyError(
+            f"there is no dependency {mask(str(name))!r}; {advice} names are {', '.join(names)}"
+        )
+
+
+def _require_listener(role: str, function: object) -> None:
+    """Raise TypeError unless a thread can call this function."""
+    if not callable(function):
+        raise TypeError(f"{role} must be a function, not {type(function).__name__}")
+    if is_async(function):
+        raise TypeError(
+            f"{role} must not be an async function, because it runs in a thread; "
+            "pass a plain function that calls asyncio.run or asyncio.run_coroutine_threadsafe"
+        )
 
 
 def _require(kind: Kind, given: str, value: object) -> None:

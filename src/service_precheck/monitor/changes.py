@@ -1,4 +1,4 @@
-"""Reports the changes of dependencies to the log, or to a function of the application."""
+"""Reports the changes of dependencies to the log, and to functions of the application."""
 
 from __future__ import annotations
 
@@ -7,20 +7,72 @@ import sys
 import threading
 from collections import deque
 from collections.abc import Callable
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
 
+from service_precheck.core.causes import Cause
+from service_precheck.core.verdict import ready
+from service_precheck.engine.state import State
 from service_precheck.report import words
 from service_precheck.system import threads
 
-from .health import Dependency
+from .health import Condition, Dependency, Severity
 
 MAX_WAITING_CHANGES = 1000
 
 
-class Listener:
-    """Passes changes to a function, in order and in another thread, since it may block or fail."""
+@dataclass(frozen=True)
+class Event:
+    """A dependency has a new condition, or fails with a new cause. No field contains a secret.
 
-    def __init__(self, function: Callable[[Dependency], None]) -> None:
+    condition: `up`, `degraded`, `down` or `unknown`.
+    previous: the condition before, which is `unknown` at the start.
+    severity: that of this dependency: `ok`, `minor`, `major` or `outage`.
+    message: the reason, in one sentence without a full stop.
+    cause: why the last probe failed, or None if it succeeded.
+    """
+
+    name: str
+    condition: Condition
+    previous: Condition
+    severity: Severity
+    message: str
+    cause: Cause | None
+    time: datetime
+    description: str
+    runbook: str
+
+    @classmethod
+    def of(cls, dependency: Dependency) -> Event:
+        """Return the last change of a dependency."""
+        *earlier, change = dependency.changes
+        return cls(
+            dependency.state.name,
+            change.condition,
+            earlier[-1].condition if earlier else Condition.UNKNOWN,
+            dependency.severity,
+            change.seen,
+            change.cause,
+            datetime.fromtimestamp(change.at, UTC),
+            dependency.description,
+            dependency.runbook,
+        )
+
+
+class Listener:
+    """Passes changes to a function, in order and in another thread, since it may block or fail.
+
+    If no thread can start, the changes wait for `deliver`. Only an `urgent` listener, such as the
+    log, then runs in the caller's thread.
+    """
+
+    def __init__(self, function: Callable[[Dependency], object], *, urgent: bool = False) -> None:
         self._function = function
+        self._is_urgent = urgent
+        self.reset()
+
+    def reset(self) -> None:
+        """Forget the changes of an earlier start, or of the parent process."""
         # If the function never returns, forget the oldest changes.
         self._waiting: deque[Dependency] = deque(maxlen=MAX_WAITING_CHANGES)
         self._calling = threading.Lock()
@@ -28,21 +80,36 @@ class Listener:
     def notify(self, dependency: Dependency) -> None:
         """Call the function soon. Any thread may call this."""
         self._waiting.append(dependency)
-        try:
-            threads.spawn(self._call, "changed")
-        except RuntimeError:
+        if not self.deliver() and self._is_urgent:
             self._call()
 
+    def deliver(self) -> bool:
+        """Start a thread for the waiting changes if necessary. Return False if none can start."""
+        try:
+            if self._waiting and not self._calling.locked():
+                threads.spawn(self._call, "changed")
+        except RuntimeError:
+            return False
+        return True
+
     def _call(self) -> None:
+        waiting, calling = self._waiting, self._calling
         # If another thread is calling the function, it also takes the new change.
-        while self._waiting and self._calling.acquire(blocking=False):
+        while waiting and calling.acquire(blocking=False):
             try:
-                while self._waiting:
-                    self._function(self._waiting.popleft())
+                while waiting:
+                    self._function(waiting.popleft())
             except BaseException:
                 sys.excepthook(*sys.exc_info())
             finally:
-                self._calling.release()
+                calling.release()
+
+
+def state_of(dependency: Dependency) -> State:
+    """Return the state for the application. A degraded dependency is ready, with its reason."""
+    if not dependency.degradation:
+        return dependency.state
+    return replace(dependency.state, ready=True, verdict=ready(dependency.message))
 
 
 def described(dependency: Dependency) -> list[str]:
@@ -50,7 +117,10 @@ def described(dependency: Dependency) -> list[str]:
     state = dependency.state
     verdicts = (leaf.verdict for leaf in words.leaves((state,)))
     hints = (f"  hint: {verdict.hint}" for verdict in verdicts if verdict and verdict.hint)
-    return [f"{dependency.condition}: {words.line(state)}", *hints]
+    lines = [f"{dependency.condition}: {words.line(state_of(dependency))}", *hints]
+    if dependency.runbook and not dependency.is_up:
+        lines.append(f"  runbook: {dependency.runbook}")
+    return lines
 
 
 def log_change(dependency: Dependency) -> None:

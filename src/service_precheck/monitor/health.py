@@ -8,16 +8,25 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
+from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
+from service_precheck.core.verdict import NO_ANSWER
 from service_precheck.engine.state import State
+
+from .calls import NO_CALLS, Totals
 
 
 class Condition(StrEnum):
-    """The condition of a dependency. After a few failures in a row, a doubtful one is down."""
+    """The condition of a dependency.
+
+    After a few failed probes in a row, a doubtful dependency is down. It is degraded if the
+    application's calls contradict the probes.
+    """
 
     UP = "up"
     DOUBTFUL = "doubtful"
+    DEGRADED = "degraded"
     DOWN = "down"
     UNKNOWN = "unknown"
 
@@ -30,8 +39,49 @@ class Status(StrEnum):
     FAIL = "fail"
 
 
+class Severity(StrEnum):
+    """How badly the problems affect the application, from the least to the worst."""
+
+    OK = "ok"
+    MINOR = "minor"
+    MAJOR = "major"
+    OUTAGE = "outage"
+
+    def rank(self) -> int:
+        """Return a key that sorts the worst severity last."""
+        return list(Severity).index(self)
+
+
+class Urgency(StrEnum):
+    """How much the application needs a dependency. The words are those of Indeed's `status`."""
+
+    REQUIRED = "required"
+    STRONG = "strong"
+    WEAK = "weak"
+    NONE = "none"
+
+
+SEVERITY = {
+    Condition.UP: Severity.OK,
+    Condition.DOUBTFUL: Severity.OK,
+    Condition.UNKNOWN: Severity.MINOR,
+    Condition.DEGRADED: Severity.MAJOR,
+    Condition.DOWN: Severity.OUTAGE,
+}
+MAX_SEVERITY = {
+    Urgency.NONE: Severity.OK,
+    Urgency.WEAK: Severity.MINOR,
+    Urgency.STRONG: Severity.MAJOR,
+    Urgency.REQUIRED: Severity.OUTAGE,
+}
 # If several processes have a result for one dependency, the last of these conditions counts.
-PRECEDENCE = (Condition.UNKNOWN, Condition.UP, Condition.DOUBTFUL, Condition.DOWN)
+PRECEDENCE = (
+    Condition.UNKNOWN,
+    Condition.UP,
+    Condition.DOUBTFUL,
+    Condition.DEGRADED,
+    Condition.DOWN,
+)
 
 
 @dataclass(frozen=True)
@@ -43,6 +93,43 @@ class Change:
     cause: Cause | None
     seen: str
 
+    @property
+    def probed(self) -> Condition:
+        """The condition according to the probes alone."""
+        if self.condition != Condition.DEGRADED:
+            return self.condition
+        return Condition.UP if self.cause is None else Condition.DOWN
+
+
+@dataclass(frozen=True)
+class CallCounts:
+    """The numbers of calls: in the window, failed in the window, hanging now, and so far."""
+
+    recent: int = 0
+    failed: int = 0
+    hanging: int = 0
+    totals: Totals = NO_CALLS
+
+
+@dataclass(frozen=True)
+class Evidence:
+    """The memory of the rules in `degradation`. Times come from `monotonic()`.
+
+    probed: the condition according to the probes alone.
+    probe_began: when the last finished probe began.
+    outage_ended: when a probe last succeeded after the dependency was down.
+    trouble: describes the failed calls, from when many fail until they have recovered.
+    disputed_since: while the calls contradict the probes, only later probes confirm this.
+    """
+
+    probed: Condition = Condition.UNKNOWN
+    probe_began: float = 0.0
+    probes_failing_since: float | None = None
+    outage_ended: float = 0.0
+    trouble: str = ""
+    trouble_seen: float = 0.0
+    disputed_since: float | None = None
+
 
 @dataclass(frozen=True)
 class Dependency:
@@ -50,12 +137,14 @@ class Dependency:
 
     leaves: True if the replica becomes unready without this dependency.
     checked: the time of the last probe.
-    since: when it last went down, could no longer be probed, or came back.
+    since: when it last went down, became degraded, could no longer be probed, or came back.
     last_good: the time of the last success.
     probes: the number of probes so far.
     failures: each cause of a failure, with its number of probes.
     seconds: the time that all probes took together.
     changes: the history, with the newest change last.
+    latency: the seconds that the last probe took.
+    degradation: why the dependency is degraded; empty in other conditions.
     """
 
     state: State
@@ -68,6 +157,31 @@ class Dependency:
     failures: tuple[tuple[Cause, int], ...] = ()
     seconds: float = 0.0
     changes: tuple[Change, ...] = ()
+    latency: float = 0.0
+    urgency: Urgency = Urgency.REQUIRED
+    description: str = ""
+    runbook: str = ""
+    degradation: str = ""
+    calls: CallCounts = CallCounts()
+    evidence: Evidence = Evidence()
+
+    @property
+    def probed(self) -> Condition:
+        """The condition according to the probes alone."""
+        return self.evidence.probed if self.condition == Condition.DEGRADED else self.condition
+
+    @property
+    def severity(self) -> Severity:
+        """The severity of the condition, limited by the urgency."""
+        return min(SEVERITY[self.condition], MAX_SEVERITY[self.urgency], key=Severity.rank)
+
+    @property
+    def message(self) -> str:
+        """The reason for the condition, in one sentence without a full stop."""
+        seen = NO_ANSWER if self.state.verdict is None else self.state.verdict.seen
+        if not self.degradation:
+            return seen
+        return self.degradation if self.cause is None else f"{self.degradation}: {seen}"
 
     @property
     def usable(self) -> bool | None:
@@ -76,7 +190,7 @@ class Dependency:
 
     @property
     def is_up(self) -> bool:
-        """True if the last probe has succeeded."""
+        """True if the last probe has succeeded, and the calls do not contradict it."""
         return self.condition == Condition.UP
 
     @property
@@ -103,7 +217,32 @@ class Dependency:
     def expired(self) -> Dependency:
         """Return the dependency after its last result has become too old."""
         # Only a success brings back a replica that has left.
-        return self if self.keeps_out else replace(self, condition=Condition.UNKNOWN)
+        if self.keeps_out:
+            return self
+        return replace(self, condition=Condition.UNKNOWN, degradation="")
+
+
+class Sample(NamedTuple):
+    """The period since the previous sample. `at` is its end, in seconds since 1970.
+
+    `latency` is the mean duration of the calls in seconds or, for a dependency without tracked
+    calls, that of a successful probe. `calls` and `failed` include the calls that hang.
+    """
+
+    at: float
+    condition: Condition
+    latency: float | None
+    calls: int
+    failed: int
+
+
+@dataclass(frozen=True)
+class Timeline:
+    """The samples of a dependency, with the newest last, and its totals at that time."""
+
+    target: str
+    samples: tuple[Sample, ...] = ()
+    totals: Totals = NO_CALLS
 
 
 @dataclass(frozen=True)
@@ -112,11 +251,13 @@ class Health:
 
     was_ready: True once all required dependencies have been ready at the same time.
     expires: the `monotonic()` time at which the results are too old, or None for never.
+    timelines: only the worker that serves the pages has these.
     """
 
     dependencies: tuple[Dependency, ...] = ()
     was_ready: bool = False
     expires: float | None = None
+    timelines: tuple[Timeline, ...] = ()
 
     def has_expired(self, now: float) -> bool:
         """Return True if the results are too old at this `monotonic()` time."""
@@ -132,7 +273,8 @@ class Health:
     def is_up(self) -> bool:
         """True if the last probe of each required dependency has succeeded."""
         return all(
-            dependency.is_up or dependency.state.optional for dependency in self.dependencies
+            dependency.probed == Condition.UP or dependency.state.optional
+            for dependency in self.dependencies
         )
 
     @property
@@ -147,6 +289,12 @@ class Health:
         if self.dependencies and all(dependency.is_up for dependency in self.dependencies):
             return Status.PASS
         return Status.WARN
+
+    @property
+    def severity(self) -> Severity:
+        """The worst severity of a dependency."""
+        severities = (dependency.severity for dependency in self.dependencies)
+        return max(severities, key=Severity.rank, default=SEVERITY[Condition.UNKNOWN])
 
     def by_name(self) -> dict[str, Dependency]:
         """Return the dependencies by name. If a name is taken, the key is the whole target."""

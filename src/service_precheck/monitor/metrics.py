@@ -13,7 +13,7 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Summa
 from prometheus_client.exposition import choose_encoder
 from prometheus_client.registry import Collector
 
-from .health import Condition, Health, Status
+from .health import Condition, Health, Severity, Status
 
 
 class HealthCollector(Collector):
@@ -21,6 +21,7 @@ class HealthCollector(Collector):
 
     def __init__(self, health: Health) -> None:
         self._is_ready = health.status != Status.FAIL
+        self._severity = health.severity
         # A name from the command line may contain bytes that are not UTF-8.
         self._dependencies = {
             name.encode(errors="replace").decode(): dependency
@@ -34,6 +35,8 @@ class HealthCollector(Collector):
         )
         yield from self._conditions()
         yield from self._probes()
+        yield from self._calls()
+        yield from self._severities()
 
     def _conditions(self) -> list[Metric]:
         up = GaugeMetricFamily(
@@ -83,6 +86,48 @@ class HealthCollector(Collector):
             durations.add_metric([name], dependency.probes, round(dependency.seconds, 6))
             last_good.add_metric([name], round(dependency.last_good or 0, 3))
         return [counts, durations, last_good]
+
+    def _calls(self) -> list[Metric]:
+        counts = CounterMetricFamily(
+            "precheck_dependency_calls",
+            "The number of the application's calls that have ended. The result is ok or failed.",
+            labels=["dependency", "result"],
+        )
+        durations = SummaryMetricFamily(
+            "precheck_dependency_call_seconds",
+            "How long the calls took.",
+            labels=["dependency"],
+            unit="seconds",
+        )
+        hanging = GaugeMetricFamily(
+            "precheck_dependency_hanging_calls",
+            "The number of calls that have exceeded the slow limit, and still run.",
+            labels=["dependency"],
+        )
+        for name, dependency in self._dependencies.items():
+            totals = dependency.calls.totals
+            counts.add_metric([name, "ok"], totals.calls - totals.failed)
+            counts.add_metric([name, "failed"], totals.failed)
+            durations.add_metric([name], totals.calls, round(totals.seconds, 6))
+            hanging.add_metric([name], dependency.calls.hanging)
+        return [counts, durations, hanging]
+
+    def _severities(self) -> list[Metric]:
+        severities = GaugeMetricFamily(
+            "precheck_severity",
+            "1 for the current severity of this replica, 0 for the others.",
+            labels=["severity"],
+        )
+        for severity in Severity:
+            severities.add_metric([severity], int(severity == self._severity))
+        labels = GaugeMetricFamily(
+            "precheck_dependency_info",
+            "Always 1. The labels contain the options of the dependency.",
+            labels=["dependency", "urgency", "runbook"],
+        )
+        for name, dependency in self._dependencies.items():
+            labels.add_metric([name, dependency.urgency, dependency.runbook], 1)
+        return [severities, labels]
 
 
 def exposition(health: Health, *, openmetrics: bool) -> tuple[bytes, str]:

@@ -26,6 +26,7 @@ LARGE_PATHS = ("/", "/healthz", "/metrics")
 STATUS_BY_CONDITION = {
     Condition.UP: Status.PASS,
     Condition.DOUBTFUL: Status.WARN,
+    Condition.DEGRADED: Status.WARN,
     Condition.UNKNOWN: Status.WARN,
     Condition.DOWN: Status.FAIL,
 }
@@ -75,20 +76,30 @@ def page(path: str, health: Callable[[], Health], *, openmetrics: bool = False) 
 def _healthz(health: Health) -> bytes:
     """Return all results in the format of draft-inadarei-api-health-check-06."""
     checks = {name: [_check(dependency)] for name, dependency in health.by_name().items()}
-    document = {"status": health.status, "checks": checks}
+    document = {"status": health.status, "severity": health.severity, "checks": checks}
     return json.dumps(document, separators=(",", ":")).encode() + b"\n"
 
 
 def _check(dependency: Dependency) -> dict[str, object]:
-    """Return the fields of a dependency. The draft defines `status`, `time` and `output`."""
+    """Return the fields of a dependency. The draft defines `status`, `time`, `output`, `links`."""
     fields: dict[str, object] = {"status": STATUS_BY_CONDITION[dependency.condition]}
     if dependency.checked is not None:
         fields["time"] = rfc3339(dependency.checked)
     fields |= _reason(dependency.state)
+    if dependency.degradation:
+        fields["output"] = dependency.message
     fields["condition"] = dependency.condition
     if dependency.since is not None:
         fields["since"] = rfc3339(dependency.since)
     fields["optional"] = dependency.state.optional
+    fields["urgency"] = dependency.urgency
+    fields["severity"] = dependency.severity
+    if dependency.description:
+        fields["description"] = dependency.description
+    if dependency.runbook:
+        fields["links"] = {"runbook": dependency.runbook}
+    if (calls := dependency.calls).totals.calls or calls.hanging:
+        fields["calls"] = {"recent": calls.recent, "failed": calls.failed, "hanging": calls.hanging}
     if dependency.state.members:
         fields["members"] = [
             {"name": member.name, "ready": member.ready, **_reason(member)}

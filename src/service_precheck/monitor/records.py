@@ -1,10 +1,11 @@
-"""Converts dataclasses to JSON and back. Their annotations are the schema."""
+"""Converts dataclasses and tuples to JSON and back. Their annotations are the schema."""
 
 from __future__ import annotations
 
 import dataclasses
 import functools
 import json
+from collections.abc import Callable
 from enum import Enum
 from types import UnionType
 from typing import Any, TypeVar, cast, get_args, get_origin, get_type_hints
@@ -13,14 +14,14 @@ Record = TypeVar("Record")
 
 
 def encode(record: object) -> bytes:
-    """Return a dataclass as JSON."""
+    """Return a record as JSON."""
     return json.dumps(record, default=_fields).encode()
 
 
 def decode(kind: type[Record], data: bytes) -> Record | None:
-    """Return the dataclass in a JSON text, or None if the text does not match its annotations."""
+    """Return the record in a JSON text, or None if the text does not match its annotations."""
     try:
-        return cast("Record", _convert(kind, json.loads(data)))
+        return cast("Record", _reader(cast("type", kind))(json.loads(data)))
     except (KeyError, OverflowError, RecursionError, TypeError, ValueError):
         return None
 
@@ -31,23 +32,35 @@ def _fields(record: Any) -> dict[str, object]:  # noqa: ANN401 any dataclass
 
 
 @functools.cache
-def _field_types(kind: type[Any]) -> dict[str, object]:
-    hints = get_type_hints(kind)
-    return {field.name: hints[field.name] for field in dataclasses.fields(kind)}
-
-
-def _convert(kind: Any, value: Any) -> object:  # noqa: ANN401 any annotation, and any JSON
-    """Return a value as this type: a dataclass, a tuple, an enum, a scalar or `X | None`."""
+def _reader(kind: Any) -> Callable[[Any], object]:  # noqa: ANN401 any annotation
+    """Return a function that converts JSON to a record, an enum, a scalar or `X | None`."""
     arguments = get_args(kind)
     if get_origin(kind) is UnionType:
-        return None if value is None else _convert(arguments[0], value)
+        read = _reader(arguments[0])
+        return lambda value: None if value is None else read(value)
+    if ... in arguments:
+        read = _reader(arguments[0])
+        return lambda values: tuple(map(read, values))
     if get_origin(kind) is tuple:
-        kinds = [arguments[0]] * len(value) if ... in arguments else arguments
-        return tuple(_convert(*pair) for pair in zip(kinds, value, strict=True))
-    if kind is float or issubclass(kind, Enum):
-        return kind(value)
+        return functools.partial(_read_items, [_reader(argument) for argument in arguments])
     if kind in (bool, int, str):
-        if not isinstance(value, kind):
-            raise TypeError(kind)
-        return value
-    return kind(**{name: _convert(hint, value[name]) for name, hint in _field_types(kind).items()})
+        return functools.partial(_require, kind)
+    if kind is float or issubclass(kind, Enum):
+        return cast("Callable[[Any], object]", kind)
+    hints = get_type_hints(kind)
+    if issubclass(kind, tuple):
+        readers = [_reader(hint) for hint in hints.values()]
+        return lambda values: kind(*_read_items(readers, values))
+    # A dataclass may contain itself, so look up the readers of its fields only when they are used.
+    names = [field.name for field in dataclasses.fields(kind)]
+    return lambda value: kind(**{name: _reader(hints[name])(value[name]) for name in names})
+
+
+def _read_items(readers: list[Callable[[Any], object]], values: list[object]) -> tuple[Any, ...]:
+    return tuple(read(value) for read, value in zip(readers, values, strict=True))
+
+
+def _require(kind: type, value: object) -> object:
+    if not isinstance(value, kind):
+        raise TypeError(kind)
+    return value

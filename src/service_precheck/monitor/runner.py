@@ -14,10 +14,12 @@ from contextlib import closing, suppress
 import service_precheck.library  # noqa: F401
 from service_precheck.system import clock
 
+from .changes import Listener
 from .folder import remove_unused
 from .health import Dependency, Health
 from .settings import Settings, Site
 from .store import Store
+from .tracking import Recorder
 from .worker import CACHE_SECONDS, LOCK, Worker, wait_until
 
 # If the port is in use, another worker has this long to report that it serves the pages.
@@ -28,11 +30,15 @@ running: set[Runner] = set()
 
 
 class Runner:
-    """Starts and stops the worker of this process."""
+    """Starts and stops the worker of this process.
+
+    The application can add `listeners`, and `recorders` by name, at any time.
+    """
 
     def __init__(self, settings: Settings, changed: Callable[[Dependency], None]) -> None:
         self._settings = settings
-        self._changed = changed
+        self.listeners = [Listener(changed, urgent=True)]
+        self.recorders: dict[str, Recorder] = {}
         self._worker: Worker | None = None
         self._passive_health = Health()
         self._passive_health_expires = 0.0
@@ -68,7 +74,11 @@ class Runner:
         with LOCK:
             worker = self.worker
             if worker is None:
-                worker = self._worker = Worker(self._settings, self._changed)
+                for listener in self.listeners:
+                    listener.reset()
+                for recorder in tuple(self.recorders.values()):
+                    recorder.reset()
+                worker = self._worker = Worker(self._settings, self.listeners, self.recorders)
                 running.add(self)
                 try:
                     worker.start(checks)

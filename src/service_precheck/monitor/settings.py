@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Mapping
 from dataclasses import dataclass
 
 from service_precheck.net.addresses import host_port
 from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.values import VARIABLE
+
+from .calls import CallLimits
+
+DEFAULT_LIMITS = CallLimits()
 
 
 @dataclass(frozen=True)
@@ -24,12 +29,16 @@ class Site:
 
 @dataclass
 class Settings:
-    """The targets, the seconds between two probes, the application's checks, and the pages."""
+    """The targets, the seconds between two probes, the application's checks, and the pages.
+
+    `limits` applies to all dependencies, or contains the limits of some, by name.
+    """
 
     targets: Group
     every: float
     checks: Group | None = None
     site: Site | None = None
+    limits: CallLimits | Mapping[str, CallLimits] = DEFAULT_LIMITS
 
     @property
     def app(self) -> Group | None:
@@ -41,8 +50,18 @@ class Settings:
         groups = (self.targets, self.checks, self.app)
         return [member.name for group in groups if group is not None for member in group.members]
 
+    def check_names(self) -> list[str]:
+        """Return the names of the application's checks."""
+        return [] if self.checks is None else [check.name for check in self.checks.members]
+
+    def limits_of(self, name: str) -> CallLimits:
+        """Return the limits for the calls to a dependency."""
+        if isinstance(self.limits, CallLimits):
+            return self.limits
+        return self.limits.get(name, DEFAULT_LIMITS)
+
     def public_key(self) -> str:
-        """Return a text that identifies the settings, except for the site and the secrets."""
+        """Return a text that identifies the settings, except for site, limits and secrets."""
         return f"{float(self.every)} {self.targets} {self.checks}"
 
     def secret_key(self) -> str:

@@ -24,7 +24,7 @@ from .health import Condition, Dependency, Health
 
 # The first sentence names at most this many dependencies. It counts them if there are more.
 MAX_NAMED = 2
-ORDER = (Condition.DOWN, Condition.UNKNOWN, Condition.DOUBTFUL, Condition.UP)
+ORDER = (Condition.DOWN, Condition.DEGRADED, Condition.UNKNOWN, Condition.DOUBTFUL, Condition.UP)
 
 TEMPLATES = resources.files("service_precheck.monitor") / "templates"
 STYLE = (TEMPLATES / "status.css").read_text("utf-8")

@@ -6,6 +6,9 @@
 | `probes.json`    | the results for the targets                     | the leader                |
 | `app-SITE.json`  | the result for the application's own port       | the worker with the pages |
 | `worker-ID.json` | a `Report`, while `worker-ID.lock` is locked    | that worker               |
+| `calls-ID.json`  | the calls of a worker                           | that worker               |
+| `calls.json`     | the calls of all workers                        | the leader                |
+| `past-SITE.json` | the timelines                                   | the worker with the pages |
 | `left.json`      | the checks that keep the replica out of service | any worker                |
 | `ready`          | nothing; exists once everything has been ready  | any worker                |
 """
@@ -13,18 +16,20 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 
 from service_precheck.system import clock
 
 from . import records
+from .calls import Tallies
 from .folder import Folder, digest, path_for, remove_unused
-from .health import Health, combined
+from .health import Health, Timeline, combined
 from .settings import Settings
 
 # Raise this when a shared dataclass changes, so that different versions use different folders.
-FORMAT_VERSION = 1
+FORMAT_VERSION = 2
 
 
 @dataclass(frozen=True)
@@ -88,9 +93,12 @@ class Store:
         self._key = f"{FORMAT_VERSION} {settings.public_key()}"
         # Other users could use this hash to guess passwords if it were in the folder's name.
         self._prefix = f"{digest(settings.secret_key())}-"
-        self._worker = f"worker-{os.urandom(8).hex()}"
+        self._id = os.urandom(8).hex()
+        self._worker = f"worker-{self._id}"
         self._folder: Folder | None = None
         self._snapshot = Snapshot()
+        # For each other worker: the content of its file of calls, and the calls in it.
+        self._calls: dict[str, tuple[bytes, Tallies]] = {}
 
     def open(self) -> None:
         """Open an existing folder, only to read it. Raises OSError."""
@@ -132,7 +140,7 @@ class Store:
 
     def write_app(self, health: Health) -> None:
         """Share the result for the application's port."""
-        self._write(self._app_file(), records.encode(health))
+        self._write(self._site_file("app"), records.encode(health))
 
     def write_report(self, report: Report) -> None:
         """Share the report of this worker."""
@@ -141,6 +149,18 @@ class Store:
     def write_left(self, health: Health) -> None:
         """Record the checks that keep the replica out of service."""
         self._write("left.json", records.encode(health))
+
+    def write_own_calls(self, tallies: Tallies) -> None:
+        """Share the calls of this worker."""
+        self._write(f"calls-{self._id}.json", records.encode(tallies))
+
+    def write_calls(self, tallies: Tallies) -> None:
+        """Share the calls of all workers."""
+        self._write("calls.json", records.encode(tallies))
+
+    def write_timelines(self, timelines: tuple[Timeline, ...]) -> None:
+        """Keep the timelines for the next worker that serves the pages."""
+        self._write(self._site_file("past"), records.encode(timelines))
 
     def mark_ready(self) -> None:
         """Record that everything has been ready. An empty file fits even if /dev/shm is full."""
@@ -153,15 +173,49 @@ class Store:
                 names = self._folder.names()
                 self._snapshot = Snapshot(
                     probes=self._read_health(self._folder, "probes.json"),
-                    app=self._read_health(self._folder, self._app_file()),
+                    app=self._read_health(self._folder, self._site_file("app")),
                     reports=self._read_reports(self._folder, names),
                     left=self._read_health(self._folder, "left.json"),
                     was_ready=f"{self._prefix}ready" in names,
                 )
         return self._snapshot
 
-    def _app_file(self) -> str:
-        return f"app-{digest(f'{self._settings.site} {self._settings.app}')}.json"
+    def read_calls(self) -> Tallies:
+        """Return the calls of all workers, as the leader has last shared them."""
+        return records.decode(Tallies, self._read("calls.json")) or ()
+
+    def read_timelines(self) -> tuple[Timeline, ...]:
+        """Return the timelines of the last worker that served the pages."""
+        return records.decode(tuple[Timeline, ...], self._read(self._site_file("past"))) or ()
+
+    def collect_calls(self, own: Tallies) -> dict[str, Tallies]:
+        """Return the calls of each worker. A worker that has ended appears one last time."""
+        if self._folder is not None:
+            with suppress(OSError):
+                self._calls = dict(self._collect_calls(self._folder))
+        return {worker: calls for worker, (_, calls) in self._calls.items()} | {self._id: own}
+
+    def _collect_calls(self, folder: Folder) -> Iterator[tuple[str, tuple[bytes, Tallies]]]:
+        start = f"{self._prefix}calls-"
+        for name in folder.names():
+            worker = name.removeprefix(start).removesuffix(".json")
+            if not name.startswith(start) or worker == self._id:
+                continue
+            has_ended = not folder.is_locked(f"{self._prefix}worker-{worker}.lock")
+            data = folder.read(name)
+            if has_ended:
+                folder.remove(name)
+            old_data, calls = self._calls.get(worker, (b"", ()))
+            yield worker, (data, calls if data == old_data else records.decode(Tallies, data) or ())
+
+    def _read(self, name: str) -> bytes:
+        if self._folder is not None:
+            with suppress(OSError):
+                return self._folder.read(self._prefix + name)
+        return b""
+
+    def _site_file(self, kind: str) -> str:
+        return f"{kind}-{digest(f'{self._settings.site} {self._settings.app}')}.json"
 
     def _write(self, name: str, data: bytes) -> None:
         worker = self._prefix + self._worker

@@ -2,7 +2,7 @@
 
 Until everything has been ready at the same time, the watcher probes what is not ready as often as
 the gate does. From then on, it probes each dependency after `every` seconds, and a second after a
-failure.
+failure. It also probes at once if the application's calls suggest a change.
 """
 
 from __future__ import annotations
@@ -25,7 +25,9 @@ from service_precheck.system import clock
 from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Target
 
-from .health import Change, Condition, Dependency, Health
+from . import degradation
+from .calls import CallLimits, Tallies, Tally
+from .health import Change, Condition, Dependency, Health, Urgency
 
 # A dependency is down after this many failures in a row. Until then, it is doubtful.
 FAILURES_UNTIL_DOWN = 3
@@ -45,10 +47,10 @@ class Watcher:
     """Watches the dependencies in a group. Call `run` in a thread of its own.
 
     `post` receives everything that is known, soon after each probe and after each interval.
-    `changed` receives each dependency that is down, has a new cause, cannot be probed, or came
-    back. Neither may block or raise an exception. `before` is what an earlier watcher of the same
-    dependencies knew. At the start, a failure reaches neither `changed` nor the history while
-    `is_early` returns True.
+    `changed` receives each dependency that is down or degraded, has a new cause, cannot be probed,
+    or came back. Neither may block or raise an exception. `before` is what an earlier watcher of
+    the same dependencies knew. At the start, a failure reaches neither `changed` nor the history
+    while `is_early` returns True. `limits_of` returns the limits for a dependency's name.
     """
 
     def __init__(
@@ -59,6 +61,7 @@ class Watcher:
         changed: Callable[[Dependency], None],
         before: Health,
         is_early: Callable[[], bool] = lambda: False,
+        limits_of: Callable[[str], CallLimits] = lambda _: CallLimits(),
     ) -> None:
         self._is_early = is_early
         self._every = every
@@ -82,17 +85,24 @@ class Watcher:
         self._expires = begun + EXPIRY_INTERVALS * every
         self._closed = False
         self._abandoned = False
-        leave = (member.option("on-lost") == "leave" for member in root.members)
         known = {dependency.state.target: dependency for dependency in before.dependencies}
         self._dependencies: dict[Node, Dependency] = {
-            node: known.get(node.text) or Dependency(self._tree.state(node), leaves=leaves)
-            for node, leaves in zip(self._tree.members, leave, strict=True)
+            node: known.get(node.text) or _new_dependency(self._tree.state(node), member)
+            for node, member in zip(self._tree.members, root.members, strict=True)
         }
+        self._rules = {
+            node: _rules(node, limits_of(dependency.state.name), every)
+            for node, dependency in self._dependencies.items()
+        }
+        self._tallies: dict[str, Tally] = {}
+        self._has_new_tallies = False
+        # When the last finished probe of each leaf began.
+        self._last_starts: dict[Leaf, float] = {}
         self._was_ready = before.was_ready
         # In an outage, a server may replace its workers so often that none of them sees several
         # failures.
         for leaf, node in self._members.items():
-            if self._dependencies[node].condition == Condition.DOUBTFUL:
+            if self._dependencies[node].probed == Condition.DOUBTFUL:
                 self._failures[leaf] = max(self._failures[leaf], FAILURES_UNTIL_DOWN - 1)
         # A complete job stays complete, even if Kubernetes has deleted it in the meantime.
         final = dict(_final_verdicts(dependency.state for dependency in before.dependencies))
@@ -104,6 +114,16 @@ class Watcher:
     def health(self) -> Health:
         """Return everything that is known. Any thread may call this."""
         return Health(tuple(self._dependencies.values()), self._was_ready, self._expires)
+
+    def note_calls(self, tallies: Tallies) -> None:
+        """Take the calls of all workers into account. Any thread may call this.
+
+        Call it regularly even without new calls, because the old ones expire.
+        """
+        if tallies or self._tallies:
+            self._tallies = {tally.name: tally for tally in tallies}
+            self._has_new_tallies = True
+            self._prober.wake()
 
     def close(self) -> None:
         """Make `run` return soon. Any thread may call this."""
@@ -125,6 +145,9 @@ class Watcher:
         while not self._closed:
             now = clock.monotonic()
             self._expires = now + EXPIRY_INTERVALS * self._every
+            if self._has_new_tallies:
+                self._has_new_tallies = False
+                self._weigh_calls(now)
             for leaf in self._prober.due(now):
                 self._starts[leaf] = now
                 self._prober.start(leaf, FOREVER)
@@ -143,6 +166,20 @@ class Watcher:
                 self._post(self.health())
         self._prober.close()
         self._workers.close()
+
+    def _weigh_calls(self, now: float) -> None:
+        """Update the dependencies with tracked calls, and probe those that may have changed."""
+        for node, before in tuple(self._dependencies.items()):
+            tally = self._tallies.get(before.state.name)
+            if tally is None:
+                continue
+            after = degradation.weighed(before, before.probed, tally, self._rules[node], now)
+            if after != before:
+                self._record(node, after, may_turn=after.condition != before.condition)
+            surprise = degradation.last_surprise(after, tally)
+            for leaf in _leaves(node):
+                if (start := self._last_starts.get(leaf, now)) < surprise:
+                    self._prober.hasten(leaf, max(now, start + degradation.TRIGGER_PAUSE_SECONDS))
 
     def _expire_waiting(self) -> None:
         """Expire the dependencies whose probes have waited too long for a free thread."""
@@ -169,7 +206,8 @@ class Watcher:
         failed = not leaf.settled and not (leaf.wanted and verdict.ready)
         self._failures[leaf] = 0 if leaf.settled else self._failures[leaf] + failed
         # If a watch or a late attempt repeats its verdict, no probe has started.
-        took = clock.monotonic() - self._starts.pop(leaf, clock.monotonic())
+        self._last_starts[leaf] = self._starts.pop(leaf, clock.monotonic())
+        took = clock.monotonic() - self._last_starts[leaf]
         pause = self._pause(leaf, took, came_back=not was_settled)
         self._prober.retry(leaf, verdict, pause, self._longest_pause(leaf, verdict))
         self._update(self._members[leaf], took)
@@ -200,54 +238,83 @@ class Watcher:
 
     def _update(self, node: Node, took: float) -> None:
         """Find out what a verdict means for the dependency, and report it."""
-        before = self._dependencies[node]
-        last = before.changes[-1].condition if before.changes else None
-        state = self._tree.state(node)
-        condition = self._condition(node, before, last)
-        now = time.time()
+        before, state = self._dependencies[node], self._tree.state(node)
+        probed = self._probed(node, before)
+        now, checked = clock.monotonic(), time.time()
         after = replace(
             before,
             state=state,
-            condition=condition,
-            checked=now,
-            last_good=now if condition == Condition.UP else before.last_good,
+            checked=checked,
+            last_good=checked if probed == Condition.UP else before.last_good,
             probes=before.probes + 1,
             failures=_counted(
                 before.failures, None if state.verdict is None else state.verdict.cause
             ),
             seconds=before.seconds + took,
+            latency=took,
         )
-        lacks_result = condition == Condition.UNKNOWN and _is_undecided(node)
-        turned = condition not in (last, Condition.DOUBTFUL) and not lacks_result
+        is_decided = node.value is True or not _is_undecided(node)
+        if is_decided:
+            evidence = degradation.after_probe(before, probed, now - took, now)
+            after = replace(after, evidence=evidence)
+        tally = self._tallies.get(state.name) or Tally(state.name)
+        after = degradation.weighed(after, probed, tally, self._rules[node], now)
+        self._record(node, after, may_turn=is_decided or probed != Condition.UNKNOWN)
+
+    def _record(self, node: Node, after: Dependency, *, may_turn: bool) -> None:
+        """Keep the new state of a dependency. Add a change to its history, and report it."""
+        before, condition, now = self._dependencies[node], after.condition, time.time()
+        last = before.changes[-1].condition if before.changes else None
+        turned = may_turn and condition not in (last, Condition.DOUBTFUL)
         if turned and condition == Condition.DOWN and not self._was_ready and self._is_early():
             turned, after = False, replace(after, since=None)
         elif condition == Condition.UP and after.since is None:
             after = replace(after, since=now)
-        has_new_cause = condition == last == Condition.DOWN and _has_new_cause(node, after)
-        if (turned or has_new_cause) and state.verdict is not None:
-            change = Change(now, condition, state.cause, state.verdict.seen)
+        has_new_cause = condition == last and _has_new_cause(node, after)
+        if (turned or has_new_cause) and after.state.verdict is not None:
+            change = Change(now, condition, after.state.cause, after.message)
             changes = (*before.changes, change)[-MAX_CHANGES:]
             after = replace(after, since=now if turned else after.since, changes=changes)
         self._dependencies[node] = after
-        is_news = condition != before.condition or state.cause != before.state.cause
+        is_news = condition != before.condition or after.state.cause != before.state.cause
         self._next_post = min(
             self._next_post, clock.monotonic() + (0 if is_news else POST_DELAY_SECONDS)
         )
-        if has_new_cause or (turned and (last is not None or condition == Condition.DOWN)):
+        is_problem = condition in (Condition.DOWN, Condition.DEGRADED)
+        if has_new_cause or (turned and (last is not None or is_problem)):
             self._changed(after)
 
-    def _condition(self, node: Node, before: Dependency, last: Condition | None) -> Condition:
-        """Return the condition of a dependency. `last` is the newest condition in its history."""
+    def _probed(self, node: Node, before: Dependency) -> Condition:
+        """Return the condition of a dependency according to its probes alone."""
         if node.value is True:
             return Condition.UP
         if _is_undecided(node):
-            return before.condition
+            return before.probed
+        last = before.changes[-1].probed if before.changes else None
         if last in (None, Condition.DOWN):
             return Condition.DOWN
         failing = [leaf for leaf in _leaves(node) if not leaf.settled]
         if any(self._failures[leaf] < FAILURES_UNTIL_DOWN for leaf in failing):
             return Condition.UNKNOWN if last == Condition.UNKNOWN else Condition.DOUBTFUL
         return Condition.UNKNOWN if any(map(_is_own_problem, failing)) else Condition.DOWN
+
+
+def _new_dependency(state: State, member: Target | Group) -> Dependency:
+    """Return a dependency without any result, with the options of its target or group."""
+    default_urgency = Urgency.WEAK if state.optional else Urgency.REQUIRED
+    return Dependency(
+        state,
+        leaves=member.option("on-lost") == "leave",
+        urgency=Urgency(str(member.option("urgency") or default_urgency)),
+        description=str(member.option("description") or ""),
+        runbook=str(member.option("runbook") or ""),
+    )
+
+
+def _rules(node: Node, limits: CallLimits, every: float) -> degradation.Rules:
+    leaves = list(_leaves(node))
+    interval = max(leaf.interval or every for leaf in leaves)
+    return degradation.Rules(limits, interval, all(leaf.target.hosts for leaf in leaves))
 
 
 def _is_undecided(node: Node) -> bool:
@@ -258,10 +325,10 @@ def _is_undecided(node: Node) -> bool:
 def _has_new_cause(node: Node, dependency: Dependency) -> bool:
     """Return True if the history of this outage lacks the current cause."""
     # Causes that alternate must not fill the log.
-    if dependency.cause is None or _is_undecided(node):
+    if dependency.probed != Condition.DOWN or dependency.cause is None or _is_undecided(node):
         return False
     for change in reversed(dependency.changes):
-        if change.condition != Condition.DOWN:
+        if change.probed != Condition.DOWN:
             break
         if change.cause == dependency.cause:
             return False

@@ -1,8 +1,8 @@
 """The work of one process that has started the monitor.
 
-Every worker runs the application's checks. The worker with the lock, the leader, also probes the
-targets. The first worker that opens the port serves the pages; normally, that is the leader, too.
-The others keep trying both, so they take over when it ends.
+Every worker runs the application's checks, and shares its calls. The worker with the lock, the
+leader, also probes the targets. The first worker that opens the port serves the pages; normally,
+that is the leader, too. The others keep trying both, so they take over when it ends.
 """
 
 from __future__ import annotations
@@ -11,21 +11,24 @@ import errno
 import os
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
 from service_precheck.system import clock, threads
 from service_precheck.targets.groups import Group
 
+from . import timeline
 from .changes import Listener, warn
-from .health import Dependency, Health
+from .health import Dependency, Health, Timeline
+from .ledger import Ledger
 from .server import Server
 from .settings import Settings, Site
 from .store import Report, Snapshot, Store
+from .tracking import Recorder
 from .watcher import Watcher
 
-TAKEOVER_RETRY_SECONDS = 0.25
+ROUND_SECONDS = 0.25
 POLL_SECONDS = 0.005
 # An application may ask several times in each request. Reuse a result for this long.
 CACHE_SECONDS = 0.1
@@ -42,11 +45,16 @@ LOCK = threading.RLock()
 class Worker:
     """Runs the threads of a monitor. Hold `LOCK` to create, start or close it."""
 
-    def __init__(self, settings: Settings, changed: Callable[[Dependency], None]) -> None:
+    def __init__(
+        self, settings: Settings, listeners: Sequence[Listener], recorders: Mapping[str, Recorder]
+    ) -> None:
         self.pid = os.getpid()
         self._settings = settings
-        self._listener = Listener(changed)
+        self._listeners = listeners
+        self._recorders = recorders
         self._store = Store(settings)
+        self._ledger = Ledger(settings, self._store, recorders)
+        self._timelines: tuple[Timeline, ...] = ()
         self._report = Report()
         self._server: Server | None = None
         self._watchers: list[Watcher] = []
@@ -120,6 +128,7 @@ class Worker:
             watcher.close()
         if self._server is not None:
             self._server.close()
+        self._ledger.share()
         self._store.close()
 
     def abandon(self) -> None:
@@ -136,22 +145,52 @@ class Worker:
             self._store.join()
         except OSError as error:
             warn(f"the monitor cannot share its results, so each process probes: {error}")
+        self._ledger = Ledger(self._settings, self._store, self._recorders)
         self._store.write_report(self._report)
 
     def _stand_by(self) -> None:
-        """Take over when another worker ends."""
+        """Exchange calls with the other workers, and take over when one of them ends."""
         while True:
-            self._wake.wait(TAKEOVER_RETRY_SECONDS)
+            self._wake.wait(ROUND_SECONDS)
             # A shortage of descriptors or threads may be over in the next round.
             with LOCK, suppress(OSError, RuntimeError):
                 if self._closed:
                     return
                 if self._store.is_lost:
                     self._join()
+                self._exchange_calls()
+                self._sample()
+                for listener in self._listeners:
+                    listener.deliver()
                 self.take_free_roles()
 
+    def _exchange_calls(self) -> None:
+        self._ledger.share()
+        if self._probes is not None:
+            tallies = self._ledger.add_up()
+        elif any(name in self._recorders for name in self._settings.check_names()):
+            tallies = self._store.read_calls()
+        else:
+            return
+        for watcher in self._watchers:
+            watcher.note_calls(tallies)
+
+    def _sample(self) -> None:
+        """Extend the timelines if it is time, and if this worker serves the pages."""
+        if self._server is not None and timeline.is_due(self._timelines, time.time()):
+            self._timelines = timeline.extended(self._health_for_pages(), time.time())
+            self._store.write_timelines(self._timelines)
+
+    def _health_for_pages(self) -> Health:
+        return replace(self.health(), timelines=self._timelines)
+
+    def _notify(self, dependency: Dependency) -> None:
+        for listener in self._listeners:
+            listener.notify(dependency)
+
     def _new_watcher(self, root: Group, post: Callable[[Health], None], before: Health) -> Watcher:
-        return Watcher(root, self._settings.every, post, self._listener.notify, before)
+        every, limits_of = self._settings.every, self._settings.limits_of
+        return Watcher(root, every, post, self._notify, before, limits_of=limits_of)
 
     def _run(self, watcher: Watcher, name: str) -> None:
         threads.spawn(watcher.run, name)
@@ -162,6 +201,7 @@ class Worker:
         snapshot = self.snapshot()
         before = Health(snapshot.probes.at(clock.monotonic()).dependencies, snapshot.was_ready)
         watcher = self._new_watcher(self._settings.targets, self._post_probes, before)
+        watcher.note_calls(self._store.read_calls())
         try:
             self._run(watcher, "monitor")
         except RuntimeError:
@@ -173,6 +213,7 @@ class Worker:
     def _stop_probes(self) -> None:
         if self._probes is not None:
             self._probes.close()
+            self._watchers.remove(self._probes)
             self._probes = None
 
     def _post_probes(self, health: Health) -> None:
@@ -191,11 +232,12 @@ class Worker:
 
     def _start_server(self, site: Site) -> None:
         try:
-            server = Server(self.health, site.port, site.host)
+            server = Server(self._health_for_pages, site.port, site.host)
         except OSError as error:
             if error.errno == errno.EADDRINUSE:
                 return
             raise
+        self._timelines = self._store.read_timelines()
         app = None if site.app is None else self._new_app_watcher(site.app)
         try:
             if app is not None:
@@ -224,7 +266,7 @@ class Worker:
         before = Health(self.snapshot().app.at(clock.monotonic()).dependencies)
         every = min(self._settings.every, MAX_APP_INTERVAL_SECONDS)
         self._app_grace_ends = clock.monotonic() + APP_GRACE_SECONDS
-        return Watcher(app, every, self._post_app, self._listener.notify, before, self._is_starting)
+        return Watcher(app, every, self._post_app, self._notify, before, self._is_starting)
 
     def _is_starting(self) -> bool:
         """Return True while it is normal that the application's port is closed."""

@@ -10,7 +10,7 @@ from service_precheck.net.addresses import one_spelling
 from .groups import GROUP_START, Group, GroupKind, Node, from_member
 from .option_reader import read_options
 from .problems import Problem, Rejected, rejected
-from .target import COMMON, ON_LOST, OPTIONAL, Form, Target
+from .target import COMMON, OUTERMOST, Form, Target
 
 MAX_DEPTH = 32
 
@@ -158,7 +158,7 @@ def _negated(target: Target, text: str) -> Target:
 def _check_group(group: Group, text: str) -> None:
     """Reject a group whose members do not fit its kind. `text` starts with the group."""
     count = len(group.members)
-    for name in (OPTIONAL.name, ON_LOST.name):
+    for name in (option.name for option in OUTERMOST):
         if any(name in dict(member.given) for member in group.members):
             message = f"a member of a group cannot have #{name}"
             raise rejected(message, "write it after the outermost group", f"#{name}")

@@ -9,9 +9,9 @@ from enum import StrEnum, auto
 
 from service_precheck.core.text import escaped
 
-from .target import NAME, ON_LOST, OPTIONAL, TIMEOUT, Given, Target, quoted
+from .target import NAME, OUTERMOST, TIMEOUT, Given, Target, quoted
 
-GROUP_OPTIONS = (NAME, TIMEOUT, OPTIONAL, ON_LOST)
+GROUP_OPTIONS = (NAME, TIMEOUT, *OUTERMOST)
 _OPTIONS = {option.name: option for option in GROUP_OPTIONS}
 
 

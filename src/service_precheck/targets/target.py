@@ -20,7 +20,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt
 
-from .values import DURATION, FLAG, NUMBER, TEXT, VARIABLE, Kind, choice
+from .values import DURATION, FLAG, LINE, LINK, NUMBER, TEXT, VARIABLE, Kind, choice
 
 MAX_TARGET_LENGTH = 65_536
 # The names and values of options, in the order in which they were written.
@@ -88,12 +88,20 @@ ON_LOST = Option(
     "whether the replica stays in service or leaves when the monitor loses this target",
     "stay",
 )
-# The options that every target has. A group has only the first four.
+URGENCY = Option(
+    "urgency",
+    choice("required", "strong", "weak", "none"),
+    "how much a problem raises the monitor's severity; required, or weak with #optional",
+)
+DESCRIPTION = Option("description", LINE, "what this dependency is for; the monitor shows it")
+RUNBOOK = Option("runbook", LINK, "a page that explains what to do; the monitor links to it")
+# The options of a whole dependency. The members of a group cannot have them.
+OUTERMOST = (OPTIONAL, ON_LOST, URGENCY, DESCRIPTION, RUNBOOK)
+# The options that every target has.
 COMMON = (
     NAME,
     TIMEOUT,
-    OPTIONAL,
-    ON_LOST,
+    *OUTERMOST,
     Option("attempt-timeout", DURATION, "the time limit of one attempt"),
     Option("successes", NUMBER, "how many attempts in a row must succeed", 1),
     Option("interval", DURATION, "the longest delay between two attempts"),

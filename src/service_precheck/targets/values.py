@@ -102,6 +102,12 @@ def _line(text: str) -> str:
     return _text(text)
 
 
+def _link(text: str) -> str:
+    if not re.fullmatch(r"https?://[^\s/?#@]+([/?#]\S*)?", _line(text).replace(" ", "%20")):
+        raise Wrong("the value is not a link; write https://HOST/PATH, without a login")
+    return text
+
+
 def _is_unlike_path(text: str) -> bool:
     """Return True if a text looks like a secret or a header, not like a path.
 
@@ -150,6 +156,7 @@ def _write_flag(value: object) -> str:
 TEXT = Kind("TEXT", _text)
 # A text without line breaks or other control characters, which a probe can send as part of a line.
 LINE = Kind("TEXT", _line)
+LINK = Kind("URL", _link)
 PATH = Kind("PATH", _text)
 SECRET_PATH = Kind("PATH", read_secret_path)
 # The name of an environment variable. The variable must be set before the first probe.

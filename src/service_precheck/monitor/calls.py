@@ -1,0 +1,151 @@
+"""The application's calls to its dependencies, and how the calls of all workers add up.
+
+All times come from `monotonic()`, which is the same clock in all processes of a machine.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import NamedTuple
+
+MAX_WINDOW_CALLS = 1000
+MAX_SECONDS = 86_400
+
+
+@dataclass(frozen=True, kw_only=True)
+class CallLimits:
+    """The limits at which failed calls make a dependency degraded.
+
+    The window contains the last `window_calls` calls of all workers, if they have ended within
+    `window_seconds`. At least `failures` of them must fail, and at least the share `failure_ratio`.
+    A call that takes longer than `slow_seconds` has failed, and hangs until it returns. `hanging`
+    such calls are enough, if no call has succeeded since they began.
+
+    Raises ValueError for a value outside its range.
+    """
+
+    failures: int = 5
+    failure_ratio: float = 0.2
+    window_calls: int = 50
+    window_seconds: float = 60
+    slow_seconds: float = 5
+    hanging: int = 3
+
+    def __post_init__(self) -> None:
+        _require_count("window_calls", self.window_calls, MAX_WINDOW_CALLS)
+        _require_count("failures", self.failures, self.window_calls)
+        _require_count("hanging", self.hanging, MAX_WINDOW_CALLS)
+        require_number("failure_ratio", self.failure_ratio, 1)
+        require_number("window_seconds", self.window_seconds)
+        require_number("slow_seconds", self.slow_seconds)
+
+
+def _require_count(name: str, value: object, maximum: int) -> None:
+    if type(value) is not int or not 1 <= value <= maximum:
+        raise ValueError(f"{name}={value!r} is not valid; use a whole number from 1 to {maximum}")
+
+
+def require_number(name: str, value: object, maximum: float = MAX_SECONDS) -> None:
+    """Raise ValueError unless an argument is a number above 0 and at most `maximum`."""
+    if isinstance(value, bool) or not isinstance(value, int | float) or not 0 < value <= maximum:
+        raise ValueError(f"{name}={value!r} is not valid; use a number above 0, up to {maximum}")
+
+
+class Result(StrEnum):
+    """How a call ended."""
+
+    OK = "ok"
+    FAILED = "failed"
+    # The error was the caller's fault. It is not a failure, but it does not prove a success.
+    IGNORED = "ignored"
+    # The call does not count at all.
+    CANCELLED = "cancelled"
+
+
+class Call(NamedTuple):
+    """One call. `error` is the type of its error. A failure without an error was too slow."""
+
+    id: int
+    began: float
+    ended: float
+    result: Result
+    error: str = ""
+
+
+class Totals(NamedTuple):
+    """The number of calls that have ended, how many of them failed, and their total duration."""
+
+    calls: int = 0
+    failed: int = 0
+    seconds: float = 0.0
+
+    def plus(self, other: Totals) -> Totals:
+        """Return the sums."""
+        return Totals(
+            self.calls + other.calls, self.failed + other.failed, self.seconds + other.seconds
+        )
+
+    def since(self, earlier: Totals) -> Totals:
+        """Return the increase. As in Prometheus, a lower count means that the counter was reset."""
+        if self.calls < earlier.calls or self.failed < earlier.failed:
+            return self
+        return Totals(
+            self.calls - earlier.calls, self.failed - earlier.failed, self.seconds - earlier.seconds
+        )
+
+
+NO_CALLS = Totals()
+
+
+@dataclass(frozen=True)
+class Tally:
+    """The calls to one dependency, from one worker or from all.
+
+    recent: the window. The call that ended last comes last.
+    hanging: the calls that are too slow and still run. Each counts as ended at its slow limit.
+    last_success: when the newest successful call began, or 0.
+    counted: for each worker, the part of its totals that `totals` already contains.
+    """
+
+    name: str
+    recent: tuple[Call, ...] = ()
+    hanging: tuple[Call, ...] = ()
+    last_success: float = 0.0
+    totals: Totals = NO_CALLS
+    counted: tuple[tuple[str, Totals], ...] = ()
+
+    def merged(self, workers: Mapping[str, Tally], limits: CallLimits, now: float) -> Tally:
+        """Return this tally with the news in those of the workers. Each call counts only once.
+
+        The calls of a worker that has ended stay in the window and in the totals.
+        """
+        calls = {call.id: call for call in self.recent}
+        totals, counted = self.totals, dict(self.counted)
+        for worker, tally in workers.items():
+            calls |= {call.id: call for call in (*tally.hanging, *tally.recent)}
+            totals = totals.plus(tally.totals.since(counted.get(worker, NO_CALLS)))
+        fresh = (call for call in calls.values() if call.ended > now - limits.window_seconds)
+        hanging = (call for tally in workers.values() for call in tally.hanging)
+        return Tally(
+            self.name,
+            newest(fresh, limits.window_calls),
+            newest(hanging, MAX_WINDOW_CALLS),
+            max(tally.last_success for tally in (self, *workers.values())),
+            totals,
+            tuple((worker, tally.totals) for worker, tally in sorted(workers.items())),
+        )
+
+
+Tallies = tuple[Tally, ...]
+
+
+def newest(calls: Iterable[Call], count: int) -> tuple[Call, ...]:
+    """Return the calls that ended last, in that order."""
+    return tuple(sorted(calls, key=lambda call: call.ended)[-count:])
+
+
+def failures(calls: Sequence[Call]) -> list[Call]:
+    """Return the calls that have failed."""
+    return [call for call in calls if call.result is Result.FAILED]

@@ -1,0 +1,181 @@
+"""Records the calls of this process in memory.
+
+This code runs inside the application's calls, so it takes no lock and does no I/O. It relies on
+the atomic operations of `deque` and `dict`. Without the GIL, the totals may miss a few calls.
+"""
+
+from __future__ import annotations
+
+import functools
+import inspect
+import itertools
+import secrets
+from collections import deque
+from collections.abc import Awaitable, Callable, Iterable
+from concurrent.futures import CancelledError
+from contextlib import suppress
+from typing import Any, TypeVar, cast
+
+from service_precheck.core.text import escaped
+from service_precheck.system import clock
+
+from .calls import MAX_WINDOW_CALLS, Call, CallLimits, Result, Tally, Totals, newest
+from .checks import is_async
+
+Function = TypeVar("Function", bound=Callable[..., Any])
+# The exceptions that are not the dependency's fault: their classes, or a test for them.
+Ignored = type[BaseException] | tuple[type[BaseException], ...] | Callable[[Exception], bool]
+
+# Further calls count only when they end.
+MAX_OPEN_CALLS = 10_000
+MAX_ERROR_LENGTH = 80
+
+
+class Recorder:
+    """The calls of this process to one dependency.
+
+    sources: functions that return the id and the beginning of each open call that `begin` has not
+        seen. The monitor calls them four times a second. They must not block or raise.
+    """
+
+    def __init__(self, name: str, limits: CallLimits) -> None:
+        self.name = name
+        self.limits = limits
+        self.sources: list[Callable[[], Iterable[tuple[int, float]]]] = []
+        self.reset()
+
+    def reset(self) -> None:
+        """Forget the calls of an earlier start, or of the parent process."""
+        self._ids = itertools.count(secrets.randbits(60))
+        # For each id: when the call began, and its slow limit.
+        self._open: dict[int, tuple[float, float]] = {}
+        # The fields of each `Call`. A plain tuple is much quicker to build.
+        self._recent: deque[tuple[int, float, float, Result, str]] = deque(
+            maxlen=self.limits.window_calls
+        )
+        self._calls = self._failed = 0
+        self._seconds = self._last_success = 0.0
+
+    def begin(self, slow: float) -> tuple[int, float]:
+        """Record that a call begins, with its slow limit. Return its id and the time."""
+        call_id, began = next(self._ids), clock.monotonic()
+        if len(self._open) < MAX_OPEN_CALLS:
+            self._open[call_id] = began, slow
+        return call_id, began
+
+    def end(self, call_id: int, began: float, slow: float, result: Result, error: str = "") -> None:
+        """Record that a call has ended. `error` names the type of a failure, never its text."""
+        ended = clock.monotonic()
+        self._open.pop(call_id, None)
+        if ended - began > slow or result is Result.FAILED:
+            result, error = Result.FAILED, escaped(error, MAX_ERROR_LENGTH)
+            self._failed += 1
+        elif result is Result.CANCELLED:
+            return
+        elif result is Result.OK and began > self._last_success:
+            self._last_success = began
+        self._calls += 1
+        self._seconds += ended - began
+        self._recent.append((call_id, began, ended, result, error))
+
+    def tally(self) -> Tally | None:
+        """Return the calls so far, or None if no call has ended or hangs."""
+        now, open_calls = clock.monotonic(), self._open.copy()
+        for source in self.sources:
+            open_calls |= {key: (began, self.limits.slow_seconds) for key, began in source()}
+        hanging = [
+            Call(call_id, began, began + slow, Result.FAILED)
+            for call_id, (began, slow) in open_calls.items()
+            if now - began > slow
+        ]
+        if not (self._calls or hanging):
+            return None
+        return Tally(
+            self.name,
+            tuple(itertools.starmap(Call, self._recent.copy())),
+            newest(hanging, MAX_WINDOW_CALLS),
+            self._last_success,
+            Totals(self._calls, self._failed, self._seconds),
+        )
+
+
+class Tracker:
+    """Records a block or a function as a call. `Monitor.track` returns it."""
+
+    def __init__(self, recorder: Recorder, ignore: Ignored, slow: float) -> None:
+        self._recorder = recorder
+        self._ignore = ignore
+        self._slow = slow
+        # If several blocks share this object, we assume that the oldest one ends first.
+        self._open: list[tuple[int, float]] = []
+
+    def __enter__(self) -> None:
+        self._open.append(self._recorder.begin(self._slow))
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        call_id, began = self._open.pop(0)
+        if error is None:
+            self._recorder.end(call_id, began, self._slow, Result.OK)
+        else:
+            self._recorder.end(call_id, began, self._slow, *self._classify(error))
+
+    async def __aenter__(self) -> None:
+        self.__enter__()
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        self.__exit__(kind, error, traceback)
+
+    def __call__(self, function: Function) -> Function:
+        """Return a function that records each call. Raises TypeError for a generator."""
+        original = inspect.unwrap(function)
+        if inspect.isgeneratorfunction(original) or inspect.isasyncgenfunction(original):
+            raise TypeError("track cannot decorate a generator; write `with ...track()` inside it")
+
+        async def tracked_async(*args: object, **kwargs: object) -> object:
+            with self._copy():
+                return await function(*args, **kwargs)
+
+        def tracked(*args: object, **kwargs: object) -> object:
+            call = (*self._recorder.begin(self._slow), self._slow)
+            try:
+                result = function(*args, **kwargs)
+            except BaseException as error:
+                self._recorder.end(*call, *self._classify(error))
+                raise
+            if inspect.iscoroutine(result):
+                # The real call begins when somebody awaits the result.
+                self._recorder.end(*call, Result.CANCELLED)
+                return self._await(result)
+            self._recorder.end(*call, Result.OK)
+            return result
+
+        wrapper = tracked_async if is_async(function) else tracked
+        return cast("Function", functools.wraps(function)(wrapper))
+
+    async def _await(self, call: Awaitable[object]) -> object:
+        with self._copy():
+            return await call
+
+    def _copy(self) -> Tracker:
+        return Tracker(self._recorder, self._ignore, self._slow)
+
+    def _classify(self, error: BaseException) -> tuple[Result, str]:
+        """Return the result of a call that has raised an exception, and the name of its error."""
+        # asyncio, trio and gevent cancel with classes that do not derive from Exception.
+        if not isinstance(error, Exception) or isinstance(error, CancelledError):
+            return Result.CANCELLED, ""
+        ignore = self._ignore
+        # A broken test must not replace the application's exception.
+        with suppress(Exception):
+            if isinstance(error, ignore) if isinstance(ignore, type | tuple) else ignore(error):
+                return Result.IGNORED, ""
+        return Result.FAILED, type(error).__name__
+
+
+def require_ignored(ignore: object) -> None:
+    """Raise TypeError unless an argument has the type `Ignored`."""
+    if callable(ignore) and not isinstance(ignore, type):
+        return
+    for kind in ignore if isinstance(ignore, tuple) else (ignore,):
+        if not (isinstance(kind, type) and issubclass(kind, BaseException)):
+            raise TypeError("ignore must be an exception class, a tuple of them, or a function")
