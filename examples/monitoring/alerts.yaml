@@ -14,6 +14,41 @@ groups:
             {{- range query (printf "count by (cause) (precheck_dependency_cause{namespace=%q,dependency=%q} == 1)" $labels.namespace $labels.dependency) }}
             {{ .Labels.cause }} ({{ .Value }})
             {{- end }}. To learn what to do, run `precheck causes CAUSE`.
+          runbook_url: >-
+            {{ with query (printf "precheck_dependency_info{namespace=%q,dependency=%q,runbook!=''}" $labels.namespace $labels.dependency) }}
+            {{- (first .).Labels.runbook }}{{ end }}
+
+      - alert: DependencyDegraded
+        expr: sum by (namespace, dependency) (precheck_dependency_state{state="degraded"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.dependency }} is degraded"
+          description: >-
+            Replicas in the namespace {{ $labels.namespace }} whose calls or new connections fail: {{ $value }}.
+            The monitor's page and the log show the reason.
+          runbook_url: >-
+            {{ with query (printf "precheck_dependency_info{namespace=%q,dependency=%q,runbook!=''}" $labels.namespace $labels.dependency) }}
+            {{- (first .).Labels.runbook }}{{ end }}
+
+      # Occasional failures do not make a dependency degraded.
+      - alert: DependencyCallsFailing
+        expr: >-
+          sum by (namespace, dependency) (rate(precheck_dependency_calls_total{result="failed"}[5m]))
+          / sum by (namespace, dependency) (rate(precheck_dependency_calls_total[5m])) > 0.05
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the calls to {{ $labels.dependency }} fail"
+
+      # Only this alert needs to wake somebody. Use #urgency= to choose the dependencies that can cause it.
+      - alert: SevereDependencyProblem
+        expr: sum by (namespace) (precheck_severity{severity=~"outage|major"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "An important dependency in the namespace {{ $labels.namespace }} is down or degraded"
+          description: "Replicas with the severity major or outage: {{ $value }}."
 
       - alert: ReplicaNotReady
         expr: precheck_ready == 0

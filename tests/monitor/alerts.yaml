@@ -22,9 +22,47 @@ tests:
           - exp_labels: {severity: warning, namespace: shop, dependency: db}
             exp_annotations:
               summary: db is down
+              runbook_url: ""
               description: >-
                 Replicas in the namespace shop that cannot use it: 2. Causes: refused (1) no-reply (1). To learn what
                 to do, run `precheck causes CAUSE`.
+  # A quarter of the calls fail. A minor problem in another namespace wakes nobody.
+  - interval: 1m
+    input_series:
+      - {series: 'precheck_dependency_state{namespace="shop",dependency="db",state="degraded"}', values: 1x20}
+      - {series: 'precheck_dependency_state{namespace="shop",dependency="cache",state="degraded"}', values: 0x20}
+      - {series: 'precheck_dependency_info{namespace="shop",dependency="db",runbook="https://wiki/db"}', values: 1x20}
+      - {series: 'precheck_dependency_calls_total{namespace="shop",dependency="db",result="failed"}', values: 0+25x20}
+      - {series: 'precheck_dependency_calls_total{namespace="shop",dependency="db",result="ok"}', values: 0+75x20}
+      - {series: 'precheck_dependency_calls_total{namespace="shop",dependency="cache",result="failed"}', values: 0+2x20}
+      - {series: 'precheck_dependency_calls_total{namespace="shop",dependency="cache",result="ok"}', values: 0+98x20}
+      - {series: 'precheck_severity{namespace="shop",severity="major"}', values: 1x20}
+      - {series: 'precheck_severity{namespace="blog",severity="major"}', values: 0x20}
+      - {series: 'precheck_severity{namespace="blog",severity="minor"}', values: 1x20}
+    alert_rule_test:
+      - {alertname: DependencyDegraded, eval_time: 4m}
+      - alertname: DependencyDegraded
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: shop, dependency: db}
+            exp_annotations:
+              summary: db is degraded
+              description: >-
+                Replicas in the namespace shop whose calls or new connections fail: 1. The monitor's page and the log
+                show the reason.
+              runbook_url: https://wiki/db
+      - alertname: DependencyCallsFailing
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: shop, dependency: db}
+            exp_annotations: {summary: 25% of the calls to db fail}
+      - alertname: SevereDependencyProblem
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, namespace: shop}
+            exp_annotations:
+              summary: An important dependency in the namespace shop is down or degraded
+              description: "Replicas with the severity major or outage: 1."
   # A replica that is not ready because of its own volume.
   - interval: 1m
     input_series:

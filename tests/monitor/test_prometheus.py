@@ -6,6 +6,7 @@ import itertools
 import json
 import re
 import subprocess
+import sys
 import time
 import urllib.parse
 import urllib.request
@@ -18,7 +19,7 @@ import yaml
 from tests.bed.daemon import Daemon
 from tests.bed.fixtures import Enter
 from tests.bed.ports import free_port
-from tests.bed.process import TOOLBOX, Gate, need
+from tests.bed.process import SOURCE, Gate, need
 from tests.bed.sockets import Server, hang
 from tests.bed.world import Pod
 
@@ -30,6 +31,17 @@ VARIABLES = {"$namespace": "sho.*", "$__rate_interval": "1m"}
 QUERIES = {alert["alert"]: alert["expr"] for alert in ALERTS} | {
     panel["title"]: target["expr"] for panel in DASHBOARD["panels"] for target in panel["targets"]
 }
+APPLICATION = """
+import contextlib, sys, time
+from service_precheck import Monitor
+
+health = Monitor(*sys.argv[2:], every=0.5)
+health.serve(int(sys.argv[1]))
+while True:
+    with contextlib.suppress(TimeoutError), health.track("api"):
+        time.sleep(0.05)
+        raise TimeoutError
+"""
 
 
 @pytest.mark.system
@@ -66,12 +78,13 @@ def test_variables_are_defined() -> None:
 def prometheus(enter: Enter, tmp_path: Path) -> str:
     """Return the address of a Prometheus that scrapes a monitor.
 
-    One of the monitor's dependencies is down. A second monitor does not run.
+    One of the monitor's dependencies is down, and one is degraded. A second monitor does not run.
     """
     good, port, web = enter(Server(hang)), free_port(), free_port()
-    words = ("monitor", f"--port={port}", "--every=500ms", good.address, "127.0.0.1:1#name=db")
-    monitor = enter(Gate(*words, command=TOOLBOX, inside=[enter(Pod())]))
-    monitor.wait_output("down: db")
+    arguments = (str(port), f"{good.address}#name=api", "127.0.0.1:1#name=db")
+    command, env = [sys.executable, "-c", APPLICATION], {"PYTHONPATH": str(SOURCE)}
+    monitor = enter(Gate(*arguments, command=command, env=env, inside=[enter(Pod())]))
+    monitor.wait_output("degraded: api")
     config = yaml.safe_load((EXAMPLES / "prometheus.yaml").read_text())
     (scrape,) = config["scrape_configs"]
     # Debian's Prometheus cannot find pods in Kubernetes. So describe two pods as Kubernetes would.
