@@ -139,7 +139,8 @@ def test_recycled(tmp_path: Path, options: tuple[str, ...]) -> None:
             server.wait_until(lambda: not {*before} & {*server.workers()})
             assert len(server.workers()) == 4
         server.wait_for("/readyz", "warn")
-        assert server.ask("/", server.app) == (200, "False")
+        # The results expire if the new workers take longer than three intervals to start.
+        server.wait_for("/", "False", port=server.app)
 
 
 def test_preload_without_the_hook(tmp_path: Path) -> None:
