@@ -4,11 +4,12 @@ serves."""
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 
 import pytest
 
 from service_precheck.core.causes import Cause
-from service_precheck.monitor.health import Condition, Dependency, Health
+from service_precheck.monitor.health import Condition, Dependency, Health, Urgency
 from service_precheck.monitor.status_page import render
 from tests.report.states import group, leaf, unchecked
 
@@ -32,6 +33,10 @@ DB, WEB, CACHE = (
     dependency("cache", Condition.DOWN, 3),
 )
 SENTENCES = {
+    "api is degraded (since 0:04), but this replica still serves requests.": (
+        replace(DB, urgency=Urgency.WEAK),
+        dependency("api", Condition.DEGRADED, 4),
+    ),
     "db is down (since 0:02), but this replica still serves requests.": (DB, WEB, CACHE),
     "db is doubtful (last up 0:01), but this replica still serves requests.": (
         dependency("db", Condition.DOUBTFUL),

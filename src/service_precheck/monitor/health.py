@@ -226,7 +226,7 @@ class Sample(NamedTuple):
     """The period since the previous sample. `at` is its end, in seconds since 1970.
 
     `latency` is the mean duration of the calls in seconds or, for a dependency without tracked
-    calls, that of a successful probe. `calls` and `failed` include the calls that hang.
+    calls, that of a successful probe. `calls` and `failed` count the calls that have ended.
     """
 
     at: float
@@ -234,6 +234,7 @@ class Sample(NamedTuple):
     latency: float | None
     calls: int
     failed: int
+    hanging: int = 0
 
 
 @dataclass(frozen=True)

@@ -20,7 +20,8 @@ from service_precheck.core.remedies import ADVICE
 from service_precheck.engine.state import State
 from service_precheck.report import words
 
-from .health import Condition, Dependency, Health
+from . import chart, timeline
+from .health import Condition, Dependency, Health, Severity
 
 # The first sentence names at most this many dependencies. It counts them if there are more.
 MAX_NAMED = 2
@@ -58,7 +59,11 @@ def render(health: Health) -> str:
     ]
     subjects = worst or healthy
     condition = subjects[0].condition if subjects else Condition.UNKNOWN
-    is_minor = condition == Condition.DOWN and subjects[0].state.optional
+    is_minor = condition in (Condition.DOWN, Condition.DEGRADED) and (
+        subjects[0].severity in (Severity.OK, Severity.MINOR)
+    )
+    # The last period ends now, so that the charts agree with the text.
+    timelines = timeline.extended(health, now)
     return TEMPLATE.render(
         health=health,
         headline=_headline(subjects, len(health.dependencies)),
@@ -68,6 +73,9 @@ def render(health: Health) -> str:
         problems=problems,
         healthy=healthy,
         remedies=_remedies(problems),
+        charts={past.target: chart.draw(past, now) for past in timelines},
+        chart_width=chart.WIDTH,
+        chart_height=chart.HEIGHT,
         host=socket.gethostname(),
         now=now,
         policy=POLICY,
@@ -78,15 +86,17 @@ def render(health: Health) -> str:
         summary_of=words.brief_reason,
         since_of=_since,
         duration=_duration,
+        latency=_latency,
         utc=lambda at: datetime.fromtimestamp(at, UTC),
     )
 
 
-def _rank(problem: Dependency, health: Health) -> tuple[bool, bool, int]:
-    """Return a sort key. Problems that make the replica unready come first, optional ones last."""
-    # A new replica waits for all required dependencies.
-    decides = problem.condition == Condition.DOWN and (problem.leaves or not health.was_ready)
-    return problem.state.optional, not decides, ORDER.index(problem.condition)
+def _rank(problem: Dependency, health: Health) -> tuple[bool, int, bool, int]:
+    """Return a sort key. Problems that make the replica unready come first, then severe ones."""
+    optional = problem.state.optional
+    is_awaited = problem.probed == Condition.DOWN and not (health.was_ready or optional)
+    decides = problem.keeps_out or is_awaited
+    return not decides, -problem.severity.rank(), optional, ORDER.index(problem.condition)
 
 
 def _since(dependency: Dependency) -> float | None:
@@ -126,6 +136,13 @@ def _remedies(problems: list[Dependency]) -> dict[Cause, str]:
         for state in words.leaves(problem.state for problem in problems)
         if state.cause is not None and not state.target.startswith("check://")
     }
+
+
+def _latency(seconds: float) -> str:
+    """Return a short duration with two or three digits: `0.42 ms`, `130 ms`, `5.0 s`."""
+    if seconds >= 1:
+        return f"{seconds:.1f} s"
+    return f"{seconds * 1000:.0f} ms" if seconds >= 0.01 else f"{seconds * 1000:.2g} ms"
 
 
 def _duration(seconds: float) -> str:

@@ -6,7 +6,9 @@ from .calls import Totals
 from .health import PRECEDENCE, Dependency, Health, Sample, Timeline
 
 SAMPLE_SECONDS = 15
-MAX_SAMPLES = 60
+SPAN_SECONDS = 15 * 60
+# The first and the last period are incomplete.
+MAX_SAMPLES = SPAN_SECONDS // SAMPLE_SECONDS + 1
 
 
 def is_due(timelines: tuple[Timeline, ...], now: float) -> bool:
@@ -30,7 +32,6 @@ def extended(health: Health, now: float) -> tuple[Timeline, ...]:
 
 def _sample(dependency: Dependency, calls: Totals, began: float, now: float) -> Sample:
     conditions = [change.condition for change in dependency.changes if change.at > began]
-    hanging = dependency.calls.hanging
     has_calls = dependency.calls.totals.calls > 0
     latency = None if has_calls or not dependency.is_up else dependency.latency
     if calls.calls:
@@ -39,6 +40,7 @@ def _sample(dependency: Dependency, calls: Totals, began: float, now: float) -> 
         now,
         max((dependency.condition, *conditions), key=PRECEDENCE.index),
         None if latency is None else round(latency, 6),
-        calls.calls + hanging,
-        calls.failed + hanging,
+        calls.calls,
+        calls.failed,
+        dependency.calls.hanging,
     )

@@ -13,7 +13,16 @@ from selenium.webdriver.support.wait import WebDriverWait
 
 from service_precheck.core.causes import Cause
 from service_precheck.monitor import status_page
-from service_precheck.monitor.health import Change, Condition, Dependency, Health
+from service_precheck.monitor.calls import Totals
+from service_precheck.monitor.health import (
+    CallCounts,
+    Change,
+    Condition,
+    Dependency,
+    Health,
+    Sample,
+    Timeline,
+)
 from tests.bed.browser import console
 from tests.bed.ports import free_port
 from tests.bed.process import TOOLBOX, Gate
@@ -46,7 +55,9 @@ def dependency(
         Change(now - 600, Condition.DOWN, Cause.REFUSED, seen),
         Change(now - 300, Condition.UP, None, "accepts connections"),
     )
-    return Dependency(state, condition, False, now, now - 300, now - 2, changes=changes)
+    return Dependency(
+        state, condition, False, now, now - 300, now - 2, changes=changes, runbook="https://wiki/db"
+    )
 
 
 def hundred(*conditions: Condition) -> Health:
@@ -140,7 +151,7 @@ def test_text_from_servers_is_only_text(page: Page) -> None:
     state = leaf(HOSTILE, Cause.REFUSED, HOSTILE, hint=HOSTILE)
     changes = (Change(1.0, Condition.DOWN, Cause.REFUSED, HOSTILE),) * 2
     rows = tuple(
-        Dependency(shown, condition, changes=changes)
+        Dependency(shown, condition, changes=changes, description=HOSTILE, runbook=HOSTILE)
         for shown, condition in (
             (state, Condition.DOWN),
             (group("any", state, state), Condition.UP),
@@ -230,6 +241,36 @@ def test_page_fits_the_screen(page: Page, width: int) -> None:
         hidden = "const all = document.documentElement; return all.scrollWidth - all.clientWidth"
         assert page.run(hidden) == 0
         page.run("for (const node of document.querySelectorAll('details')) node.open = true")
+
+
+@pytest.mark.parametrize("width", [360, 1280])
+def test_timeline(page: Page, width: int) -> None:
+    """In the last third of the time, half of the calls fail, and they take four times as long."""
+    size = {"width": width, "height": 800, "deviceScaleFactor": 1, "mobile": width < 1000}
+    page.browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", size)
+    page.show(Health((dependency("db"),), was_ready=True))
+    now, totals = time.time(), Totals(600, 100)
+    samples = (
+        *(Sample(now - ago, Condition.UP, 0.01, 10, 0) for ago in range(600, 299, -15)),
+        *(Sample(now - ago, Condition.DEGRADED, 0.04, 10, 5) for ago in range(285, -1, -15)),
+    )
+    calls = CallCounts(totals=totals)
+    db = Dependency(leaf("db"), Condition.DEGRADED, degradation="calls failed", calls=calls)
+    page.update(Health((db,), was_ready=True, timelines=(Timeline("db", samples, totals),)))
+
+    def box(selector: str) -> dict[str, float]:
+        script = "return document.querySelector(arguments[0]).getBoundingClientRect()"
+        return dict(page.run(script, selector))
+
+    picture, bars, line = box("svg"), box("path.failures"), box("path.latency")
+    assert 0.7 * width < picture["width"] < width
+    assert bars["width"] / picture["width"] == pytest.approx(1 / 3, abs=0.01)
+    assert bars["height"] / line["height"] == pytest.approx(0.5 / 0.75, abs=0.05)
+    assert box("g .up")["right"] == pytest.approx(bars["left"], abs=1)
+    assert box("g .degraded")["left"] == pytest.approx(bars["left"], abs=1)
+    caption = page.browser.find_element(By.TAG_NAME, "figcaption").text
+    assert "calls: 40 ms, peak 40 ms" in caption
+    assert "100 of 410 calls failed (24.4%)" in caption
 
 
 def test_times_are_local(page: Page) -> None:
