@@ -25,7 +25,8 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.state import State
 from service_precheck.monitor.api import Monitor
-from service_precheck.monitor.health import Condition, Dependency, Health
+from service_precheck.monitor.calls import Totals
+from service_precheck.monitor.health import CallCounts, Condition, Dependency, Health, Urgency
 from service_precheck.monitor.metrics import HealthCollector
 from tests.bed.ports import free_port
 from tests.bed.process import SOURCE, TOOLBOX, Gate, Wrapper
@@ -77,6 +78,10 @@ DEPENDENCIES = (
             ((Cause.NO_REPLY, 1), (Cause.REFUSED, 2)),
             1.25,
         ),
+        urgency=Urgency.WEAK,
+        description="Sessions",
+        runbook="https://wiki/cache",
+        calls=CallCounts(9, 6, 2, Totals(100, 7, 2.5)),
     ),
     Dependency(
         states.group("any(a, b)", states.leaf("a", Cause.REFUSED, "no"), states.leaf("b")),
@@ -140,7 +145,7 @@ def test_healthz() -> None:
     assert (status, kind) == (200, "application/health+json")
     found = json.loads(content)
     VALIDATOR.validate(found)
-    assert found["status"] == "warn"
+    assert (found["status"], found["severity"]) == ("warn", "minor")
     assert found["checks"]["db"] == [
         {
             "status": "pass",
@@ -148,6 +153,8 @@ def test_healthz() -> None:
             "condition": "up",
             "since": "2001-09-09T01:45:40Z",
             "optional": False,
+            "urgency": "required",
+            "severity": "ok",
         }
     ]
     assert found["checks"]["cache"] == [
@@ -160,6 +167,11 @@ def test_healthz() -> None:
             "condition": "down",
             "since": "2001-09-09T01:46:35Z",
             "optional": True,
+            "urgency": "weak",
+            "severity": "minor",
+            "description": "Sessions",
+            "links": {"runbook": "https://wiki/cache"},
+            "calls": {"recent": 9, "failed": 6, "hanging": 2},
         }
     ]
     assert found["checks"]["any(a, b)"][0]["members"] == [
@@ -167,7 +179,13 @@ def test_healthz() -> None:
         {"name": "b", "ready": True},
     ]
     assert found["checks"][UNUSUAL] == [
-        {"status": "warn", "condition": "unknown", "optional": False}
+        {
+            "status": "warn",
+            "condition": "unknown",
+            "optional": False,
+            "urgency": "required",
+            "severity": "minor",
+        }
     ]
 
 
@@ -208,6 +226,11 @@ def test_metrics_are_in_the_requested_format(headers: str) -> None:
         "dependency_probes": "counter",
         "dependency_probe_seconds": "summary",
         "dependency_last_good_timestamp_seconds": "gauge",
+        "dependency_calls": "counter",
+        "dependency_call_seconds": "summary",
+        "dependency_hanging_calls": "gauge",
+        "severity": "gauge",
+        "dependency_info": "gauge",
     }
     assert all(family.documentation.endswith(".") for family in families.values())
 
@@ -224,7 +247,8 @@ def series(health: Health) -> dict[str, float]:
 def test_metrics() -> None:
     """Each dependency has its series. The text of a label may contain any characters."""
     found = series(HEALTH)
-    assert found["ready "] == 1
+    assert found["ready "] == found["severity minor"] == 1
+    assert found["severity ok"] == 0
     assert {
         name: found[f"dependency_up {name}"] for name in ("db", "cache", "any(a, b)", UNUSUAL)
     } == {
@@ -237,6 +261,7 @@ def test_metrics() -> None:
         "dependency_up cache": 0,
         "dependency_state cache up": 0,
         "dependency_state cache doubtful": 0,
+        "dependency_state cache degraded": 0,
         "dependency_state cache down": 1,
         "dependency_state cache unknown": 0,
         "dependency_cause no-reply cache": 0,
@@ -247,6 +272,12 @@ def test_metrics() -> None:
         "dependency_probe_seconds_count cache": 3,
         "dependency_probe_seconds_sum cache": 1.25,
         "dependency_last_good_timestamp_seconds cache": 0,
+        "dependency_calls_total cache ok": 93,
+        "dependency_calls_total cache failed": 7,
+        "dependency_call_seconds_count cache": 100,
+        "dependency_call_seconds_sum cache": 2.5,
+        "dependency_hanging_calls cache": 2,
+        "dependency_info cache https://wiki/cache weak": 1,
     }
 
 
