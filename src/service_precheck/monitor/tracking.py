@@ -117,7 +117,7 @@ class Tracker:
         if error is None:
             self._recorder.end(call_id, began, self._slow, Result.OK)
         else:
-            self._recorder.end(call_id, began, self._slow, *self._classify(error))
+            self._recorder.end(call_id, began, self._slow, *classify(error, self._ignore))
 
     async def __aenter__(self) -> None:
         self.__enter__()
@@ -140,7 +140,7 @@ class Tracker:
             try:
                 result = function(*args, **kwargs)
             except BaseException as error:
-                self._recorder.end(*call, *self._classify(error))
+                self._recorder.end(*call, *classify(error, self._ignore))
                 raise
             if inspect.iscoroutine(result):
                 # The real call begins when somebody awaits the result.
@@ -159,17 +159,17 @@ class Tracker:
     def _copy(self) -> Tracker:
         return Tracker(self._recorder, self._ignore, self._slow)
 
-    def _classify(self, error: BaseException) -> tuple[Result, str]:
-        """Return the result of a call that has raised an exception, and the name of its error."""
-        # asyncio, trio and gevent cancel with classes that do not derive from Exception.
-        if not isinstance(error, Exception) or isinstance(error, CancelledError):
-            return Result.CANCELLED, ""
-        ignore = self._ignore
-        # A broken test must not replace the application's exception.
-        with suppress(Exception):
-            if isinstance(error, ignore) if isinstance(ignore, type | tuple) else ignore(error):
-                return Result.IGNORED, ""
-        return Result.FAILED, type(error).__name__
+
+def classify(error: BaseException, ignore: Ignored) -> tuple[Result, str]:
+    """Return the result of a call that has raised an exception, and the name of its error."""
+    # asyncio, trio and gevent cancel with classes that do not derive from Exception.
+    if not isinstance(error, Exception) or isinstance(error, CancelledError):
+        return Result.CANCELLED, ""
+    # A broken test must not replace the application's exception.
+    with suppress(Exception):
+        if isinstance(error, ignore) if isinstance(ignore, type | tuple) else ignore(error):
+            return Result.IGNORED, ""
+    return Result.FAILED, type(error).__name__
 
 
 def require_ignored(ignore: object) -> None:
