@@ -1,0 +1,240 @@
+"""Records OpenTelemetry's client spans as calls to the monitor's dependencies.
+
+Most attributes have a stable name and an old one: https://opentelemetry.io/docs/specs/semconv/.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+import weakref
+from collections.abc import Callable
+from contextlib import suppress
+from contextvars import ContextVar
+from dataclasses import dataclass, field
+from functools import partial
+from urllib.parse import urlsplit
+
+from opentelemetry.context import Context
+from opentelemetry.sdk.trace import ReadableSpan, Span, SpanProcessor
+from opentelemetry.sdk.util.instrumentation import InstrumentationScope
+from opentelemetry.trace import SpanKind
+
+from service_precheck.monitor.api import Monitor
+from service_precheck.monitor.calls import Result
+from service_precheck.monitor.tracking import Ignored, Recorder, classify, require_ignored
+from service_precheck.net.addresses import read_port
+from service_precheck.system import clock
+
+from .destinations import Destination, Route, Routes, address_of
+
+MAX_UNMATCHED = 100
+DEFAULT_PORTS = {
+    "http": 80,
+    "https": 443,
+    "mariadb": 3306,
+    "mongodb": 27017,
+    "mysql": 3306,
+    "postgresql": 5432,
+    "redis": 6379,
+}
+BLOCKING_REDIS_COMMANDS = {
+    *("BLMOVE", "BLMPOP", "BLPOP", "BRPOP", "BRPOPLPUSH", "BZMPOP", "BZPOPMAX", "BZPOPMIN"),
+    *("WAIT", "WAITAOF", "XREAD", "XREADGROUP"),
+}
+# Redis reports its own problems with these codes. redis-py lacks a class for some of them.
+REDIS_OUTAGES = {"BUSY", "MISCONF", "NOREPLICAS", "OOM", "READONLY"}
+# Bad data, constraints, aborted or conflicting transactions, bad statements, and errors that a
+# procedure raises: https://www.postgresql.org/docs/current/errcodes-appendix.html.
+CALLER_SQLSTATES = ("0A", "21", "22", "23", "25P02", "40001", "40P01", "42", "44", "45", "P0")
+INSUFFICIENT_PRIVILEGE = "42501"
+# The same for errors without a SQLSTATE, by the names in PEP 249 and redis-py.
+CALLER_ERRORS = {
+    *("DataError", "IntegrityError", "NotSupportedError", "ProgrammingError", "TypeError"),
+    *("NoScriptError", "WatchError"),
+}
+
+
+@dataclass
+class _OpenSpan:
+    """A client span that has not ended.
+
+    outer_id: the span of another instrumentation within which this one began.
+    handled_id: the identity of the exception that the caller was already handling.
+    counted: the dependencies for which an inner span has recorded this call.
+    """
+
+    span: weakref.ref[Span]
+    scope: InstrumentationScope | None
+    outer_id: int
+    handled_id: int
+    began: float
+    pid: int = field(default_factory=os.getpid)
+    counted: set[str] = field(default_factory=set)
+
+
+class MonitorSpanProcessor(SpanProcessor):
+    """Records each client span as a call to the dependency at its address.
+
+    `ignore` selects more exceptions that are not failures, as in `Monitor.track`. If `skip` returns
+    True for a span, it does not count at all. The monitor's thread also calls `skip`, for slow
+    spans that are still open, so it must not block.
+    """
+
+    def __init__(
+        self,
+        monitor: Monitor,
+        *,
+        ignore: Ignored = (),
+        skip: Callable[[ReadableSpan], bool] = lambda _: False,
+    ) -> None:
+        require_ignored(ignore)
+        if not callable(skip):
+            raise TypeError("skip must be a function that takes a span")
+        self._ignore = ignore
+        self._skip = skip
+        self._routes = Routes(monitor.targets())
+        self._unmatched: set[str] = set()
+        self._open: dict[int, _OpenSpan] = {}
+        # A span's parent does not reveal nesting: SQLAlchemy's and its driver's are siblings.
+        self._latest_id = ContextVar("latest_id", default=0)
+        self._recorders = {node.name: monitor.recorder(node.name) for node in monitor.targets()}
+        for recorder in self._recorders.values():
+            recorder.sources.append(partial(self._hanging, recorder))
+
+    def unmatched(self) -> list[str]:
+        """Return the first 100 addresses that this process has called, and that match no target."""
+        return sorted(self._unmatched.copy())
+
+    def on_start(self, span: Span, parent_context: Context | None = None) -> None:  # noqa: ARG002
+        """Remember a client span. Many instrumentations add its address only later."""
+        if span.kind is not SpanKind.CLIENT:
+            return
+        span_id, scope = span.get_span_context().span_id, span.instrumentation_scope
+        latest_id = self._latest_id.get()
+        latest = self._open.get(latest_id)
+        self._latest_id.set(span_id)
+        self._open[span_id] = _OpenSpan(
+            # Forget a span that the application drops without ending it.
+            weakref.ref(span, lambda _: self._open.pop(span_id, None)),
+            scope,
+            outer_id=latest_id if latest and latest.scope != scope else 0,
+            handled_id=id(sys.exception()),
+            began=clock.monotonic(),
+        )
+
+    def on_end(self, span: ReadableSpan) -> None:
+        """Record the result of a client span."""
+        # A span ends while its exception propagates. Only that shows a SQLSTATE or a cancellation.
+        error = sys.exception()
+        with suppress(Exception):
+            if span.context and (call := self._open.pop(span.context.span_id, None)):
+                own_error = None if id(error) == call.handled_id else error
+                self._record(span.context.span_id, call, span, own_error)
+
+    def _record(
+        self, span_id: int, call: _OpenSpan, span: ReadableSpan, error: BaseException | None
+    ) -> None:
+        for route in self._match(span):
+            if outer := self._open.get(call.outer_id):
+                outer.counted.add(route.name)
+            if route.name in call.counted:
+                continue
+            result, label = _result(span, error, self._ignore)
+            if result is Result.OK and not route.suffices:
+                # One member's success must not hide the loss of another.
+                result = Result.IGNORED
+            recorder = self._recorders[route.name]
+            recorder.end(span_id, call.began, recorder.limits.slow_seconds, result, label)
+
+    def _hanging(self, recorder: Recorder) -> list[tuple[int, float]]:
+        """Return the id and the beginning of each slow call that is open in this process."""
+        limit, pid = clock.monotonic() - recorder.limits.slow_seconds, os.getpid()
+        calls = {
+            span_id: call
+            for span_id, call in self._open.copy().items()
+            if call.began < limit and call.pid == pid and recorder.name not in call.counted
+            if (span := call.span()) is not None
+            if any(route.name == recorder.name for route in self._match(span))
+        }
+        outer_ids = {call.outer_id for call in calls.values()}
+        return [(span_id, calls[span_id].began) for span_id in calls.keys() - outer_ids]
+
+    def _match(self, span: ReadableSpan) -> list[Route]:
+        """Return the routes for which a span counts. A bad URL or a broken `skip` gives none."""
+        try:
+            destination = _destination(span)
+            if not destination or _blocks_by_design(span) or self._skip(span):
+                return []
+            routes = self._routes.match(destination)
+        except Exception:
+            return []
+        if not routes and len(self._unmatched) < MAX_UNMATCHED:
+            self._unmatched.add(str(destination))
+        return routes
+
+
+def _attribute(span: ReadableSpan, *names: str) -> str:
+    """Return the first of these attributes that a span has, or ""."""
+    attributes = span.attributes or {}
+    for name in names:
+        if (value := attributes.get(name)) is not None:
+            return str(value)
+    return ""
+
+
+def _system(span: ReadableSpan) -> str:
+    return _attribute(span, "db.system.name", "db.system")
+
+
+def _statement(span: ReadableSpan) -> str:
+    return _attribute(span, "db.query.text", "db.statement", "db.operation.name", "db.operation")
+
+
+def _destination(span: ReadableSpan) -> Destination | None:
+    url = urlsplit(_attribute(span, "url.full", "http.url"))
+    if url.hostname:
+        port = url.port or DEFAULT_PORTS.get(url.scheme)
+        return Destination(address_of(url.hostname, port, url.scheme), path=url.path or "/")
+    if not (host := _attribute(span, "server.address", "net.peer.name")):
+        return None
+    system = _system(span)
+    port = read_port(_attribute(span, "server.port", "net.peer.port")) or DEFAULT_PORTS.get(system)
+    namespace = _attribute(span, "db.namespace", "db.redis.database_index", "db.name")
+    # PostgreSQL's namespace may be `database|schema`.
+    return Destination(address_of(host, port, system), database=namespace.partition("|")[0])
+
+
+def _blocks_by_design(span: ReadableSpan) -> bool:
+    # The statement of a pipeline has one line for each command.
+    return _system(span) == "redis" and any(
+        line.partition(" ")[0].upper() in BLOCKING_REDIS_COMMANDS
+        for line in _statement(span).splitlines()
+    )
+
+
+def _result(span: ReadableSpan, error: BaseException | None, ignore: Ignored) -> tuple[Result, str]:
+    """Return the result of a call, and the type or the status of its failure."""
+    status = int(_attribute(span, "http.response.status_code", "http.status_code") or 0)
+    if status >= 400:
+        return (Result.FAILED, f"HTTP {status}") if status >= 500 else (Result.IGNORED, "")
+    if error is not None:
+        if isinstance(error, Exception) and (span.status.is_ok or _is_callers_fault(error)):
+            return Result.IGNORED, ""
+        return classify(error, ignore)
+    if not span.status.is_ok:
+        name = _attribute(span, "error.type")
+        is_class = all(part.isidentifier() for part in name.split("."))
+        return Result.FAILED, name.rpartition(".")[2] if is_class else "an error"
+    if _system(span) and not _statement(span):
+        # An empty pipeline, or SQLAlchemy's `connect` from a pool, succeeds without the server.
+        return Result.CANCELLED, ""
+    return Result.OK, ""
+
+
+def _is_callers_fault(error: Exception) -> bool:
+    if state := getattr(error, "sqlstate", None) or getattr(error, "pgcode", None):
+        return str(state).startswith(CALLER_SQLSTATES) and state != INSUFFICIENT_PRIVILEGE
+    if type(error).__name__ == "ResponseError" and type(error).__module__ == "redis.exceptions":
+        return REDIS_OUTAGES.isdisjoint([getattr(error, "status_code", ""), *str(error).split()])
+    return any(kind.__name__ in CALLER_ERRORS for kind in type(error).__mro__)
