@@ -5,13 +5,13 @@ from __future__ import annotations
 import os
 import sys
 import textwrap
-from collections.abc import Mapping
-from typing import NoReturn
+from collections.abc import Callable, Mapping
+from typing import Any, NoReturn
 
 from service_precheck.core.errors import OperatorError, closest
 from service_precheck.core.text import escaped
 from service_precheck.engine.gate import Gate
-from service_precheck.engine.state import ExitStatus, Settings
+from service_precheck.engine.state import ExitStatus, Outcome, Settings
 from service_precheck.report import formats, output
 from service_precheck.report.termination import TerminationLog
 from service_precheck.system import cleanup
@@ -25,6 +25,7 @@ from service_precheck.targets.command_line import (
     variable,
 )
 from service_precheck.targets.grammar import TARGETS_VARIABLE
+from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Target
 
 from .handover import candidates, execute
@@ -69,12 +70,17 @@ SYNTAX = Syntax(GATE, "[OPTIONS] TARGET... [-- COMMAND [ARG...]]", DESCRIPTION, 
 
 def run_and_exit(arguments: list[str], environment: Mapping[str, str]) -> NoReturn:
     """Run the gate, and end the process with its exit status."""
+    exit_after(lambda: run(arguments, environment))
+
+
+def exit_after(gate: Callable[[], ExitStatus]) -> NoReturn:
+    """Call a function that runs a gate, and end the process with its result."""
     if sys.platform == "win32":
         sys.stderr.write(f"{GATE}: the gate does not run on Windows; run it in WSL\n")
         sys.exit(ExitStatus.MISTAKE)
     status = ExitStatus.DEFECT
     try:
-        status = run(arguments, environment)
+        status = gate()
     except Exception as error:
         # This is a defect in the engine. A defect in a probe becomes a verdict.
         output.write_traceback(error, in_attempt=False)
@@ -94,26 +100,39 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> ExitStatus:
     try:
         request = read_request(GATE, arguments, parsed, environment, probed=True)
     except OperatorError as error:
-        count = len(error.mistakes)
-        text = f"{GATE}: {count} mistake{'s' * (count > 1)} in the input\n"
-        text += "".join(f"  {mistake}\n" for mistake in error.mistakes)
-        output.write(output.STDERR, _wrapped(text) if os.isatty(output.STDERR) else text)
-        TerminationLog(parsed.options["termination-log"]).write(text)
-        return ExitStatus.MISTAKE
+        return report_mistakes(error, parsed.options)
     except TimeoutError as error:
         output.write(output.STDERR, f"{GATE}: {error}\n")
         return ExitStatus.TIMED_OUT
-    options = request.options
-    outcome = Gate(
-        request.root,
+    outcome = wait(
+        request.root, request.options, lambda target: _missing_dashes(target, arguments, request)
+    )
+    return execute(request.command) if outcome.ready and request.command else outcome.status
+
+
+def wait(
+    root: Group, options: Mapping[str, Any], advise: Callable[[Target], str] | None = None
+) -> Outcome:
+    """Wait for the targets and show the progress. `options` has the values of GATE_OPTIONS."""
+    return Gate(
+        root,
         Settings(options["timeout"], options["interval"], options["keep-waiting"]),
         formats.choose(
             options["output"], options["verbose"], options["quiet"], options["termination-log"]
         ),
         on_defect=output.write_traceback,
-        advise=lambda target: _missing_dashes(target, arguments, request),
+        advise=advise,
     ).run()
-    return execute(request.command) if outcome.ready and request.command else outcome.status
+
+
+def report_mistakes(error: OperatorError, options: Mapping[str, Any]) -> ExitStatus:
+    """Print the mistakes in the input, also to the termination log. Return the exit status."""
+    count = len(error.mistakes)
+    text = f"{GATE}: {count} mistake{'s' * (count > 1)} in the input\n"
+    text += "".join(f"  {mistake}\n" for mistake in error.mistakes)
+    output.write(output.STDERR, _wrapped(text) if os.isatty(output.STDERR) else text)
+    TerminationLog(options["termination-log"]).write(text)
+    return ExitStatus.MISTAKE
 
 
 def understand(arguments: list[str], environment: Mapping[str, str]) -> Request:
