@@ -230,7 +230,8 @@ def test_every_module_imports(start: Start) -> None:
     """The image can import each of our modules, and all that they import, even in functions."""
     names = set()
     for path in SOURCE.rglob("*.py"):
-        if path.name != "__main__.py":
+        # The integrations need the application's own framework.
+        if path.name != "__main__.py" and not path.is_relative_to(SOURCE / "integrations"):
             parts = path.relative_to(SOURCE.parent).with_suffix("").parts
             names |= {".".join(parts).removesuffix(".__init__"), *imported(path)}
     with start("-I", "-c", IMPORT_MODULES, *sorted(names), entrypoint=["python3"]) as python:
