@@ -69,7 +69,7 @@ class Monitor:
             if not isinstance(value, CallLimits):
                 raise TypeError('limits must be CallLimits(...), or {"NAME": CallLimits(...)}')
         report = log_change if changed is None else lambda dependency: changed(state_of(dependency))
-        self._settings = Settings(_parse_targets(targets), every, limits=limits)
+        self._settings = Settings(self._read_targets(targets), every, limits=limits)
         self._runner = Runner(self._settings, report)
         self._checks = Checks()
         self._has_wrapped = False
@@ -77,6 +77,10 @@ class Monitor:
         # The worker at the last call of `serve`, with the arguments, and at that of `wait`.
         self._served: tuple[Worker | None, int, str, str] | None = None
         self._waited: Worker | None = None
+
+    def _read_targets(self, targets: tuple[str, ...], /) -> Group:
+        """Return the parsed targets. The monitor for Django takes them from the settings."""
+        return _parse_targets(targets)
 
     def __getitem__(self, name: str) -> bool | None:
         """Return True if the application can use a dependency, False if not, None if unknown.

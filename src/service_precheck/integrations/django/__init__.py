@@ -1,0 +1,1 @@
+"""A Django app that finds the dependencies in the settings. See `docs/django.md`."""

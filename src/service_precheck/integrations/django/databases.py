@@ -1,0 +1,131 @@
+"""Targets and checks for the entries of DATABASES.
+
+Our probes explain a failure much better than an exception's type does. But a driver may take a part
+of its settings from elsewhere, or treat certificates differently. Then Django itself connects.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping
+from contextlib import closing, contextmanager
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote, unquote, urlencode, urlsplit
+
+from django.db import Error, connections
+from django.db.backends.base.base import BaseDatabaseWrapper
+from django.db.migrations.loader import MigrationLoader
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+
+from .queries import error_name
+
+MAX_NAMED_MIGRATIONS = 5
+# The drivers' parameters that decide whether a connection works. We understand these.
+LOGIN = ("host", "port", "user", "password", "dbname")
+POSTGRESQL = (*LOGIN, "hostaddr", "options", "target_session_attrs", "channel_binding")
+POSTGRESQL_TLS = ("sslmode", "sslrootcert", "sslcert", "sslkey")
+MYSQL = (*LOGIN, "unix_socket", "ssl_mode", "ssl_disabled")
+# Only the drivers understand these.
+POSTGRESQL_OPAQUE = ("service", "passfile", "sslpassword", "sslnegotiation", "krbsrvname")
+MYSQL_OPAQUE = ("read_default_file", "read_default_group", "auth_plugin", "passwd", "db")
+
+
+def database_url(alias: str) -> str | None:
+    """Return the target for a database, or None if only its driver knows how to connect."""
+    connection = connections.create_connection(alias)
+    if file := _sqlite_file(connection):
+        # The first connection creates the file.
+        return f"file://{quote(str(file.parent))}"
+    if not connection.get_connection_params.__module__.startswith("django."):
+        # Such an engine may fetch a new password for each connection.
+        return None
+    config = connection.settings_dict
+    if not str(config["PASSWORD"]).isprintable():
+        return None
+    keys = zip(LOGIN, ("HOST", "PORT", "USER", "PASSWORD", "NAME"), strict=True)
+    login = {parameter: config[key] for parameter, key in keys if config[key]}
+    options = {key: value for key, value in config["OPTIONS"].items() if value}
+    if connection.vendor == "postgresql":
+        return _postgresql_url(options | login)
+    return _mysql_url(login | options) if connection.vendor == "mysql" else None
+
+
+def _postgresql_url(parameters: Mapping[str, Any]) -> str | None:
+    # See "Environment Variables" in libpq's documentation.
+    given = {
+        key: str(value)
+        for key in (*POSTGRESQL, *POSTGRESQL_TLS, *POSTGRESQL_OPAQUE)
+        if (value := parameters.get(key) or os.environ.get(f"PG{key.replace('_', '').upper()}"))
+    }
+    if not given.keys() >= {"host", "user", "dbname"} or given.keys() & POSTGRESQL_OPAQUE:
+        return None
+    if "password" not in given and os.path.exists(os.path.expanduser("~/.pgpass")):
+        return None
+    if "," in given["host"] and "/" in given["host"]:
+        return None
+    # We check a certificate either with its name, or not at all.
+    mode = given.get("sslmode")
+    if mode == "verify-ca" or (mode == "verify-full") != ("sslrootcert" in given):
+        return None
+    return f"postgresql://?{urlencode(given, quote_via=quote)}"
+
+
+def _mysql_url(parameters: Mapping[str, Any]) -> str | None:
+    given = {key: str(parameters[key]) for key in MYSQL if key in parameters}
+    if "database" in parameters:
+        given["dbname"] = parameters["database"]
+    if given.get("host", "").startswith("/"):
+        given.setdefault("unix_socket", given.pop("host"))
+    # For mysqlclient, `localhost` means the socket that it was compiled with.
+    has_address = "unix_socket" in given or given.get("host", "localhost") != "localhost"
+    # Each driver has its own rules for certificates.
+    is_opaque = any(key.startswith(("ssl", *MYSQL_OPAQUE)) for key in parameters.keys() - MYSQL)
+    if is_opaque or not has_address or "user" not in given:
+        return None
+    return f"mysql://?{urlencode(given, quote_via=quote)}"
+
+
+def _sqlite_file(connection: BaseDatabaseWrapper) -> Path | None:
+    if connection.vendor != "sqlite" or connection.is_in_memory_db():
+        return None
+    name = str(connection.settings_dict["NAME"])
+    return Path(unquote(urlsplit(name).path) if name.startswith("file:") else name).absolute()
+
+
+def check_connection(alias: str) -> bool:
+    """Return True if a new connection works. Raises NotReady."""
+    with _own_connection(alias) as connection:
+        connection.ensure_connection()
+        return bool(connection.is_usable())
+
+
+def check_migrations(alias: str) -> None:
+    """Raise NotReady unless all migrations are applied. This only reads."""
+    with _own_connection(alias) as connection:
+        file = _sqlite_file(connection)
+        loader = MigrationLoader(None if file and not file.exists() else connection)
+    missing = sorted(map(".".join, loader.graph.nodes.keys() - loader.applied_migrations.keys()))
+    if missing:
+        names = ", ".join(missing[:MAX_NAMED_MIGRATIONS])
+        if others := missing[MAX_NAMED_MIGRATIONS:]:
+            names += f" and {len(others)} more"
+        raise blocked(Cause.NOT_READY, f"not applied: {names}", "run manage.py migrate")
+
+
+@contextmanager
+def _own_connection(alias: str) -> Iterator[BaseDatabaseWrapper]:
+    """Yield the connection of a check's thread, which bypasses the application's pool."""
+    connection = connections[alias]
+    config = connection.settings_dict
+    options = {key: value for key, value in config["OPTIONS"].items() if key != "pool"}
+    connection.settings_dict = config | {"OPTIONS": options}
+    try:
+        with closing(connection):
+            yield connection
+    except Error as error:
+        seen = f"Django's connection failed with {error_name(error)}"
+        hint = f"to see the driver's message, run manage.py showmigrations --database {alias}"
+        raise blocked(Cause.NOT_READY, seen, hint) from None

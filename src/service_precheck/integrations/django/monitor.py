@@ -1,0 +1,70 @@
+"""`health`, the monitor of the Django project. It reads the settings when it is first used."""
+
+from __future__ import annotations
+
+from django.db import connections
+from django.utils.functional import SimpleLazyObject
+
+from service_precheck.core.errors import OperatorError
+from service_precheck.monitor.api import Monitor
+from service_precheck.monitor.changes import warn
+from service_precheck.monitor.settings import DEFAULT_LIMITS
+from service_precheck.monitor.tracking import Recorder
+from service_precheck.targets.groups import Group
+
+from .project import Project, name_of, read_project
+from .queries import QueryTracker
+
+
+class ProjectMonitor(Monitor):
+    """Watches the backends in the settings, and tracks the queries.
+
+    Commands such as `migrate` import the views, which may use the monitor's decorators. So only
+    the start raises the mistakes in the settings. The names of backends without a check stay valid,
+    so that the same code also runs with the settings for tests.
+    """
+
+    def __init__(self) -> None:
+        self._error: OperatorError | None = None
+        try:
+            self._project = read_project()
+        except OperatorError as error:
+            self._project, self._error = Project(), error
+        config = self._project.config
+        super().__init__(**{key: config[key] for key in ("every", "limits") if key in config})
+        names = {alias: name_of("db", alias) for alias in connections}
+        self._queries = QueryTracker(
+            {alias: self.recorder(name) for alias, name in names.items() if name in self}
+        )
+
+    def __getitem__(self, name: str) -> bool | None:
+        if self._is_unwatched(name):
+            return self._project.unwatched.get(name)
+        return super().__getitem__(name)
+
+    def recorder(self, name: str) -> Recorder:
+        """Return the recorder of a dependency's calls. Raises KeyError."""
+        if self._is_unwatched(name):
+            return Recorder(name, DEFAULT_LIMITS)
+        return super().recorder(name)
+
+    def _is_unwatched(self, name: str) -> bool:
+        return self._error is not None or (name in self._project.unwatched and name not in self)
+
+    def _read_targets(self, _targets: tuple[str, ...], /) -> Group:
+        return self._project.root()
+
+    def _tracked_names(self) -> list[str]:
+        return [*super()._tracked_names(), *self._project.unwatched]
+
+    def _prepare(self) -> None:
+        if self._error is not None:
+            raise self._error
+        super()._prepare()
+        if self._runner.worker is None:
+            self._queries.install()
+            for note in self._project.notes:
+                warn(note)
+
+
+health: Monitor = SimpleLazyObject(ProjectMonitor)

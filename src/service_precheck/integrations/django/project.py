@@ -1,0 +1,209 @@
+"""Combines the project's backends with the setting PRECHECK."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from functools import partial
+from typing import Any, NamedTuple
+from urllib.parse import quote
+
+from django.conf import settings
+from django.db import connections
+
+from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.monitor.calls import CallLimits
+from service_precheck.monitor.checks import Checks
+from service_precheck.targets.grammar import parse_all
+from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, as_member
+from service_precheck.targets.masking import mask
+from service_precheck.targets.target import COMMON, NAME, Given
+
+from .databases import check_connection, database_url
+from .services import Unsupported, broker_urls, cache_urls
+
+ADVICE = 'add a target with #name={} to PRECHECK["targets"], or the name to PRECHECK["skip"]'
+
+
+def _is_texts(value: object) -> bool:
+    return isinstance(value, list | tuple) and all(isinstance(item, str) for item in value)
+
+
+def _is_dict_of(kind: type, value: object) -> bool:
+    return isinstance(value, dict) and all(isinstance(item, kind) for item in value.values())
+
+
+# Each key of PRECHECK, with a test for its value and an example.
+KEYS: dict[str, tuple[Callable[[Any], bool], str]] = {
+    "targets": (_is_texts, '["http://api/healthz#name=api"]'),
+    "options": (partial(_is_dict_of, dict), '{"cache": {"optional": True}}'),
+    "skip": (_is_texts, '["cache"]'),
+    "every": (lambda value: type(value) in (int, float) and value > 0, "10 for ten seconds"),
+    "limits": (
+        lambda value: isinstance(value, CallLimits) or _is_dict_of(CallLimits, value),
+        'CallLimits(slow_seconds=30), or {"db": CallLimits(slow_seconds=30)}',
+    ),
+}
+
+
+class Backend(NamedTuple):
+    """A database, cache or broker, and its place in the settings.
+
+    `read` returns its target from the options, or None if it has no server.
+    """
+
+    name: str
+    place: str
+    read: Callable[[Mapping[str, object]], Node | None]
+
+
+@dataclass
+class Project:
+    """The dependencies of a Django project.
+
+    config: the setting PRECHECK.
+    unwatched: True for each backend that needs no check, None for the others that have none.
+    notes: a sentence for each backend that we cannot check.
+    """
+
+    config: Mapping[str, Any] = field(default_factory=dict, repr=False)
+    targets: list[Node] = field(default_factory=list)
+    unwatched: dict[str, bool | None] = field(default_factory=dict)
+    notes: list[str] = field(default_factory=list)
+
+    def root(self) -> Group:
+        """Return the group of all targets."""
+        return Group(GroupKind.ALL, len(self.targets), tuple(self.targets))
+
+
+def read_project() -> Project:
+    """Read the settings, without using the network. Raises OperatorError."""
+    project = Project(config := _read_config())
+    texts = enumerate(config.get("targets", ()))
+    own = parse_all(((text, f'PRECHECK["targets"][{index}]') for index, text in texts), os.environ)
+    replaced = {target.name for target in own.members}
+    backends = [backend for backend in _backends() if backend.name not in replaced]
+    for key in ("options", "skip"):
+        require_known(config.get(key, ()), [name for name, *_ in backends], f'PRECHECK["{key}"]')
+    project.unwatched = dict.fromkeys(config.get("skip", ()))
+    for backend in backends:
+        if backend.name not in project.unwatched:
+            _add(project, backend)
+    project.targets += own.members
+    if not project.targets:
+        problem = ". ".join(("the settings contain nothing to check", *project.notes))
+        raise _mistake(problem, 'add a database, or PRECHECK["targets"]', "")
+    return project
+
+
+def _read_config() -> dict[str, Any]:
+    config = getattr(settings, "PRECHECK", {})
+    if not isinstance(config, dict):
+        raise _mistake("the setting is not a dict", f"its keys are {', '.join(KEYS)}", "PRECHECK")
+    require_known(config, KEYS, "PRECHECK")
+    for key, (is_valid, example) in KEYS.items():
+        if key in config and not is_valid(config[key]):
+            raise _mistake(
+                "the value is not valid", f"use one like {example}", f'PRECHECK["{key}"]'
+            )
+    return config
+
+
+def _backends() -> Iterator[Backend]:
+    for alias in connections:
+        if connections.settings[alias]["ENGINE"] != "django.db.backends.dummy":
+            yield Backend(name_of("db", alias), f'DATABASES["{alias}"]', partial(_database, alias))
+    for alias in settings.CACHES:
+        yield Backend(name_of("cache", alias), f'CACHES["{alias}"]', partial(_cache, alias))
+    yield Backend("broker", "CELERY_BROKER_URL", _broker)
+
+
+def name_of(kind: str, alias: str) -> str:
+    """Return the name of a dependency, such as `db` or `db-replica`."""
+    return kind if alias == "default" else f"{kind}-{alias}"
+
+
+def _add(project: Project, backend: Backend) -> None:
+    name, place, read = backend
+    options, advice = project.config.get("options", {}).get(name, {}), ADVICE.format(name)
+    if "name" in options:
+        raise _mistake("a backend cannot be renamed", 'remove "name"', 'PRECHECK["options"]')
+    try:
+        target = read({**options, "name": name})
+    except Unsupported as error:
+        project.unwatched[name] = None
+        project.notes.append(f"{place} is not checked, because {error}; {advice}")
+    except OperatorError as error:
+        place += f' with PRECHECK["options"]["{name}"]' if options else ""
+        # The user has never seen the text of this target.
+        mistakes = (replace(found, given="", position=None).at(place) for found in error.mistakes)
+        raise OperatorError(tuple(mistakes)) from None
+    except Exception as error:
+        # This runs the code of other packages. Their messages may contain a password.
+        problem = f"reading the setting raised {type(error).__name__}"
+        raise _mistake(problem, f"correct it, or {advice}", place) from None
+    else:
+        if target is None:
+            project.unwatched[name] = True
+        else:
+            project.targets.append(target)
+
+
+def _database(alias: str, options: Mapping[str, object]) -> Node | None:
+    if url := database_url(alias):
+        return _group(GroupKind.ALL, [url], options)
+    require_known(options, [option.name for option in COMMON], "")
+    # These options are the same for each host.
+    given = _parse(f"localhost{_spelled(options)}").given
+    return as_target(partial(check_connection, alias), name_of("db", alias), given)
+
+
+def _cache(alias: str, options: Mapping[str, object]) -> Node | None:
+    return _group(GroupKind.ALL, cache_urls(settings.CACHES[alias]), options)
+
+
+def _broker(options: Mapping[str, object]) -> Node | None:
+    return _group(GroupKind.ANY, broker_urls(), options)
+
+
+def _group(kind: GroupKind, urls: list[str], options: Mapping[str, object]) -> Node | None:
+    """Return the target for a backend's servers, or None if there are none."""
+    urls = list(dict.fromkeys(urls))
+    if len(urls) < 2:
+        return _parse(urls[0] + _spelled(options)) if urls else None
+    inner = dict(options)
+    outer = {row.name: inner.pop(row.name) for row in GROUP_OPTIONS if row.name in inner}
+    members = ", ".join(as_member(url + _spelled(inner)) for url in urls)
+    return _parse(f"{kind}({members}){_spelled(outer)}")
+
+
+def _spelled(options: Mapping[str, object]) -> str:
+    return "".join(
+        f"#{key}" if value is True else f"#{key}={quote(str(value))}"
+        for key, value in options.items()
+        if value is not False and value is not None
+    )
+
+
+def _parse(text: str) -> Node:
+    return parse_all([(text, "")], os.environ).members[0]
+
+
+def as_target(check: Callable[[], object], name: str, given: Given = ()) -> Node:
+    """Return a target that calls a function in a new thread, with a time limit."""
+    checks = Checks()
+    checks.add(check, name, tuple(pair for pair in given if pair[0] != NAME.name))
+    return checks.root().members[0]
+
+
+def require_known(names: Iterable[object], choices: Collection[str], place: str) -> None:
+    """Raise OperatorError unless each name is one of the choices."""
+    for name in names:
+        if name not in choices:
+            advice = f"use one of {', '.join(choices)}"
+            raise _mistake(f"{mask(str(name))!r} is unknown", advice, place)
+
+
+def _mistake(problem: str, advice: str, place: str) -> OperatorError:
+    return OperatorError((Mistake("", problem, advice, place),))

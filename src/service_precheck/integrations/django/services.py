@@ -1,0 +1,153 @@
+"""Targets for the entries of CACHES, and for Celery's broker."""
+
+from __future__ import annotations
+
+import os
+import re
+import ssl
+import sys
+from collections.abc import Mapping
+from typing import Any
+from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
+
+from django.conf import settings
+from django.utils.module_loading import import_string
+
+from service_precheck.targets.drivers import with_port
+from service_precheck.targets.services import WITHOUT_SCHEME
+
+LOCAL_CACHES = {"LocMemCache", "DummyCache", "FileBasedCache", "DatabaseCache"}
+REDIS_FILES = ("ssl_ca_certs", "ssl_certfile", "ssl_keyfile")
+# Only redis-py understands these parameters.
+REDIS_OPAQUE = ("credential_provider", "ssl_ca_data", "ssl_ca_path", "ssl_password")
+# Our option for each of py-amqp's.
+AMQP_FILES = {"ca_certs": "ca", "certfile": "cert", "keyfile": "key"}
+
+
+class Unsupported(Exception):
+    """Raised for a backend that we cannot check. The text is the reason, without any secret."""
+
+
+def cache_urls(config: Mapping[str, Any]) -> list[str]:
+    """Return a target for each server of a cache, or none if it is local. Raises Unsupported."""
+    classes = {base.__name__ for base in import_string(config["BACKEND"]).__mro__}
+    location, options = config.get("LOCATION", ""), config.get("OPTIONS") or {}
+    if classes & LOCAL_CACHES:
+        return []
+    if "BaseMemcachedCache" in classes:
+        if options.get("username") or options.get("tls_context"):
+            raise Unsupported("the probe for memcached supports neither a login nor TLS")
+        return [_memcached_url(server) for server in _split(location, "[;,]")]
+    if "RedisCache" not in classes:
+        raise Unsupported(f"there is no probe for {config['BACKEND']}")
+    # django-redis has the same options as Django, but in capitals.
+    options = {key.lower(): value for key, value in options.items()}
+    options |= options.get("connection_pool_kwargs", {})
+    urls = _split(location, r"[;,]\s*(?=\w+://)")
+    if sentinels := options.get("sentinels"):
+        hosts = ",".join(with_port(host, str(port)) for host, port in sentinels)
+        return [_redis_url(urls[0], options | {"master_name": urlsplit(urls[0]).hostname}, hosts)]
+    return [_redis_url(url, options) for url in urls]
+
+
+def broker_urls() -> list[str]:
+    """Return a target for each of Celery's alternative brokers. Raises Unsupported."""
+    if _celery_setting("TASK_ALWAYS_EAGER") or _celery_setting("ALWAYS_EAGER"):
+        return []
+    if urls := os.environ.get("CELERY_BROKER_URL") or _celery_setting("BROKER_URL"):
+        return [_broker_url(url) for url in _split(urls, ";") if not url.startswith("memory:")]
+    if "celery" in sys.modules:
+        raise Unsupported("the project imports Celery, but CELERY_BROKER_URL is not set")
+    return []
+
+
+def _celery_setting(name: str) -> Any:  # noqa: ANN401 a setting can have any type
+    return getattr(settings, f"CELERY_{name}", None) or getattr(settings, name, None)
+
+
+def _split(locations: str | list[str], separator: str) -> list[str]:
+    parts = re.split(separator, locations) if isinstance(locations, str) else locations
+    if found := [part.strip() for part in parts if part.strip()]:
+        return found
+    raise ValueError("there is no location")
+
+
+def _broker_url(url: str) -> str:
+    parts, use_ssl = urlsplit(url), _celery_setting("BROKER_USE_SSL")
+    tls = use_ssl if isinstance(use_ssl, dict) else {}
+    user, password = _celery_setting("BROKER_USER"), _celery_setting("BROKER_PASSWORD")
+    if parts.scheme in ("redis", "rediss", "redis+socket", "sentinel"):
+        has_tls_options = use_ssl or "ssl_" in parts.query
+        options = {"username": user, "password": password, "ssl": has_tls_options}
+        # Without any TLS options, Celery does not check the certificate of Redis.
+        options |= tls if has_tls_options else {"ssl_cert_reqs": None}
+        options |= _celery_setting("BROKER_TRANSPORT_OPTIONS") or {}
+        return _redis_url(url, options, _host(url) if parts.scheme == "sentinel" else "")
+    if parts.scheme not in ("amqp", "amqps", "pyamqp", "librabbitmq"):
+        raise Unsupported("there are probes only for brokers with AMQP or Redis")
+    if _celery_setting("BROKER_LOGIN_METHOD") not in (None, "PLAIN", "AMQPLAIN"):
+        raise Unsupported("the broker's login method does not use a password")
+    vhost = unquote(parts.path[1:]) or _celery_setting("BROKER_VHOST") or ""
+    login = _login(url, user or "guest", password or "guest")
+    address = f"{login}{_host(url)}/{quote(vhost, safe='')}"
+    if not use_ssl and parts.scheme != "amqps":
+        return f"amqp://{address}"
+    files = {ours: tls[key] for key, ours in AMQP_FILES.items() if tls.get(key)}
+    if tls.get("cert_reqs") == ssl.CERT_NONE:
+        files.pop("ca", None)
+        address += "#insecure"
+    return f"amqps://{address}" + "".join(f"#{key}={quote(str(files[key]))}" for key in files)
+
+
+def _redis_url(url: str, options: Mapping[str, Any], sentinels: str = "") -> str:
+    """Merge a URL with the arguments for redis-py. As there, the URL takes precedence."""
+    parts = urlsplit(url)
+    given = {**options, **dict(parse_qsl(parts.query))}
+    if opaque := [key for key in REDIS_OPAQUE if given.get(key)]:
+        raise Unsupported(f"the probe for Redis does not support {opaque[0]}")
+    login = _login(url, given.get("username"), given.get("password"))
+    database = given.get("db") or given.get("virtual_host") or 0
+    if parts.scheme in ("unix", "redis+socket"):
+        return f"redis+socket://{login}{parts.path}?db={database}"
+    if parts.scheme not in ("redis", "rediss", "sentinel"):
+        raise Unsupported("its location does not start with redis://, rediss:// or unix://")
+    scheme = "rediss" if parts.scheme == "rediss" or given.get("ssl") else "redis"
+    query = {"db": dict(parse_qsl(parts.query)).get("db") or parts.path.strip("/") or database}
+    if scheme == "rediss":
+        query |= {key: given[key] for key in REDIS_FILES if given.get(key)}
+        query["ssl_cert_reqs"] = given.get("ssl_cert_reqs", "required") or "none"
+        verifies = not str(query["ssl_cert_reqs"]).lower().endswith("none")
+        if verifies and str(given.get("ssl_check_hostname")).lower() == "false":
+            raise Unsupported("the probe for Redis cannot check a certificate without its name")
+    if sentinels:
+        own_password = (given.get("sentinel_kwargs") or {}).get("password")
+        if own_password and own_password not in (given.get("password"), _password(url)):
+            raise Unsupported("the sentinels and the primary have different passwords")
+        scheme += "+sentinel"
+        query["master_name"] = given["master_name"]
+    return f"{scheme}://{login}{sentinels or _host(url)}?{urlencode(query)}"
+
+
+def _memcached_url(server: str) -> str:
+    if server.startswith(("unix:", "/")):
+        return f"unix://{quote(server.removeprefix('unix:'))}"
+    form, port = WITHOUT_SCHEME["memcached"]
+    return form.format(with_port(server, str(port)))
+
+
+def _host(url: str) -> str:
+    parts = urlsplit(url)
+    return with_port(parts.hostname or "localhost", str(parts.port or ""))
+
+
+def _password(url: str) -> str:
+    return unquote(urlsplit(url).password or "")
+
+
+def _login(url: str, default_user: str | None, default_password: str | None) -> str:
+    """Return `USER:PASSWORD@` or "". It is encoded, so that no character counts as our syntax."""
+    user = quote(unquote(urlsplit(url).username or "") or default_user or "", safe="")
+    password = quote(_password(url) or default_password or "", safe="")
+    if not unquote(password).isprintable():
+        raise Unsupported("its password contains a line break or another control character")
+    return f"{user}:{password}@" if user or password else ""

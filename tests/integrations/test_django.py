@@ -1,0 +1,82 @@
+"""A new Django project, without any server."""
+
+from __future__ import annotations
+
+import signal
+from pathlib import Path
+
+from tests.bed.sockets import Server, hang
+from tests.integrations.django_project import DjangoProject
+from tests.monitor.running import until
+
+
+def test_migrations(tmp_path: Path) -> None:
+    """The command names the missing migrations, writes nothing, and ends after `migrate`."""
+    project = DjangoProject(tmp_path, CELERY_BROKER_URL="sqs://")
+    with project.python("manage.py", "precheck", "--migrations") as gate:
+        gate.wait_output("not applied: admin.0001_initial, ")
+        assert not (tmp_path / "db.sqlite3").exists()
+        assert project.manage("migrate").status == 0
+        assert gate.wait().status == 0
+        assert "CELERY_BROKER_URL is not checked" in gate.stderr
+
+
+def test_silent_database(tmp_path: Path) -> None:
+    """The deadline and signals work while the driver hangs."""
+    with Server(hang) as server:
+        config = {"ENGINE": "django.db.backends.mysql", "HOST": "127.0.0.1", "PORT": server.port}
+        project = DjangoProject(tmp_path, DATABASES={"default": config})
+        project.append("urls.py", "raise SystemExit('the system checks have run')")
+        with project.python("manage.py", "precheck", "--migrations") as gate:
+            until(lambda: bool(server.connections))
+            gate.signal(signal.SIGINT)
+            assert gate.wait().status == 130
+            assert "Traceback" not in gate.stderr
+        assert project.manage("precheck", "--migrations", "--timeout", "300ms").status == 124
+
+
+def test_mistake(tmp_path: Path) -> None:
+    """A mistake stops the gate and the monitor, but no other command that imports the views."""
+    project = DjangoProject(tmp_path, PRECHECK={"skip": ["redis"]})
+    assert project.manage("check").status == 0
+    done = project.manage("precheck")
+    assert (done.status, "Traceback" in done.stderr) == (2, False)
+    assert "use one of db, cache, broker" in done.stderr
+    assert "use one of db, cache, broker" in project.shell("health.start()").stderr
+
+
+def test_wrappers(tmp_path: Path) -> None:
+    """Nothing runs before the start. Then each query counts once, whatever opens the connection."""
+    script = """
+import threading
+from contextlib import suppress
+from django.core.management import call_command
+from django.db import OperationalError, connection
+import shop.urls
+
+connection.cursor().execute("SELECT 1")
+assert (threading.active_count(), connection.execute_wrappers) == (1, [])
+call_command("precheck", verbosity=0)
+health.wait()
+seen = []
+
+def own(execute, sql, *rest):
+    seen.append(sql)
+    return execute(sql, *rest)
+
+def work():
+    with connection.execute_wrapper(own):
+        connection.cursor().execute("SELECT 2")
+    connection.close()
+    with suppress(OperationalError):
+        connection.cursor().execute("SELECT nonsense")
+
+connection.cursor().execute("SELECT 1")
+thread = threading.Thread(target=work)
+thread.start()
+thread.join()
+results = [call.result for call in health.recorder("db").tally().recent]
+print(*seen, *results, health.status(), health["cache"])
+"""
+    done = DjangoProject(tmp_path).shell(script)
+    assert done.stdout == "SELECT 2 ok ok ignored pass True\n", done.stderr
