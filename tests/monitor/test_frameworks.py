@@ -85,7 +85,7 @@ def test_django(kind: str) -> None:
 import os
 os.environ["DJANGO_SETTINGS_MODULE"] = "shop.settings"
 from django.core.{kind} import get_{kind}_application
-from shop.health import health
+from service_precheck.integrations.django.monitor import health
 app = health.wrap(get_{kind}_application())
 """ + (
         """

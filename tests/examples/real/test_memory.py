@@ -42,7 +42,10 @@ def memory(shop: Shop, example: str, command: str, package: Path) -> int:
 )
 def test_memory(shop: Shop, tmp_path: Path, example: str, command: str) -> None:
     """The monitor adds less than 6 MiB."""
-    (tmp_path / "service_precheck.py").write_text(NOTHING)
+    app = tmp_path / "service_precheck/integrations/django"
+    app.mkdir(parents=True)
+    (app / "monitor.py").write_text(f"{NOTHING}health = Monitor()")
+    (tmp_path / "service_precheck/__init__.py").write_text(NOTHING)
     without, added = (
         statistics.median(memory(shop, example, command, package) for _ in range(3))
         for package in (tmp_path, SOURCE)

@@ -4,7 +4,7 @@ import os
 
 from django.core.asgi import get_asgi_application
 
-from .health import health
+from service_precheck.integrations.django.monitor import health
 
 os.environ.setdefault("DJANGO_SETTINGS_MODULE", "shop.settings")
 application = get_asgi_application()

@@ -4,7 +4,7 @@ from django.core.cache import cache
 from django.http import HttpRequest, JsonResponse
 from django.urls import path
 
-from .health import health
+from service_precheck.integrations.django.monitor import health
 
 
 def home(_: HttpRequest) -> JsonResponse:
