@@ -27,6 +27,7 @@ from service_precheck.net.addresses import read_port
 from service_precheck.system import clock
 
 from .destinations import Destination, Route, Routes, address_of
+from .faults import is_callers_fault
 
 MAX_UNMATCHED = 100
 DEFAULT_PORTS = {
@@ -41,17 +42,6 @@ DEFAULT_PORTS = {
 BLOCKING_REDIS_COMMANDS = {
     *("BLMOVE", "BLMPOP", "BLPOP", "BRPOP", "BRPOPLPUSH", "BZMPOP", "BZPOPMAX", "BZPOPMIN"),
     *("WAIT", "WAITAOF", "XREAD", "XREADGROUP"),
-}
-# Redis reports its own problems with these codes. redis-py lacks a class for some of them.
-REDIS_OUTAGES = {"BUSY", "MISCONF", "NOREPLICAS", "OOM", "READONLY"}
-# Bad data, constraints, aborted or conflicting transactions, bad statements, and errors that a
-# procedure raises: https://www.postgresql.org/docs/current/errcodes-appendix.html.
-CALLER_SQLSTATES = ("0A", "21", "22", "23", "25P02", "40001", "40P01", "42", "44", "45", "P0")
-INSUFFICIENT_PRIVILEGE = "42501"
-# The same for errors without a SQLSTATE, by the names in PEP 249 and redis-py.
-CALLER_ERRORS = {
-    *("DataError", "IntegrityError", "NotSupportedError", "ProgrammingError", "TypeError"),
-    *("NoScriptError", "WatchError"),
 }
 
 
@@ -219,7 +209,7 @@ def _result(span: ReadableSpan, error: BaseException | None, ignore: Ignored) ->
     if status >= 400:
         return (Result.FAILED, f"HTTP {status}") if status >= 500 else (Result.IGNORED, "")
     if error is not None:
-        if isinstance(error, Exception) and (span.status.is_ok or _is_callers_fault(error)):
+        if isinstance(error, Exception) and (span.status.is_ok or is_callers_fault(error)):
             return Result.IGNORED, ""
         return classify(error, ignore)
     if not span.status.is_ok:
@@ -230,11 +220,3 @@ def _result(span: ReadableSpan, error: BaseException | None, ignore: Ignored) ->
         # An empty pipeline, or SQLAlchemy's `connect` from a pool, succeeds without the server.
         return Result.CANCELLED, ""
     return Result.OK, ""
-
-
-def _is_callers_fault(error: Exception) -> bool:
-    if state := getattr(error, "sqlstate", None) or getattr(error, "pgcode", None):
-        return str(state).startswith(CALLER_SQLSTATES) and state != INSUFFICIENT_PRIVILEGE
-    if type(error).__name__ == "ResponseError" and type(error).__module__ == "redis.exceptions":
-        return REDIS_OUTAGES.isdisjoint([getattr(error, "status_code", ""), *str(error).split()])
-    return any(kind.__name__ in CALLER_ERRORS for kind in type(error).__mro__)

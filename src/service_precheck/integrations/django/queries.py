@@ -11,14 +11,9 @@ from django.core.signals import got_request_exception
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.backends.signals import connection_created
 
+from service_precheck.integrations.faults import is_callers_fault
 from service_precheck.monitor.calls import Result
 from service_precheck.monitor.tracking import Recorder
-
-CALLER_ERRORS = (db.IntegrityError, db.DataError, db.ProgrammingError, db.NotSupportedError)
-# The drivers put these faults of the caller into other classes: conflicts between transactions,
-# queries after an error, exceptions from triggers, and some invalid queries and values.
-CALLER_SQLSTATES = ("40001", "40P01", "25P02", "P0001")
-CALLER_MYSQL_ERRORS = (1052, 1054, 1213, 1242, 1267, 1292, 1364, 1366, 1644, 3572)
 
 
 class QueryTracker:
@@ -91,12 +86,6 @@ def error_name(error: Exception) -> str:
 
 
 def _classify(error: Exception) -> tuple[Result, str]:
-    cause = error.__cause__
-    if (
-        isinstance(error, CALLER_ERRORS)
-        or getattr(cause, "sqlstate", getattr(cause, "pgcode", "")) in CALLER_SQLSTATES
-        or getattr(cause, "sqlite_errorname", "") == "SQLITE_ERROR"
-        or (error.args and error.args[0] in CALLER_MYSQL_ERRORS)
-    ):
+    if is_callers_fault(error.__cause__ or error):
         return Result.IGNORED, ""
     return Result.FAILED, error_name(error)
