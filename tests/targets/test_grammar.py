@@ -21,8 +21,7 @@ from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Nod
 from service_precheck.targets.target import (
     COMMON,
     NAME,
-    ON_LOST,
-    OPTIONAL,
+    OUTERMOST,
     TIMEOUT,
     Option,
     Scheme,
@@ -171,7 +170,7 @@ def groups(members: st.SearchStrategy[Node], table: tuple[Option, ...]) -> st.Se
 
 
 # The options that a member of a group can have.
-OF_MEMBERS = tuple(option for option in COMMON if option not in (OPTIONAL, ON_LOST))
+OF_MEMBERS = tuple(option for option in COMMON if option not in OUTERMOST)
 MEMBERS: st.SearchStrategy[Node] = st.recursive(
     targets(OF_MEMBERS), lambda members: groups(members, (NAME, TIMEOUT)), max_leaves=6
 )
