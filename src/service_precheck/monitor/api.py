@@ -148,7 +148,7 @@ class Monitor:
         This never blocks or swallows an exception. Only the calls of a process that has started
         the monitor count. Raises KeyError for an unknown name.
         """
-        recorder = self.recorder(name)
+        recorder = self._runner.recorders.get(name) or self.recorder(name)
         if ignore != ():
             require_ignored(ignore)
         if slow_seconds is None:

@@ -14,6 +14,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Iterable
 from concurrent.futures import CancelledError
 from contextlib import suppress
+from types import CoroutineType
 from typing import Any, TypeVar, cast
 
 from service_precheck.core.text import escaped
@@ -29,6 +30,8 @@ Ignored = type[BaseException] | tuple[type[BaseException], ...] | Callable[[Exce
 # Further calls count only when they end.
 MAX_OPEN_CALLS = 10_000
 MAX_ERROR_LENGTH = 80
+# Python 3.11 looks up the members of an enum slowly.
+OK = Result.OK
 
 
 class Recorder:
@@ -67,15 +70,17 @@ class Recorder:
         """Record that a call has ended. `error` names the type of a failure, never its text."""
         ended = clock.monotonic()
         self._open.pop(call_id, None)
-        if ended - began > slow or result is Result.FAILED:
+        seconds = ended - began
+        if result is OK and seconds <= slow:
+            if began > self._last_success:  # noqa: PLR1730 quicker than `max`
+                self._last_success = began
+        elif seconds > slow or result is Result.FAILED:
             result, error = Result.FAILED, escaped(error, MAX_ERROR_LENGTH)
             self._failed += 1
         elif result is Result.CANCELLED:
             return
-        elif result is Result.OK and began > self._last_success:
-            self._last_success = began
         self._calls += 1
-        self._seconds += ended - began
+        self._seconds += seconds
         self._recent.append((call_id, began, ended, result, error))
 
     def tally(self) -> Tally | None:
@@ -102,6 +107,8 @@ class Recorder:
 class Tracker:
     """Records a block or a function as a call. `Monitor.track` returns it."""
 
+    __slots__ = ("_ignore", "_open", "_recorder", "_slow")
+
     def __init__(self, recorder: Recorder, ignore: Ignored, slow: float) -> None:
         self._recorder = recorder
         self._ignore = ignore
@@ -115,7 +122,7 @@ class Tracker:
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         call_id, began = self._open.pop(0)
         if error is None:
-            self._recorder.end(call_id, began, self._slow, Result.OK)
+            self._recorder.end(call_id, began, self._slow, OK)
         else:
             self._recorder.end(call_id, began, self._slow, *classify(error, self._ignore))
 
@@ -136,17 +143,17 @@ class Tracker:
                 return await function(*args, **kwargs)
 
         def tracked(*args: object, **kwargs: object) -> object:
-            call = (*self._recorder.begin(self._slow), self._slow)
+            call_id, began = self._recorder.begin(self._slow)
             try:
                 result = function(*args, **kwargs)
             except BaseException as error:
-                self._recorder.end(*call, *classify(error, self._ignore))
+                self._recorder.end(call_id, began, self._slow, *classify(error, self._ignore))
                 raise
-            if inspect.iscoroutine(result):
+            if type(result) is CoroutineType:
                 # The real call begins when somebody awaits the result.
-                self._recorder.end(*call, Result.CANCELLED)
+                self._recorder.end(call_id, began, self._slow, Result.CANCELLED)
                 return self._await(result)
-            self._recorder.end(*call, Result.OK)
+            self._recorder.end(call_id, began, self._slow, OK)
             return result
 
         wrapper = tracked_async if is_async(function) else tracked
