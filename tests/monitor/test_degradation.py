@@ -135,6 +135,16 @@ def test_a_plain_outage_is_never_degraded(app: Application, start: float) -> Non
     assert app.changes[1][0] <= 38
 
 
+@pytest.mark.parametrize("share", [1, 0.5])
+def test_a_pool_reconnects_late(app: Application, share: float) -> None:
+    """The dependency is not up while calls still time out, in all workers or in some."""
+    app.sim.up("a", 0, 5, 20)
+    for step in range(100, 1200):
+        fails = step < 400 or (step < 800 and step % 2 < 2 * share)
+        app.call(step / 20, FAILED if fails else OK, takes=2 if fails else 0.001)
+    assert app.run(60) == ["down", "degraded", "up"]
+
+
 def test_open_connections_work(app: Application) -> None:
     """The replica stays while calls succeed, also with a new leader. Then it leaves."""
     app.sim.up("a", 0, 5)

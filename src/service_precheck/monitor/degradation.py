@@ -61,6 +61,11 @@ def weighed(
 ) -> Dependency:
     """Return a dependency with its new condition. `probed` is that of the probes alone."""
     evidence = before.evidence
+    if before.condition == Condition.DOWN and probed == Condition.UP and _still_fail(tally, now):
+        # A pool may reconnect much later than a probe. Do not report `up` in between.
+        if now < evidence.outage_ended + CONFIRMATION_SECONDS:
+            return replace(before, evidence=replace(evidence, probed=probed))
+        evidence = replace(evidence, outage_ended=0.0, disputed_since=evidence.probe_began)
     calls = [call for call in tally.recent if call.began >= evidence.outage_ended]
     evidence = _with_trouble(evidence, calls, tally, rules.limits, now)
     disputed = _disputed_since(evidence, probed, calls, tally, rules, now)
@@ -106,6 +111,11 @@ def _with_trouble(
     if now >= evidence.trouble_seen + RECOVERY_SECONDS:
         return replace(evidence, trouble="")
     return evidence
+
+
+def _still_fail(tally: Tally, now: float) -> bool:
+    """Return True if several calls have only just failed."""
+    return sum(call.ended > now - SHARING_SECONDS for call in failures(tally.recent)) > 1
 
 
 def _is_stalled(tally: Tally, limits: CallLimits) -> bool:

@@ -168,7 +168,10 @@ class Dependency:
     @property
     def probed(self) -> Condition:
         """The condition according to the probes alone."""
-        return self.evidence.probed if self.condition == Condition.DEGRADED else self.condition
+        is_coming_back = self.condition == Condition.DOWN and self.evidence.probed == Condition.UP
+        if self.condition == Condition.DEGRADED or is_coming_back:
+            return self.evidence.probed
+        return self.condition
 
     @property
     def severity(self) -> Severity:
