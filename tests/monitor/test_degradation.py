@@ -131,7 +131,7 @@ def test_a_plain_outage_is_never_degraded(app: Application, start: float) -> Non
     app.sim.up("a", 0, start, 37)
     app.traffic(1, 60, lambda t: FAILED if start <= t < 37 else OK)
     assert app.run(60) == ["down", "up"]
-    assert app.changes[0][0] <= start + 3
+    assert app.changes[0][0] <= start + 2.5
     assert app.changes[1][0] <= 38
 
 

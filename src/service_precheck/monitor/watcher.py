@@ -98,6 +98,8 @@ class Watcher:
         self._has_new_tallies = False
         # When the last finished probe of each leaf began.
         self._last_starts: dict[Leaf, float] = {}
+        # The time for which calls last requested a probe of each leaf.
+        self._triggers: dict[Leaf, float] = {}
         self._was_ready = before.was_ready
         # In an outage, a server may replace its workers so often that none of them sees several
         # failures.
@@ -178,8 +180,16 @@ class Watcher:
                 self._record(node, after, may_turn=after.condition != before.condition)
             surprise = degradation.last_surprise(after, tally)
             for leaf in _leaves(node):
-                if (start := self._last_starts.get(leaf, now)) < surprise:
-                    self._prober.hasten(leaf, max(now, start + degradation.TRIGGER_PAUSE_SECONDS))
+                if self._last_starts.get(leaf, now) < surprise:
+                    self._trigger(leaf, now)
+
+    def _trigger(self, leaf: Leaf, now: float) -> None:
+        """Probe a leaf soon. A regular probe that has just succeeded does not delay this."""
+        last = self._last_starts[leaf]
+        if leaf.settled:
+            last = min(last, self._triggers.get(leaf, 0.0))
+        self._triggers[leaf] = max(now, last + degradation.TRIGGER_PAUSE_SECONDS)
+        self._prober.hasten(leaf, self._triggers[leaf])
 
     def _expire_waiting(self) -> None:
         """Expire the dependencies whose probes have waited too long for a free thread."""
