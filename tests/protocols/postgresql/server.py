@@ -17,7 +17,7 @@ import signal
 import socket
 import subprocess
 import tempfile
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
@@ -254,14 +254,28 @@ class PostgreSQL:
 
     def crash(self) -> None:
         """Kill all processes of the server at once."""
+        self.pause()
+        self._signal_children(signal.SIGKILL)
+        self._daemon.stop(signal.SIGKILL)
+
+    @contextlib.contextmanager
+    def frozen(self) -> Iterator[None]:
+        """Make the server hang. Unlike with `pause`, its open connections also hang."""
+        self.pause()
+        self._signal_children(signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            self._signal_children(signal.SIGCONT)
+            self.resume()
+
+    def _signal_children(self, number: int) -> None:
+        # Each child has a process group of its own.
         popen = self._daemon._popen
         assert popen is not None
-        children = Path(f"/proc/{popen.pid}/task/{popen.pid}/children").read_text().split()
-        self._daemon.signal(signal.SIGSTOP)
-        for child in children:
+        for child in Path(f"/proc/{popen.pid}/task/{popen.pid}/children").read_text().split():
             with contextlib.suppress(ProcessLookupError):
-                os.kill(int(child), signal.SIGKILL)
-        self._daemon.stop(signal.SIGKILL)
+                os.kill(int(child), number)
 
     def pause(self) -> None:
         """Make the server hang. The kernel still accepts connections on its port."""

@@ -1,0 +1,79 @@
+"""Ten outages of a real application under load. `make bench-outages` measures their times."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from dataclasses import dataclass
+
+import pytest
+
+from tests.monitor.shop.outages import OUTAGES, Outage, changes, count_alarms, is_healthy, wait_for
+from tests.monitor.shop.scene import PASSWORD, Report, Shop
+
+pytestmark = [pytest.mark.xdist_group("outages"), pytest.mark.timeout(400)]
+
+# The outages mostly wait, so several shops share them.
+SHOPS = 3
+INTERVAL_SECONDS = 4.0
+# An outage continues for this long after the right report.
+HOLD_SECONDS = 1.5
+
+
+@dataclass(frozen=True)
+class Course:
+    """The orders and the reports during an outage, and the reports after its repair."""
+
+    orders: list[bool]
+    during: list[Report]
+    after: list[Report]
+
+
+def play(shop: Shop, outage: Outage) -> Course:
+    """Cause an outage until the monitor reports it, and then wait for the recovery."""
+    began = time.monotonic()
+    with outage.cause(shop):
+        wait_for(lambda: outage.matches(shop.reports.latest()))
+        time.sleep(HOLD_SECONDS)
+        ended = time.monotonic()
+        during = shop.reports.between(began, ended)
+    wait_for(lambda: is_healthy(shop, shop.reports))
+    after = shop.reports.between(ended, time.monotonic())
+    return Course(shop.orders.between(began, ended), during, after)
+
+
+def play_in_one_shop(outages: Iterator[Outage]) -> dict[Outage, Course]:
+    with ExitStack() as stack:
+        shop = Shop(stack, every=INTERVAL_SECONDS)
+        assert wait_for(lambda: is_healthy(shop, shop.reports)), shop.replica.log
+        return {outage: play(shop, outage) for outage in outages}
+
+
+@pytest.fixture(scope="module")
+def courses() -> dict[Outage, Course]:
+    """The course of each outage. A shop that has recovered takes the next one."""
+    with ThreadPoolExecutor(SHOPS) as pool:
+        parts = pool.map(play_in_one_shop, [iter(OUTAGES)] * SHOPS)
+        return {outage: course for part in parts for outage, course in part.items()}
+
+
+@pytest.mark.parametrize("outage", OUTAGES, ids=lambda outage: outage.name)
+def test_outage(courses: dict[Outage, Course], outage: Outage) -> None:
+    """The monitor raises one alarm with the right reason, and recovers. The replica stays ready."""
+    course = courses[outage]
+    reports = course.during + course.after
+    assert (False in course.orders) == outage.harms_users
+    assert outage.matches(course.during[-1]), course.during[-1]
+    assert all(report.is_ready for report in reports)
+    assert PASSWORD not in str(reports)
+
+    for part in (course.during, course.after):
+        conditions = changes(part, outage.dependency)
+        assert len(conditions) == len(set(conditions)), conditions
+        assert "down" not in conditions or outage.condition == "down", conditions
+    for dependency in reports[-1].conditions:
+        conditions = changes(reports, dependency)
+        assert count_alarms(conditions) == int(dependency == outage.dependency), conditions
+        assert conditions[-1] == "up"
