@@ -134,6 +134,11 @@ bench-cluster: .venv/dev.stamp servers cluster-servers image ## compare them on 
 	$(BIN)/python -m tools.fetch_wait4x
 	$(BIN)/python -m bench.cluster $(ARGS)
 
+.PHONY: bench-outages
+bench-outages: .venv/dev.stamp ## measure the monitor in ten outages of a real application (20 minutes)
+	@$(BIN)/python -m tools.servers base services
+	$(BIN)/python -m bench.outages $(ARGS)
+
 .PHONY: image
 image: dist/image.stamp ## build the container image in dist/image (needs Debian 12)
 

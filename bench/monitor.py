@@ -43,6 +43,12 @@ FEW, MANY = 10, 100
 KIBI = 1 / 1024
 
 
+def cpu_of(pids: list[int]) -> float:
+    """Return the CPU time of these processes so far, in milliseconds."""
+    # clock_getcpuclockid(3) computes the number of a process's clock in this way.
+    return sum(time.clock_gettime((~pid << 3) | 2) for pid in pids) * MILLI
+
+
 class Program:
     """A running program, and the pages that a client requests from it every 10 s."""
 
@@ -75,8 +81,7 @@ class Program:
 
     def cpu(self) -> float:
         """Return the CPU time of the program and its workers so far, in milliseconds."""
-        # clock_getcpuclockid(3) computes the number of a process's clock in this way.
-        return sum(time.clock_gettime((~pid << 3) | 2) for pid in self._processes()) * MILLI
+        return cpu_of(self._processes())
 
     def memory(self) -> float:
         """Return the peak memory of the largest process, in MiB."""

@@ -1,0 +1,1 @@
+"""The benchmark of the monitor in ten outages, which `make bench-outages` runs."""
