@@ -21,6 +21,27 @@ def test_migrations(tmp_path: Path) -> None:
         assert "CELERY_BROKER_URL is not checked" in gate.stderr
 
 
+def test_broken_sqlite_file(tmp_path: Path) -> None:
+    """A file that is not a database keeps the gate closed."""
+    (tmp_path / "db.sqlite3").write_text("garbage" * 100)
+    with DjangoProject(tmp_path).python("manage.py", "precheck") as gate:
+        gate.wait_output("connection failed with DatabaseError")
+
+
+def test_start_before_a_fork(tmp_path: Path) -> None:
+    """A worker whose queries would not count logs one warning."""
+    script = """
+import os
+from django.core.signals import request_started
+health.wait()
+if os.fork():
+    os.wait()
+request_started.send(None)
+request_started.send(None)
+"""
+    assert DjangoProject(tmp_path).shell(script).stderr.count("post_worker_init") == 1
+
+
 def test_silent_database(tmp_path: Path) -> None:
     """The deadline and signals work while the driver hangs."""
     with Server(hang) as server:

@@ -16,7 +16,7 @@ from django.test import override_settings
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from service_precheck import OperatorError
+from service_precheck import CallLimits, OperatorError
 from service_precheck.integrations.django import databases, project
 from service_precheck.targets.groups import leaves
 
@@ -83,8 +83,7 @@ def read(values: Settings, **environment: str) -> project.Project:
         (database("mysql", HOST="localhost"), BY_DRIVER),
         (database("mysql", OPTIONS={"ssl": {"ca": "/ca"}}), BY_DRIVER),
         (database("mysql", OPTIONS={"read_default_file": "/my.cnf"}), BY_DRIVER),
-        (database("sqlite3", NAME="/my data/db"), "file:///my%20data"),
-        (database("sqlite3", NAME="file:/data/db?mode=ro"), "file:///data"),
+        (database(OPTIONS={"assume_role": "owner"}), BY_DRIVER),
         (database("sqlite3", NAME=":memory:"), BY_DRIVER),
         (cache(REDIS, "redis://a/1,redis://b", db=2), "all(redis://a:6379/1, redis://b:6379/2)"),
         (cache(REDIS, "unix:///run/s?db=3"), "redis://localhost:6379/3#unix-socket=/run/s"),
@@ -129,6 +128,7 @@ def test_environment() -> None:
     """The variables of libpq are defaults, but that of Celery takes precedence."""
     found = read(broker("amqp://"), PGHOST="other", PGPORT="1", CELERY_BROKER_URL="redis://a")
     assert [leaf.where() for leaf in leaves(found.root())] == ["db:1", "a:6379"]
+    assert [target.name for target in read({}, PRECHECK_TARGETS="a:1").targets] == ["db", "a:1"]
 
 
 @given(st.text(st.sampled_from("aX29C$(){}%#@:/?&=+,;'\"\\ é"), min_size=1))
@@ -189,7 +189,7 @@ def test_precheck_setting() -> None:
     ("values", "message"),
     [
         ({"PRECHECK": []}, "not a dict"),
-        ({"PRECHECK": {"SKIP": []}}, "use one of targets, options, skip, every, limits"),
+        ({"PRECHECK": {"SKIP": []}}, "use one of targets, options, skip, ignore, every, limits"),
         ({"PRECHECK": {"skip": ["default"]}}, "use one of db, cache, broker"),
         ({"PRECHECK": {"skip": ["db"]}}, "nothing to check"),
         ({"PRECHECK": {"every": "10s"}}, "10 for ten seconds"),
@@ -201,6 +201,9 @@ def test_precheck_setting() -> None:
         (database(HOST="") | {"PRECHECK": {"options": {"db": {"role": "primary"}}}}, "runbook"),
         (database(PORT="many"), 'DATABASES["default"]'),
         (cache(REDIS, f"redis://app:{SECRET}/x@a"), 'CACHES["default"]'),
+        (broker(f"amqp://app:12/{SECRET}@a//"), "%2F"),
+        (broker(f"redis://:#{SECRET}@a/0"), "%23"),
+        ({"PRECHECK": {"limits": {"default": CallLimits()}}}, "use one of db, cache, broker"),
         (cache(REDIS, ""), 'CACHES["default"]'),
     ],
 )

@@ -36,7 +36,7 @@ class Application:
 
     def call(self, at: float, result: Result, takes: float = 0.001) -> None:
         def begin() -> None:
-            error = "PoolTimeout" if result is FAILED else ""
+            error = {FAILED: "PoolTimeout", Result.REJECTED: "ReadOnlyError"}.get(result, "")
             call = (*self.recorder.begin(5), 5, result, error)
             self.sim.at(at + takes, functools.partial(self.recorder.end, *call))
 
@@ -183,16 +183,68 @@ def test_calls_do_not_shorten_successes(app: Application) -> None:
 
 
 @pytest.mark.parametrize(
-    ("count", "end", "changes"), [(3, 12, ["degraded"]), (2, 12, []), (3, 200, [])]
+    ("count", "end", "changes"), [(2, 12, ["degraded"]), (1, 12, []), (2, 200, [])]
 )
 def test_hanging_calls(app: Application, count: int, end: int, changes: list[str]) -> None:
-    """Three are enough for as long as they hang, unless other calls succeed."""
+    """Two are enough for as long as they hang, unless other calls succeed."""
     app.traffic(1, end, lambda _: OK)
     for _ in range(count):
         app.call(12, OK, takes=1000)
     assert app.run(16.9) == []
     assert app.run(200) == changes
-    assert app.message.startswith("3 calls hang") == bool(changes)
+    assert app.message.startswith("2 calls hang") == bool(changes)
+
+
+def test_workers_hang_one_after_the_other(app: Application) -> None:
+    """Each reads successfully, and then hangs. Killing them is not a recovery."""
+    app.traffic(1, 10, lambda _: OK)
+    for at in (11, 12):
+        app.call(at, OK)
+        app.call(at + 0.1, OK, takes=1000)
+    app.sim.at(30, app.recorder.reset)
+    assert app.run(60) == ["degraded"]
+    app.call(61, OK)
+    assert app.run(70) == ["degraded", "up"]
+
+
+@pytest.mark.parametrize("share", [0.02, 0.1])
+def test_reads_do_not_hide_rejected_writes(app: Application, share: float) -> None:
+    """A read-only server is degraded for the whole outage, although most calls succeed."""
+    draw = random.Random(1).random
+    app.traffic(1, 370, lambda t: Result.REJECTED if t < 300 and draw() < share else OK)
+    assert app.run(300) == ["degraded"]
+    assert "with ReadOnlyError" in app.message
+    assert app.run(370) == ["degraded", "up"]
+
+
+def test_some_failures_do_not_cancel_the_successes(app: Application) -> None:
+    """At the connection limit, most calls find an open connection. The replica stays."""
+    app.sim.up("a", 0, 5)
+    results = itertools.cycle((OK, OK, FAILED))
+    app.traffic(5, 60, lambda _: next(results))
+    assert app.run(60, "#on-lost=leave") == ["degraded"]
+    assert "with PoolTimeout, and the probes fail: refused" in app.message
+
+
+def test_occasional_successes_do_not_flap(app: Application) -> None:
+    """After a relapse, the calls must succeed for a whole minute."""
+    app.sim.up("a", 0, 5)
+    for at in (*range(11, 300, 18), *range(320, 400, 5)):
+        app.call(at, OK)
+    assert app.run(370) == ["degraded", "down"]
+    assert app.run(390) == ["degraded", "down", "degraded"]
+
+
+def test_busy_workers_share_the_window() -> None:
+    """Only one worker fails. The other has made more than 50 calls since."""
+    limits, tallies = CallLimits(), {}
+    for result, count in ((FAILED, 200), (OK, 600)):
+        recorder = Recorder("a", limits)
+        for _ in range(count):
+            recorder.end(*recorder.begin(60), 60, result)
+        tallies[str(result)] = recorder.tally() or Tally("a")
+    window = Tally("a").merged(tallies, limits, 0).merged(tallies, limits, 0).recent
+    assert [call.result for call in window] == 12 * [FAILED] + 38 * [OK]
 
 
 def test_a_frozen_server(app: Application) -> None:

@@ -18,6 +18,7 @@ import pytest
 
 from service_precheck import CallLimits, Event, Monitor, OperatorError
 from service_precheck.monitor.calls import Result
+from service_precheck.monitor.health import Dependency
 from service_precheck.monitor.pages import LARGE_PATHS, page
 from service_precheck.monitor.worker import LOCK
 from tests.bed.fixtures import Enter
@@ -110,6 +111,39 @@ def test_a_slow_call_fails_once(health: Monitor) -> None:
     with health.track("db", slow_seconds=0.01):
         until(lambda: calls() == {"recent": 1, "failed": 1, "hanging": 1})
     until(lambda: calls() == {"recent": 1, "failed": 1, "hanging": 0})
+
+
+def test_a_shared_tracker(health: Monitor) -> None:
+    """Overlapping blocks keep their own beginnings, in whatever order they end."""
+    database = health.track("db")
+
+    async def query(steps: int) -> None:
+        with database:
+            for _ in range(steps):
+                await asyncio.sleep(0)
+
+    async def main() -> None:
+        await asyncio.gather(query(2), query(1), query(3))
+
+    asyncio.run(main())
+    tally = health.recorder("db").tally()
+    assert tally is not None
+    second, first, third = (call.id for call in tally.recent)
+    assert first < second < third
+
+
+def test_calls_do_not_excuse_a_failed_check(enter: Enter) -> None:
+    """They may come from another worker, whose own check succeeds."""
+    health = enter(closing(Monitor(TARGET, every=0.1)))
+    health.check(name="model")(lambda: False)
+    health.start()
+
+    @health.track("model")
+    def call() -> Dependency:
+        return health.health().by_name()["model"]
+
+    until(lambda: call().probes > 10)
+    assert [change.condition for change in call().changes] == ["down"]
 
 
 def test_calls_never_wait_for_the_monitor(health: Monitor) -> None:

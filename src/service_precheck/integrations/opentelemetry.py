@@ -22,12 +22,12 @@ from opentelemetry.trace import SpanKind
 
 from service_precheck.monitor.api import Monitor
 from service_precheck.monitor.calls import Result
+from service_precheck.monitor.faults import is_callers_fault
 from service_precheck.monitor.tracking import Ignored, Recorder, classify, require_ignored
 from service_precheck.net.addresses import read_port
 from service_precheck.system import clock
 
 from .destinations import Destination, Route, Routes, address_of
-from .faults import is_callers_fault
 
 MAX_UNMATCHED = 100
 DEFAULT_PORTS = {

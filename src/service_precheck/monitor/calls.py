@@ -5,6 +5,8 @@ All times come from `monotonic()`, which is the same clock in all processes of a
 
 from __future__ import annotations
 
+import functools
+import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
@@ -21,7 +23,8 @@ class CallLimits:
     The window contains the last `window_calls` calls of all workers, if they have ended within
     `window_seconds`. At least `failures` of them must fail, and at least the share `failure_ratio`.
     A call that takes longer than `slow_seconds` has failed, and hangs until it returns. `hanging`
-    such calls are enough, if no call has succeeded since they began.
+    such calls are enough, if no call has succeeded since they began. So are `failures` writes that
+    a read-only or full server has rejected.
 
     Raises ValueError for a value outside its range.
     """
@@ -31,7 +34,7 @@ class CallLimits:
     window_calls: int = 50
     window_seconds: float = 60
     slow_seconds: float = 5
-    hanging: int = 3
+    hanging: int = 2
 
     def __post_init__(self) -> None:
         _require_count("window_calls", self.window_calls, MAX_WINDOW_CALLS)
@@ -58,6 +61,8 @@ class Result(StrEnum):
 
     OK = "ok"
     FAILED = "failed"
+    # The call has failed because the server takes no writes. In the window, it is FAILED.
+    REJECTED = "rejected"
     # The error was the caller's fault. It is not a failure, but it does not prove a success.
     IGNORED = "ignored"
     # The call does not count at all.
@@ -106,6 +111,7 @@ class Tally:
     recent: the window. The call that ended last comes last.
     hanging: the calls that are too slow and still run. Each counts as ended at its slow limit.
     last_success: when the newest successful call began, or 0.
+    rejected: the last few rejected writes, even if other calls have pushed them out of the window.
     counted: for each worker, the part of its totals that `totals` already contains.
     """
 
@@ -114,6 +120,7 @@ class Tally:
     hanging: tuple[Call, ...] = ()
     last_success: float = 0.0
     totals: Totals = NO_CALLS
+    rejected: tuple[Call, ...] = ()
     counted: tuple[tuple[str, Totals], ...] = ()
 
     def merged(self, workers: Mapping[str, Tally], limits: CallLimits, now: float) -> Tally:
@@ -121,29 +128,36 @@ class Tally:
 
         The calls of a worker that has ended stay in the window and in the totals.
         """
-        calls = {call.id: call for call in self.recent}
-        totals, counted = self.totals, dict(self.counted)
-        for worker, tally in workers.items():
-            calls |= {call.id: call for call in (*tally.hanging, *tally.recent)}
-            totals = totals.plus(tally.totals.since(counted.get(worker, NO_CALLS)))
-        fresh = (call for call in calls.values() if call.ended > now - limits.window_seconds)
-        hanging = (call for tally in workers.values() for call in tally.hanging)
+        counted, parts = dict(self.counted), list(workers.values())
+        news = [part.totals.since(counted.get(key, NO_CALLS)) for key, part in workers.items()]
+        # If the new calls overflow the window, each worker gets its share of it. Otherwise, the
+        # window would contain only the calls of the worker that reported last.
+        share = limits.window_calls / max(limits.window_calls, sum(new.calls for new in news))
+        hanging = [call for part in parts for call in part.hanging]
+        recent = [*(self.recent if share == 1 else ()), *hanging]
+        for part, new in zip(parts, news, strict=True):
+            if new.calls:
+                recent += part.recent[-math.ceil(share * new.calls) :]
+        rejected = (call for part in (self, *parts) for call in part.rejected)
+        oldest = now - limits.window_seconds
         return Tally(
             self.name,
-            newest(fresh, limits.window_calls),
+            newest(recent, limits.window_calls, after=oldest),
             newest(hanging, MAX_WINDOW_CALLS),
-            max(tally.last_success for tally in (self, *workers.values())),
-            totals,
-            tuple((worker, tally.totals) for worker, tally in sorted(workers.items())),
+            max(part.last_success for part in (self, *parts)),
+            functools.reduce(Totals.plus, news, self.totals),
+            newest(rejected, limits.failures, after=oldest),
+            tuple((key, part.totals) for key, part in sorted(workers.items())),
         )
 
 
 Tallies = tuple[Tally, ...]
 
 
-def newest(calls: Iterable[Call], count: int) -> tuple[Call, ...]:
-    """Return the calls that ended last, in that order."""
-    return tuple(sorted(calls, key=lambda call: call.ended)[-count:])
+def newest(calls: Iterable[Call], count: int, after: float = 0.0) -> tuple[Call, ...]:
+    """Return the calls that ended last, in that order. The last report of each call counts."""
+    unique = {call.id: call for call in calls if call.ended > after}
+    return tuple(sorted(unique.values(), key=lambda call: call.ended)[-count:])
 
 
 def failures(calls: Sequence[Call]) -> list[Call]:

@@ -5,7 +5,7 @@
 | succeed | none, or they succeed | up        |
 | succeed | many fail             | degraded  |
 | fail    | still succeed         | degraded  |
-| fail    | none, or many fail    | down      |
+| fail    | none, or they fail    | down      |
 
 Calls notice a change sooner than probes do. So if they contradict the last probe, a new probe
 decides. Otherwise, every outage would begin and end with a moment of `degraded`.
@@ -16,6 +16,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from itertools import takewhile
 
 from service_precheck.core.causes import Cause
 
@@ -32,17 +33,23 @@ SHARING_SECONDS = 1.0
 # long. So a rate of failures near the limit does not make the condition flap.
 RECOVERY_SHARE = 0.25
 RECOVERY_SECONDS = 5.0
+# Rejected writes are over after a pause this many times as long as the last few took to arrive.
+REJECTION_PAUSE_FACTOR = 5
 
 REFUSALS = (Cause.REFUSED, Cause.OVERLOADED, Cause.AUTH_REFUSED)
 
 
 @dataclass(frozen=True)
 class Rules:
-    """The limits for a dependency, the seconds between its probes, and whether these connect."""
+    """The limits for a dependency, the seconds between its probes, and whether these connect.
+
+    is_shared: False for a check. One worker's calls prove nothing about another worker's check.
+    """
 
     limits: CallLimits
     interval: float
     connects: bool
+    is_shared: bool
 
 
 def after_probe(before: Dependency, probed: Condition, began: float, now: float) -> Evidence:
@@ -103,9 +110,12 @@ def _with_trouble(
         return replace(evidence, trouble=trouble, trouble_seen=now)
     if len(failed) >= many:
         return replace(evidence, trouble=_described(failed, len(calls)), trouble_seen=now)
+    if _rejects_writes(tally, limits, now) and tally.rejected[0].began >= evidence.outage_ended:
+        trouble = f"writes fail with {tally.rejected[-1].error}"
+        return replace(evidence, trouble=trouble, trouble_seen=now)
     if not evidence.trouble:
         return evidence
-    lacks_success = len(failed) > 1 and failed[-2].began > tally.last_success
+    lacks_success = len(failed) > 1 and failed[-1].began > tally.last_success
     if len(failed) > RECOVERY_SHARE * many or lacks_success:
         return replace(evidence, trouble=_described(failed, len(calls)), trouble_seen=now)
     if now >= evidence.trouble_seen + RECOVERY_SECONDS:
@@ -116,6 +126,14 @@ def _with_trouble(
 def _still_fail(tally: Tally, now: float) -> bool:
     """Return True if several calls have only just failed."""
     return sum(call.ended > now - SHARING_SECONDS for call in failures(tally.recent)) > 1
+
+
+def _rejects_writes(tally: Tally, limits: CallLimits, now: float) -> bool:
+    """Return True if the server keeps rejecting writes, however many reads succeed."""
+    if len(tally.rejected) < limits.failures:
+        return False
+    first, last = tally.rejected[0].ended, tally.rejected[-1].ended
+    return now - last <= SHARING_SECONDS + REJECTION_PAUSE_FACTOR * (last - first)
 
 
 def _is_stalled(tally: Tally, limits: CallLimits) -> bool:
@@ -145,7 +163,7 @@ def _disputed_since(
     if probed == Condition.UP and evidence.trouble:
         first_failure = min((call.ended for call in failures(calls)), default=0.0)
         return max(first_failure, now - TRIGGER_PAUSE_SECONDS)
-    if probed == Condition.DOWN and not evidence.trouble:
+    if probed == Condition.DOWN and rules.is_shared:
         is_recent = tally.last_success > now - max(rules.interval, SHARING_SECONDS)
         if is_recent and tally.last_success > (evidence.probes_failing_since or now):
             return tally.last_success
@@ -162,8 +180,13 @@ def _degradation(before: Dependency, evidence: Evidence, rules: Rules, now: floa
         return ""
     is_confirmed = evidence.probe_began >= evidence.disputed_since
     if evidence.probed == Condition.DOWN:
+        if _has_relapsed(before):
+            # Occasional calls must not switch between down and degraded again and again.
+            is_confirmed &= now >= evidence.disputed_since + rules.limits.window_seconds
         if before.condition == Condition.DOWN and not is_confirmed:
             return ""
+        if evidence.trouble:
+            return f"{evidence.trouble}, and the probes fail"
         if rules.connects and before.cause in REFUSALS:
             return "open connections work, but new ones are refused"
         return "calls still succeed, but the probes fail"
@@ -173,3 +196,9 @@ def _degradation(before: Dependency, evidence: Evidence, rules: Rules, now: floa
     if was_degraded or now >= evidence.disputed_since + CONFIRMATION_SECONDS:
         return f"{evidence.trouble}, and no probe has finished since"
     return ""
+
+
+def _has_relapsed(dependency: Dependency) -> bool:
+    """Return True if successful calls have already interrupted this outage."""
+    outage = takewhile(lambda change: change.probed == Condition.DOWN, dependency.changes[::-1])
+    return any(change.condition == Condition.DEGRADED for change in outage)

@@ -14,6 +14,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Iterable
 from concurrent.futures import CancelledError
 from contextlib import suppress
+from contextvars import ContextVar
 from types import CoroutineType
 from typing import Any, TypeVar, cast
 
@@ -22,6 +23,7 @@ from service_precheck.system import clock
 
 from .calls import MAX_WINDOW_CALLS, Call, CallLimits, Result, Tally, Totals, newest
 from .checks import is_async
+from .faults import is_rejected_write
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 # The exceptions that are not the dependency's fault: their classes, or a test for them.
@@ -32,6 +34,10 @@ MAX_OPEN_CALLS = 10_000
 MAX_ERROR_LENGTH = 80
 # Python 3.11 looks up the members of an enum slowly.
 OK = Result.OK
+# The calls of this thread or task that began while another block was using their tracker.
+_overlapping: ContextVar[tuple[tuple[Tracker, tuple[int, float]], ...]] = ContextVar(
+    "overlapping", default=()
+)
 
 
 class Recorder:
@@ -56,6 +62,7 @@ class Recorder:
         self._recent: deque[tuple[int, float, float, Result, str]] = deque(
             maxlen=self.limits.window_calls
         )
+        self._rejected: deque[Call] = deque(maxlen=self.limits.failures)
         self._calls = self._failed = 0
         self._seconds = self._last_success = 0.0
 
@@ -74,8 +81,11 @@ class Recorder:
         if result is OK and seconds <= slow:
             if began > self._last_success:  # noqa: PLR1730 quicker than `max`
                 self._last_success = began
-        elif seconds > slow or result is Result.FAILED:
-            result, error = Result.FAILED, escaped(error, MAX_ERROR_LENGTH)
+        elif seconds > slow or result in (Result.FAILED, Result.REJECTED):
+            error = escaped(error, MAX_ERROR_LENGTH)
+            if result is Result.REJECTED:
+                self._rejected.append(Call(call_id, began, ended, result, error))
+            result = Result.FAILED
             self._failed += 1
         elif result is Result.CANCELLED:
             return
@@ -95,32 +105,46 @@ class Recorder:
         ]
         if not (self._calls or hanging):
             return None
+        # Read these in one step, so that they describe the same calls.
+        totals, recent = (self._calls, self._failed, self._seconds), self._recent.copy()
         return Tally(
             self.name,
-            tuple(itertools.starmap(Call, self._recent.copy())),
+            tuple(itertools.starmap(Call, recent)),
             newest(hanging, MAX_WINDOW_CALLS),
             self._last_success,
-            Totals(self._calls, self._failed, self._seconds),
+            Totals(*totals),
+            tuple(self._rejected.copy()),
         )
 
 
 class Tracker:
     """Records a block or a function as a call. `Monitor.track` returns it."""
 
-    __slots__ = ("_ignore", "_open", "_recorder", "_slow")
+    __slots__ = ("_call", "_ignore", "_recorder", "_slow")
 
     def __init__(self, recorder: Recorder, ignore: Ignored, slow: float) -> None:
         self._recorder = recorder
         self._ignore = ignore
         self._slow = slow
-        # If several blocks share this object, we assume that the oldest one ends first.
-        self._open: list[tuple[int, float]] = []
+        self._call: tuple[int, float] | None = None
 
     def __enter__(self) -> None:
-        self._open.append(self._recorder.begin(self._slow))
+        call = self._recorder.begin(self._slow)
+        if self._call is None:
+            self._call = call
+        else:
+            _overlapping.set((*_overlapping.get(), (self, call)))
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        call_id, began = self._open.pop(0)
+        call = self._call
+        if (others := _overlapping.get()) and others[-1][0] is self:
+            call = others[-1][1]
+            _overlapping.set(others[:-1])
+        else:
+            self._call = None
+        if call is None:
+            return
+        call_id, began = call
         if error is None:
             self._recorder.end(call_id, began, self._slow, OK)
         else:
@@ -176,13 +200,18 @@ def classify(error: BaseException, ignore: Ignored) -> tuple[Result, str]:
     with suppress(Exception):
         if isinstance(error, ignore) if isinstance(ignore, type | tuple) else ignore(error):
             return Result.IGNORED, ""
+        if is_rejected_write(error):
+            return Result.REJECTED, type(error).__name__
     return Result.FAILED, type(error).__name__
 
 
 def require_ignored(ignore: object) -> None:
     """Raise TypeError unless an argument has the type `Ignored`."""
-    if callable(ignore) and not isinstance(ignore, type):
-        return
-    for kind in ignore if isinstance(ignore, tuple) else (ignore,):
-        if not (isinstance(kind, type) and issubclass(kind, BaseException)):
-            raise TypeError("ignore must be an exception class, a tuple of them, or a function")
+    if isinstance(ignore, type):
+        is_valid = issubclass(ignore, BaseException)
+    elif isinstance(ignore, tuple):
+        is_valid = all(isinstance(kind, type) for kind in ignore)
+    else:
+        is_valid = callable(ignore)
+    if not is_valid:
+        raise TypeError("ignore must be an exception class, a tuple of them, or a function")

@@ -51,6 +51,7 @@ class Watcher:
     or came back. Neither may block or raise an exception. `before` is what an earlier watcher of
     the same dependencies knew. At the start, a failure reaches neither `changed` nor the history
     while `is_early` returns True. `limits_of` returns the limits for a dependency's name.
+    `is_shared` is False if the results describe only this worker.
     """
 
     def __init__(
@@ -62,6 +63,7 @@ class Watcher:
         before: Health,
         is_early: Callable[[], bool] = lambda: False,
         limits_of: Callable[[str], CallLimits] = lambda _: CallLimits(),
+        is_shared: bool = True,
     ) -> None:
         self._is_early = is_early
         self._every = every
@@ -91,7 +93,7 @@ class Watcher:
             for node, member in zip(self._tree.members, root.members, strict=True)
         }
         self._rules = {
-            node: _rules(node, limits_of(dependency.state.name), every)
+            node: _rules(node, limits_of(dependency.state.name), every, is_shared)
             for node, dependency in self._dependencies.items()
         }
         self._tallies: dict[str, Tally] = {}
@@ -321,10 +323,10 @@ def _new_dependency(state: State, member: Target | Group) -> Dependency:
     )
 
 
-def _rules(node: Node, limits: CallLimits, every: float) -> degradation.Rules:
+def _rules(node: Node, limits: CallLimits, every: float, is_shared: bool) -> degradation.Rules:
     leaves = list(_leaves(node))
     interval = max(leaf.interval or every for leaf in leaves)
-    return degradation.Rules(limits, interval, all(leaf.target.hosts for leaf in leaves))
+    return degradation.Rules(limits, interval, all(leaf.target.hosts for leaf in leaves), is_shared)
 
 
 def _is_undecided(node: Node) -> bool:

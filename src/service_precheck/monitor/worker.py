@@ -190,7 +190,10 @@ class Worker:
 
     def _new_watcher(self, root: Group, post: Callable[[Health], None], before: Health) -> Watcher:
         every, limits_of = self._settings.every, self._settings.limits_of
-        return Watcher(root, every, post, self._notify, before, limits_of=limits_of)
+        is_shared = root is self._settings.targets
+        return Watcher(
+            root, every, post, self._notify, before, limits_of=limits_of, is_shared=is_shared
+        )
 
     def _run(self, watcher: Watcher, name: str) -> None:
         threads.spawn(watcher.run, name)

@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import time
 
-
-def monotonic() -> float:
-    """Return the seconds since an arbitrary moment. Changes of the date have no effect on it."""
-    return time.monotonic()
+# Returns the seconds since an arbitrary moment. Changes of the date have no effect on it.
+monotonic = time.monotonic
 
 
 def sleep(seconds: float) -> None:

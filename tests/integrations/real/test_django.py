@@ -106,8 +106,10 @@ for alias, name in (("default", "db"), ("legacy", "db-legacy")):
         with suppress(Error):
             connections[alias].cursor().execute(sql)
     print(*(call.error or call.result for call in health.recorder(name).tally().recent[-8:]))
+    assert len(health.recorder(name).tally().rejected) == 1
 """
     done = DjangoProject(tmp_path, DATABASES={"default": postgresql, "legacy": mysql}).shell(script)
+    assert done.status == 0, done.stderr
     assert done.stdout.splitlines() == [
         "ok ok ok ignored ignored ok ok ReadOnlySqlTransaction",
         "ok ok ok ignored ignored ok ok OperationalError",

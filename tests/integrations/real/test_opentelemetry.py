@@ -97,6 +97,7 @@ def test_psycopg(instrument: Instrument, dsn: str) -> None:
         "INSERT INTO orders VALUES (NULL)": "ignored",
         "SELECT 1 / 0": "ignored",
         "SELECT typo": "ignored",
+        "SELECT * FROM not_migrated": "UndefinedTable",
         "SET TRANSACTION READ ONLY; DELETE FROM orders": "ReadOnlySqlTransaction",
         "SET ROLE guest; DELETE FROM orders": "InsufficientPrivilege",
         "SET statement_timeout = 10; SELECT pg_sleep(30)": "QueryCanceled",

@@ -20,8 +20,6 @@ from django.db.migrations.loader import MigrationLoader
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 
-from .queries import error_name
-
 MAX_NAMED_MIGRATIONS = 5
 # The drivers' parameters that decide whether a connection works. We understand these.
 LOGIN = ("host", "port", "user", "password", "dbname")
@@ -29,16 +27,20 @@ POSTGRESQL = (*LOGIN, "hostaddr", "options", "target_session_attrs", "channel_bi
 POSTGRESQL_TLS = ("sslmode", "sslrootcert", "sslcert", "sslkey")
 MYSQL = (*LOGIN, "unix_socket", "ssl_mode", "ssl_disabled")
 # Only the drivers understand these.
-POSTGRESQL_OPAQUE = ("service", "passfile", "sslpassword", "sslnegotiation", "krbsrvname")
+POSTGRESQL_OPAQUE = (
+    "service",
+    "passfile",
+    "sslpassword",
+    "sslnegotiation",
+    "krbsrvname",
+    "assume_role",
+)
 MYSQL_OPAQUE = ("read_default_file", "read_default_group", "auth_plugin", "passwd", "db")
 
 
 def database_url(alias: str) -> str | None:
     """Return the target for a database, or None if only its driver knows how to connect."""
     connection = connections.create_connection(alias)
-    if file := _sqlite_file(connection):
-        # The first connection creates the file.
-        return f"file://{quote(str(file.parent))}"
     if not connection.get_connection_params.__module__.startswith("django."):
         # Such an engine may fetch a new password for each connection.
         return None
@@ -98,7 +100,13 @@ def _sqlite_file(connection: BaseDatabaseWrapper) -> Path | None:
 def check_connection(alias: str) -> bool:
     """Return True if a new connection works. Raises NotReady."""
     with _own_connection(alias) as connection:
-        connection.ensure_connection()
+        file = _sqlite_file(connection)
+        if file and not file.exists() and os.access(file.parent, os.W_OK):
+            # The application's first connection will create the file. Ours must not.
+            return True
+        with connection.cursor() as cursor:
+            if file:
+                cursor.execute("PRAGMA schema_version")
         return bool(connection.is_usable())
 
 
@@ -122,10 +130,12 @@ def _own_connection(alias: str) -> Iterator[BaseDatabaseWrapper]:
     config = connection.settings_dict
     options = {key: value for key, value in config["OPTIONS"].items() if key != "pool"}
     connection.settings_dict = config | {"OPTIONS": options}
+    # Our own queries are not calls of the application.
+    connection.precheck_owned = True
     try:
         with closing(connection):
             yield connection
     except Error as error:
-        seen = f"Django's connection failed with {error_name(error)}"
+        seen = f"Django's connection failed with {type(error.__cause__ or error).__name__}"
         hint = f"to see the driver's message, run manage.py showmigrations --database {alias}"
         raise blocked(Cause.NOT_READY, seen, hint) from None

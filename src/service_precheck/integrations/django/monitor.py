@@ -34,7 +34,8 @@ class ProjectMonitor(Monitor):
         super().__init__(**{key: config[key] for key in ("every", "limits") if key in config})
         names = {alias: name_of("db", alias) for alias in connections}
         self._queries = QueryTracker(
-            {alias: self.recorder(name) for alias, name in names.items() if name in self}
+            {alias: self.recorder(name) for alias, name in names.items() if name in self},
+            config.get("ignore", ()),
         )
 
     def __getitem__(self, name: str) -> bool | None:

@@ -15,7 +15,7 @@ from django.db import connections
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.monitor.calls import CallLimits
 from service_precheck.monitor.checks import Checks
-from service_precheck.targets.grammar import parse_all
+from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, as_member
 from service_precheck.targets.masking import mask
 from service_precheck.targets.target import COMMON, NAME, Given
@@ -39,6 +39,7 @@ KEYS: dict[str, tuple[Callable[[Any], bool], str]] = {
     "targets": (_is_texts, '["http://api/healthz#name=api"]'),
     "options": (partial(_is_dict_of, dict), '{"cache": {"optional": True}}'),
     "skip": (_is_texts, '["cache"]'),
+    "ignore": (lambda value: callable(value) or isinstance(value, tuple), "(LockNotAvailable,)"),
     "every": (lambda value: type(value) in (int, float) and value > 0, "10 for ten seconds"),
     "limits": (
         lambda value: isinstance(value, CallLimits) or _is_dict_of(CallLimits, value),
@@ -80,12 +81,17 @@ class Project:
 def read_project() -> Project:
     """Read the settings, without using the network. Raises OperatorError."""
     project = Project(config := _read_config())
-    texts = enumerate(config.get("targets", ()))
-    own = parse_all(((text, f'PRECHECK["targets"][{index}]') for index, text in texts), os.environ)
+    listed = enumerate(config.get("targets", ()))
+    texts = [(text, f'PRECHECK["targets"][{index}]') for index, text in listed]
+    texts += lines(os.environ.get(TARGETS_VARIABLE, ""), TARGETS_VARIABLE)
+    own = parse_all(texts, os.environ)
     replaced = {target.name for target in own.members}
     backends = [backend for backend in _backends() if backend.name not in replaced]
     for key in ("options", "skip"):
         require_known(config.get(key, ()), [name for name, *_ in backends], f'PRECHECK["{key}"]')
+    if isinstance(limits := config.get("limits"), dict):
+        names = [*(backend.name for backend in backends), *sorted(replaced)]
+        require_known(limits, names, 'PRECHECK["limits"]')
     project.unwatched = dict.fromkeys(config.get("skip", ()))
     for backend in backends:
         if backend.name not in project.unwatched:

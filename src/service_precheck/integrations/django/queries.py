@@ -2,34 +2,51 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Callable, Mapping
 from typing import Any
 
 from django import db
-from django.core.signals import got_request_exception
+from django.core.signals import got_request_exception, request_started
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.backends.signals import connection_created
 
-from service_precheck.integrations.faults import is_callers_fault
 from service_precheck.monitor.calls import Result
-from service_precheck.monitor.tracking import Recorder
+from service_precheck.monitor.changes import warn
+from service_precheck.monitor.faults import is_callers_fault
+from service_precheck.monitor.tracking import Ignored, Recorder, classify
 
 
 class QueryTracker:
     """Passes the result of each query to the recorder for its database's alias."""
 
-    def __init__(self, recorders: Mapping[str, Recorder]) -> None:
+    def __init__(self, recorders: Mapping[str, Recorder], ignore: Ignored) -> None:
         self._recorders = recorders
+        self._ignore = ignore
+        # The process that has started the monitor, or has received a warning.
+        self._pid = 0
 
     def install(self) -> None:
         """Track this thread's connections, and all new ones. Further calls do no harm."""
+        self._pid = os.getpid()
+        request_started.connect(self._warn_if_forked)
         connection_created.connect(self._attach)
         got_request_exception.connect(self._record_failed_request)
         for connection in db.connections.all(initialized_only=True):
             self._attach(connection)
 
+    def _warn_if_forked(self, **_: object) -> None:
+        if self._pid != os.getpid():
+            self._pid = os.getpid()
+            warn(
+                "the monitor does not see this worker's queries, because it started before the "
+                "fork; with gunicorn --preload, call health.serve in the hook post_worker_init"
+            )
+
     def _attach(self, connection: BaseDatabaseWrapper, **_: object) -> None:
+        if hasattr(connection, "precheck_owned"):
+            return
         if connection.alias in self._recorders and self._execute not in connection.execute_wrappers:
             # We may be inside `with connection.execute_wrapper()`, which removes the last wrapper.
             connection.execute_wrappers.insert(0, self._execute)
@@ -49,7 +66,7 @@ class QueryTracker:
             result = execute(sql, params, many, context)
         except db.Error as error:
             error.precheck_recorded = True
-            recorder.end(*call, slow, *_classify(error))
+            recorder.end(*call, slow, *self._classify(error))
             raise
         except BaseException:
             recorder.end(*call, slow, Result.CANCELLED)
@@ -65,7 +82,13 @@ class QueryTracker:
         # An error without a cause comes from Django or the application, and not from a driver.
         if error.__cause__ and (recorder := self._recorders.get(_failed_alias())):
             slow = recorder.limits.slow_seconds
-            recorder.end(*recorder.begin(slow), slow, *_classify(error))
+            recorder.end(*recorder.begin(slow), slow, *self._classify(error))
+
+    def _classify(self, error: Exception) -> tuple[Result, str]:
+        original = error.__cause__ or error
+        if is_callers_fault(original):
+            return Result.IGNORED, ""
+        return classify(original, self._ignore)
 
 
 def _failed_alias() -> str:
@@ -78,14 +101,3 @@ def _failed_alias() -> str:
         used = db.connections.all(initialized_only=True)
         aliases = [connection.alias for connection in used if connection.errors_occurred]
     return aliases[0] if len(aliases) == 1 else ""
-
-
-def error_name(error: Exception) -> str:
-    """Return the type of the driver's exception, which is often more exact than Django's."""
-    return type(error.__cause__ or error).__name__
-
-
-def _classify(error: Exception) -> tuple[Result, str]:
-    if is_callers_fault(error.__cause__ or error):
-        return Result.IGNORED, ""
-    return Result.FAILED, error_name(error)

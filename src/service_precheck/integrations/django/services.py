@@ -8,15 +8,16 @@ import ssl
 import sys
 from collections.abc import Mapping
 from typing import Any
-from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
+from urllib.parse import SplitResult, parse_qsl, quote, unquote, urlencode, urlsplit
 
 from django.conf import settings
 from django.utils.module_loading import import_string
 
+from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.targets.drivers import with_port
 from service_precheck.targets.services import WITHOUT_SCHEME
 
-LOCAL_CACHES = {"LocMemCache", "DummyCache", "FileBasedCache", "DatabaseCache"}
+LOCAL_CACHES = {"LocMemCache", "DummyCache"}
 REDIS_FILES = ("ssl_ca_certs", "ssl_certfile", "ssl_keyfile")
 # Only redis-py understands these parameters.
 REDIS_OPAQUE = ("credential_provider", "ssl_ca_data", "ssl_ca_path", "ssl_password")
@@ -73,7 +74,7 @@ def _split(locations: str | list[str], separator: str) -> list[str]:
 
 
 def _broker_url(url: str) -> str:
-    parts, use_ssl = urlsplit(url), _celery_setting("BROKER_USE_SSL")
+    parts, use_ssl = _parts(url), _celery_setting("BROKER_USE_SSL")
     tls = use_ssl if isinstance(use_ssl, dict) else {}
     user, password = _celery_setting("BROKER_USER"), _celery_setting("BROKER_PASSWORD")
     if parts.scheme in ("redis", "rediss", "redis+socket", "sentinel"):
@@ -101,7 +102,7 @@ def _broker_url(url: str) -> str:
 
 def _redis_url(url: str, options: Mapping[str, Any], sentinels: str = "") -> str:
     """Merge a URL with the arguments for redis-py. As there, the URL takes precedence."""
-    parts = urlsplit(url)
+    parts = _parts(url)
     given = {**options, **dict(parse_qsl(parts.query))}
     if opaque := [key for key in REDIS_OPAQUE if given.get(key)]:
         raise Unsupported(f"the probe for Redis does not support {opaque[0]}")
@@ -135,18 +136,27 @@ def _memcached_url(server: str) -> str:
     return form.format(with_port(server, str(port)))
 
 
-def _host(url: str) -> str:
+def _parts(url: str) -> SplitResult:
+    """Split a URL. Raises OperatorError if a part of its password would appear elsewhere."""
     parts = urlsplit(url)
+    if parts.netloc and "@" in parts.path + parts.query.partition("=")[0] + parts.fragment:
+        advice = "in a password, write / as %2F, ? as %3F, # as %23 and @ as %40"
+        raise OperatorError((Mistake("", "the URL contains an @ after its host", advice),))
+    return parts
+
+
+def _host(url: str) -> str:
+    parts = _parts(url)
     return with_port(parts.hostname or "localhost", str(parts.port or ""))
 
 
 def _password(url: str) -> str:
-    return unquote(urlsplit(url).password or "")
+    return unquote(_parts(url).password or "")
 
 
 def _login(url: str, default_user: str | None, default_password: str | None) -> str:
     """Return `USER:PASSWORD@` or "". It is encoded, so that no character counts as our syntax."""
-    user = quote(unquote(urlsplit(url).username or "") or default_user or "", safe="")
+    user = quote(unquote(_parts(url).username or "") or default_user or "", safe="")
     password = quote(_password(url) or default_password or "", safe="")
     if not unquote(password).isprintable():
         raise Unsupported("its password contains a line break or another control character")
