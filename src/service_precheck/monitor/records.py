@@ -5,8 +5,10 @@ from __future__ import annotations
 import dataclasses
 import functools
 import json
+import operator
 from collections.abc import Callable
 from enum import Enum
+from itertools import starmap
 from types import UnionType
 from typing import Any, TypeVar, cast, get_args, get_origin, get_type_hints
 
@@ -45,8 +47,10 @@ def _reader(kind: Any) -> Callable[[Any], object]:  # noqa: ANN401 any annotatio
         return functools.partial(_read_items, [_reader(argument) for argument in arguments])
     if kind in (bool, int, str):
         return functools.partial(_require, kind)
-    if kind is float or issubclass(kind, Enum):
-        return cast("Callable[[Any], object]", kind)
+    if kind is float:
+        return float
+    if issubclass(kind, Enum):
+        return {member.value: member for member in kind}.__getitem__
     hints = get_type_hints(kind)
     if issubclass(kind, tuple):
         readers = [_reader(hint) for hint in hints.values()]
@@ -57,7 +61,7 @@ def _reader(kind: Any) -> Callable[[Any], object]:  # noqa: ANN401 any annotatio
 
 
 def _read_items(readers: list[Callable[[Any], object]], values: list[object]) -> tuple[Any, ...]:
-    return tuple(read(value) for read, value in zip(readers, values, strict=True))
+    return tuple(starmap(operator.call, zip(readers, values, strict=True)))
 
 
 def _require(kind: type, value: object) -> object:
