@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from dataclasses import dataclass
 
@@ -13,10 +12,8 @@ import pytest
 from tests.monitor.shop.outages import OUTAGES, Outage, changes, count_alarms, is_healthy, wait_for
 from tests.monitor.shop.scene import PASSWORD, Report, Shop
 
-pytestmark = [pytest.mark.xdist_group("outages"), pytest.mark.timeout(400)]
+pytestmark = pytest.mark.timeout(240)
 
-# The outages mostly wait, so several shops share them.
-SHOPS = 3
 INTERVAL_SECONDS = 4.0
 # An outage continues for this long after the right report.
 HOLD_SECONDS = 1.5
@@ -44,25 +41,17 @@ def play(shop: Shop, outage: Outage) -> Course:
     return Course(shop.orders.between(began, ended), during, after)
 
 
-def play_in_one_shop(outages: Iterator[Outage]) -> dict[Outage, Course]:
-    with ExitStack() as stack:
-        shop = Shop(stack, every=INTERVAL_SECONDS)
-        assert wait_for(lambda: is_healthy(shop, shop.reports)), shop.replica.log
-        return {outage: play(shop, outage) for outage in outages}
-
-
 @pytest.fixture(scope="module")
-def courses() -> dict[Outage, Course]:
-    """The course of each outage. A shop that has recovered takes the next one."""
-    with ThreadPoolExecutor(SHOPS) as pool:
-        parts = pool.map(play_in_one_shop, [iter(OUTAGES)] * SHOPS)
-        return {outage: course for part in parts for outage, course in part.items()}
+def shop() -> Iterator[Shop]:
+    with ExitStack() as stack:
+        yield Shop(stack, every=INTERVAL_SECONDS)
 
 
 @pytest.mark.parametrize("outage", OUTAGES, ids=lambda outage: outage.name)
-def test_outage(courses: dict[Outage, Course], outage: Outage) -> None:
+def test_outage(shop: Shop, outage: Outage) -> None:
     """The monitor raises one alarm with the right reason, and recovers. The replica stays ready."""
-    course = courses[outage]
+    assert wait_for(lambda: is_healthy(shop, shop.reports)), shop.reports.latest()
+    course = play(shop, outage)
     reports = course.during + course.after
     assert (False in course.orders) == outage.harms_users
     assert outage.matches(course.during[-1]), course.during[-1]
@@ -75,5 +64,6 @@ def test_outage(courses: dict[Outage, Course], outage: Outage) -> None:
         assert "down" not in conditions or outage.condition == "down", conditions
     for dependency in reports[-1].conditions:
         conditions = changes(reports, dependency)
-        assert count_alarms(conditions) == int(dependency == outage.dependency), conditions
+        messages = {report.messages[dependency] for report in reports}
+        assert count_alarms(conditions) == int(dependency == outage.dependency), messages
         assert conditions[-1] == "up"
