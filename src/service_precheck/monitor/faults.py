@@ -15,8 +15,13 @@ CALLER_ERRORS = {
 }
 # mysqlclient has no SQLSTATE, and raises OperationalError for these faults of the same kinds.
 CALLER_MYSQL_ERRORS = (1052, 1054, 1213, 1242, 1267, 1292, 1364, 1366, 1644, 3819, 4025)
-# The server is read-only or full: SQLSTATEs, MySQL's numbers and redis-py's classes.
-NO_WRITES = ("25006", "53100", 1290, 1792, 1836, "ReadOnlyError", "OutOfMemoryError")
+# The database is read-only or full: the codes of PostgreSQL, MySQL, SQLite and redis-py.
+NO_WRITES = (
+    *("25006", "53100"),
+    *(1290, 1792, 1836),
+    *("SQLITE_READONLY", "SQLITE_READONLY_DIRECTORY", "SQLITE_FULL"),
+    *("ReadOnlyError", "OutOfMemoryError"),
+)
 
 
 def is_rejected_write(error: BaseException) -> bool:
@@ -24,7 +29,7 @@ def is_rejected_write(error: BaseException) -> bool:
     return any(
         code in NO_WRITES
         for part in (error, error.__cause__ or error)
-        for code in (_sqlstate(part), _mysql_number(part), type(part).__name__)
+        for code in (_sqlstate(part), _mysql_number(part), _sqlite_code(part), type(part).__name__)
     )
 
 
@@ -33,7 +38,9 @@ def is_callers_fault(error: BaseException) -> bool:
     state, number = _sqlstate(error), _mysql_number(error)
     if state in MISSING_SQLSTATES or number in MISSING_MYSQL_ERRORS:
         return False
-    if number in CALLER_MYSQL_ERRORS or getattr(error, "sqlite_errorname", "") == "SQLITE_ERROR":
+    if _sqlite_code(error) == "SQLITE_ERROR":
+        return not str(error).startswith("no such table")
+    if number in CALLER_MYSQL_ERRORS:
         return True
     if state:
         return state.startswith(CALLER_SQLSTATES)
@@ -44,6 +51,10 @@ def is_callers_fault(error: BaseException) -> bool:
 
 def _sqlstate(error: BaseException) -> str:
     return str(getattr(error, "sqlstate", None) or getattr(error, "pgcode", None) or "")
+
+
+def _sqlite_code(error: BaseException) -> str:
+    return getattr(error, "sqlite_errorname", "")
 
 
 def _mysql_number(error: BaseException) -> object:
