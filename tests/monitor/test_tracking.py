@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import json
+import sqlite3
 import sys
 import threading
 import time
@@ -18,8 +19,10 @@ import pytest
 
 from service_precheck import CallLimits, Event, Monitor, OperatorError
 from service_precheck.monitor.calls import Result
+from service_precheck.monitor.faults import is_callers_fault
 from service_precheck.monitor.health import Dependency
 from service_precheck.monitor.pages import LARGE_PATHS, page
+from service_precheck.monitor.tracking import classify
 from service_precheck.monitor.worker import LOCK
 from tests.bed.fixtures import Enter
 from tests.bed.ports import free_port
@@ -130,6 +133,29 @@ def test_a_shared_tracker(health: Monitor) -> None:
     assert tally is not None
     second, first, third = (call.id for call in tally.recent)
     assert first < second < third
+
+
+def test_blocks_that_end_in_another_thread(health: Monitor) -> None:
+    """FastAPI runs the two halves of a dependency in different threads. No call stays open."""
+    database, blocks = health.track("db"), ExitStack()
+    for _ in range(3):
+        blocks.enter_context(database)
+    thread = threading.Thread(target=blocks.close)
+    thread.start()
+    thread.join()
+    assert recorded(health) == 3 * ["ok"]
+
+
+def test_errors_of_sqlite() -> None:
+    """A typo is the caller's fault, but a missing table and a read-only file are not."""
+    found = []
+    with closing(sqlite3.connect(":memory:")) as connection:
+        connection.execute("PRAGMA query_only = on")
+        for query in ("SELECT typo", "SELECT * FROM orders", "CREATE TABLE orders (id)"):
+            with pytest.raises(sqlite3.Error) as raised:
+                connection.execute(query)
+            found.append(classify(raised.value, is_callers_fault)[0])
+    assert found == [Result.IGNORED, Result.FAILED, Result.REJECTED]
 
 
 def test_calls_do_not_excuse_a_failed_check(enter: Enter) -> None:

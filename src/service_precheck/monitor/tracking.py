@@ -6,15 +6,16 @@ the atomic operations of `deque` and `dict`. Without the GIL, the totals may mis
 
 from __future__ import annotations
 
+import asyncio
 import functools
 import inspect
 import itertools
 import secrets
+import threading
 from collections import deque
 from collections.abc import Awaitable, Callable, Iterable
 from concurrent.futures import CancelledError
 from contextlib import suppress
-from contextvars import ContextVar
 from types import CoroutineType
 from typing import Any, TypeVar, cast
 
@@ -34,10 +35,6 @@ MAX_OPEN_CALLS = 10_000
 MAX_ERROR_LENGTH = 80
 # Python 3.11 looks up the members of an enum slowly.
 OK = Result.OK
-# The calls of this thread or task that began while another block was using their tracker.
-_overlapping: ContextVar[tuple[tuple[Tracker, tuple[int, float]], ...]] = ContextVar(
-    "overlapping", default=()
-)
 
 
 class Recorder:
@@ -120,31 +117,20 @@ class Recorder:
 class Tracker:
     """Records a block or a function as a call. `Monitor.track` returns it."""
 
-    __slots__ = ("_call", "_ignore", "_recorder", "_slow")
+    __slots__ = ("_ignore", "_open", "_recorder", "_slow")
 
     def __init__(self, recorder: Recorder, ignore: Ignored, slow: float) -> None:
         self._recorder = recorder
         self._ignore = ignore
         self._slow = slow
-        self._call: tuple[int, float] | None = None
+        # The open calls. If blocks share this object, the later ones note their task or thread.
+        self._open: list[tuple[tuple[int, float], object]] = []
 
     def __enter__(self) -> None:
-        call = self._recorder.begin(self._slow)
-        if self._call is None:
-            self._call = call
-        else:
-            _overlapping.set((*_overlapping.get(), (self, call)))
+        self._open.append((self._recorder.begin(self._slow), _owner() if self._open else None))
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        call = self._call
-        if (others := _overlapping.get()) and others[-1][0] is self:
-            call = others[-1][1]
-            _overlapping.set(others[:-1])
-        else:
-            self._call = None
-        if call is None:
-            return
-        call_id, began = call
+        call_id, began = self._open.pop()[0] if len(self._open) == 1 else self._take_own()
         if error is None:
             self._recorder.end(call_id, began, self._slow, OK)
         else:
@@ -187,8 +173,26 @@ class Tracker:
         with self._copy():
             return await call
 
+    def _take_own(self) -> tuple[int, float]:
+        """Remove the call of this task or thread, or else the oldest one."""
+        me = _owner()
+        for call, owner in self._open[::-1]:
+            if owner == me:
+                # Another thread may have taken it.
+                with suppress(ValueError):
+                    self._open.remove((call, owner))
+                    return call
+        return self._open.pop(0)[0]
+
     def _copy(self) -> Tracker:
         return Tracker(self._recorder, self._ignore, self._slow)
+
+
+def _owner() -> object:
+    try:
+        return asyncio.current_task()
+    except RuntimeError:
+        return threading.get_ident()
 
 
 def classify(error: BaseException, ignore: Ignored) -> tuple[Result, str]:
