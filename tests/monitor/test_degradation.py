@@ -217,6 +217,12 @@ def test_reads_do_not_hide_rejected_writes(app: Application, share: float) -> No
     assert app.run(370) == ["degraded", "up"]
 
 
+def test_bursts_of_rejected_writes(app: Application) -> None:
+    """After the first pause, the monitor knows how long to wait for the next write."""
+    app.traffic(1, 300, lambda t: Result.REJECTED if t % 15 < 0.25 else OK)
+    assert app.run(300) == ["degraded", "up", "degraded"]
+
+
 def test_some_failures_do_not_cancel_the_successes(app: Application) -> None:
     """At the connection limit, most calls find an open connection. The replica stays."""
     app.sim.up("a", 0, 5)
@@ -224,6 +230,14 @@ def test_some_failures_do_not_cancel_the_successes(app: Application) -> None:
     app.traffic(5, 60, lambda _: next(results))
     assert app.run(60, "#on-lost=leave") == ["degraded"]
     assert "with PoolTimeout, and the probes fail: refused" in app.message
+
+
+def test_probes_that_sometimes_get_a_connection(app: Application) -> None:
+    """While a third of the calls fail, the dependency is neither up nor down."""
+    app.sim.up("a", 0, 10, 20, 21, 30, 33)
+    results = itertools.cycle((OK, OK, FAILED))
+    app.traffic(5, 60, lambda _: next(results))
+    assert set(app.run(60)) == {"degraded"}
 
 
 def test_occasional_successes_do_not_flap(app: Application) -> None:

@@ -112,6 +112,7 @@ class Tally:
     hanging: the calls that are too slow and still run. Each counts as ended at its slow limit.
     last_success: when the newest successful call began, or 0.
     rejected: the last few rejected writes, even if other calls have pushed them out of the window.
+    rejection_gap: the longest time between two of them, since `rejected` was last empty.
     counted: for each worker, the part of its totals that `totals` already contains.
     """
 
@@ -121,6 +122,7 @@ class Tally:
     last_success: float = 0.0
     totals: Totals = NO_CALLS
     rejected: tuple[Call, ...] = ()
+    rejection_gap: float = 0.0
     counted: tuple[tuple[str, Totals], ...] = ()
 
     def merged(self, workers: Mapping[str, Tally], limits: CallLimits, now: float) -> Tally:
@@ -138,15 +140,19 @@ class Tally:
         for part, new in zip(parts, news, strict=True):
             if new.calls:
                 recent += part.recent[-math.ceil(share * new.calls) :]
-        rejected = (call for part in (self, *parts) for call in part.rejected)
         oldest = now - limits.window_seconds
+        rejections = (call for part in (self, *parts) for call in part.rejected)
+        rejected, gap = newest(rejections, limits.failures, after=oldest), 0.0
+        if rejected and self.rejected:
+            gap = max(self.rejection_gap, rejected[-1].ended - self.rejected[-1].ended)
         return Tally(
             self.name,
             newest(recent, limits.window_calls, after=oldest),
             newest(hanging, MAX_WINDOW_CALLS),
             max(part.last_success for part in (self, *parts)),
             functools.reduce(Totals.plus, news, self.totals),
-            newest(rejected, limits.failures, after=oldest),
+            rejected,
+            gap,
             tuple((key, part.totals) for key, part in sorted(workers.items())),
         )
 

@@ -33,7 +33,7 @@ SHARING_SECONDS = 1.0
 # long. So a rate of failures near the limit does not make the condition flap.
 RECOVERY_SHARE = 0.25
 RECOVERY_SECONDS = 5.0
-# Rejected writes are over after a pause this many times as long as the last few took to arrive.
+# Rejected writes are over after a pause this many times as long as the longest so far.
 REJECTION_PAUSE_FACTOR = 5
 
 REFUSALS = (Cause.REFUSED, Cause.OVERLOADED, Cause.AUTH_REFUSED)
@@ -57,7 +57,7 @@ def after_probe(before: Dependency, probed: Condition, began: float, now: float)
     evidence = replace(before.evidence, probe_began=began)
     if probed != Condition.UP:
         return replace(evidence, probes_failing_since=evidence.probes_failing_since or now)
-    if before.probed == Condition.DOWN:
+    if before.condition == before.probed == Condition.DOWN:
         # The outage explains all failed calls so far.
         return Evidence(probe_began=began, outage_ended=now)
     return replace(evidence, probes_failing_since=None)
@@ -110,7 +110,7 @@ def _with_trouble(
         return replace(evidence, trouble=trouble, trouble_seen=now)
     if len(failed) >= many:
         return replace(evidence, trouble=_described(failed, len(calls)), trouble_seen=now)
-    if _rejects_writes(tally, limits, now) and tally.rejected[0].began >= evidence.outage_ended:
+    if _rejects_writes(evidence, tally, limits, now):
         trouble = f"writes fail with {tally.rejected[-1].error}"
         return replace(evidence, trouble=trouble, trouble_seen=now)
     if not evidence.trouble:
@@ -128,12 +128,13 @@ def _still_fail(tally: Tally, now: float) -> bool:
     return sum(call.ended > now - SHARING_SECONDS for call in failures(tally.recent)) > 1
 
 
-def _rejects_writes(tally: Tally, limits: CallLimits, now: float) -> bool:
+def _rejects_writes(evidence: Evidence, tally: Tally, limits: CallLimits, now: float) -> bool:
     """Return True if the server keeps rejecting writes, however many reads succeed."""
-    if len(tally.rejected) < limits.failures:
+    rejected = [call for call in tally.rejected if call.began >= evidence.outage_ended]
+    if len(rejected) < (1 if evidence.trouble else limits.failures):
         return False
-    first, last = tally.rejected[0].ended, tally.rejected[-1].ended
-    return now - last <= SHARING_SECONDS + REJECTION_PAUSE_FACTOR * (last - first)
+    pause = now - rejected[-1].ended
+    return pause <= SHARING_SECONDS + REJECTION_PAUSE_FACTOR * tally.rejection_gap
 
 
 def _is_stalled(tally: Tally, limits: CallLimits) -> bool:

@@ -336,6 +336,9 @@ def _is_undecided(node: Node) -> bool:
 
 def _has_new_cause(node: Node, dependency: Dependency) -> bool:
     """Return True if the history of this outage lacks the current cause."""
+    if dependency.condition == Condition.DEGRADED and dependency.probed == Condition.UP:
+        # The probes have recovered, but the calls have not.
+        return dependency.changes[-1].probed == Condition.DOWN
     # Causes that alternate must not fill the log.
     if dependency.probed != Condition.DOWN or dependency.cause is None or _is_undecided(node):
         return False
