@@ -322,7 +322,7 @@ class Monitor:
         self._runner.close()
 
     def _prepare(self) -> None:
-        """Before a start, reset the checks. Only now are all names known that `limits` may use."""
+        """Before a start, reset the checks. Validate `limits` here, because it may name checks."""
         if self._runner.worker is None:
             self._checks.reset()
             if isinstance(self._settings.limits, Mapping):

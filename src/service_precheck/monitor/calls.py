@@ -126,7 +126,7 @@ class Tally:
     counted: tuple[tuple[str, Totals], ...] = ()
 
     def merged(self, workers: Mapping[str, Tally], limits: CallLimits, now: float) -> Tally:
-        """Return this tally with the news in those of the workers. Each call counts only once.
+        """Return this tally with the workers' new calls added. Each call counts only once.
 
         The calls of a worker that has ended stay in the window and in the totals.
         """

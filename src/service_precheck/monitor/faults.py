@@ -5,9 +5,6 @@ REDIS_OUTAGES = {"BUSY", "MISCONF", "NOREPLICAS", "OOM", "READONLY"}
 # Bad data, constraints, aborted or conflicting transactions, bad statements, and errors that a
 # procedure raises: https://www.postgresql.org/docs/current/errcodes-appendix.html.
 CALLER_SQLSTATES = ("0A", "21", "22", "23", "25P02", "40001", "40P01", "42", "44", "45", "54", "P0")
-# A missing privilege or table makes the database unusable, as after a forgotten migration.
-MISSING_SQLSTATES = ("42501", "42P01")
-MISSING_MYSQL_ERRORS = (1142, 1146)
 # The same for errors without a SQLSTATE, by the names in PEP 249 and redis-py.
 CALLER_ERRORS = {
     *("DataError", "IntegrityError", "NotSupportedError", "ProgrammingError", "TypeError"),
@@ -15,6 +12,9 @@ CALLER_ERRORS = {
 }
 # mysqlclient has no SQLSTATE, and raises OperationalError for these faults of the same kinds.
 CALLER_MYSQL_ERRORS = (1052, 1054, 1213, 1242, 1267, 1292, 1364, 1366, 1644, 3819, 4025)
+# A missing privilege or table makes the database unusable, as after a forgotten migration.
+MISSING_SQLSTATES = ("42501", "42P01")
+MISSING_MYSQL_ERRORS = (1142, 1146)
 # The database is read-only or full: the codes of PostgreSQL, MySQL, SQLite and redis-py.
 NO_WRITES = (
     *("25006", "53100"),

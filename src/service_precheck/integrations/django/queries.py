@@ -40,8 +40,8 @@ class QueryTracker:
         if self._pid != os.getpid():
             self._pid = os.getpid()
             warn(
-                "the monitor does not see this worker's queries, because it started before the "
-                "fork; with gunicorn --preload, call health.serve in the hook post_worker_init"
+                "the monitor started before the fork, so it does not see this worker's queries; "
+                "with gunicorn --preload, call health.serve in the hook post_worker_init"
             )
 
     def _attach(self, connection: BaseDatabaseWrapper, **_: object) -> None:
