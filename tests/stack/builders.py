@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
-from service_precheck.stack.lint.graph import Graph
-from service_precheck.stack.objects import Stack, classified
+from service_precheck.stack.model.objects import Stack, classified
+from service_precheck.stack.model.startup import Startup
 
 Json = dict[str, Any]
 
 
-def graph_of(*manifests: Json) -> Graph:
+def graph_of(*manifests: Json) -> Startup:
     """Return who waits for whom among these objects."""
-    return Graph(Stack(classified(manifest, "default") for manifest in manifests))
+    return Startup(Stack(classified(manifest, "default") for manifest in manifests))
 
 
 def workload(name: str, *targets: str, kind: str = "Deployment", **spec: object) -> Json:

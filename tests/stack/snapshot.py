@@ -13,10 +13,10 @@ from pathlib import Path
 from typing import Any
 
 from service_precheck.kubernetes.kinds import built_in
+from service_precheck.stack.inputs.kubectl import Kubectl, Reply
 from service_precheck.stack.why import show
 from service_precheck.stack.why.answer import Answer
 from service_precheck.stack.why.cluster import Cluster
-from service_precheck.stack.why.kubectl import Kubectl, Reply
 from service_precheck.stack.why.search import why
 
 Json = dict[str, Any]

@@ -16,9 +16,9 @@ from service_precheck.cli import lint as verb
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import OperatorError
 from service_precheck.kubernetes import locate
-from service_precheck.stack.lint.graph import Graph
-from service_precheck.stack.lint.manifests import Manifests
+from service_precheck.stack.inputs.manifests import Manifests
 from service_precheck.stack.lint.rules import Finding, findings
+from service_precheck.stack.model.startup import Startup
 from tests.bed.process import TOOLBOX, Finished, run
 from tests.stack.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 
@@ -31,7 +31,7 @@ def lint(*words: str, stdin: IO[str] | None = None) -> Finished:
 
 
 def found_in(path: Path) -> list[Finding]:
-    return list(findings(Graph(Manifests([str(path)], "default").stack)))
+    return list(findings(Startup(Manifests([str(path)], "default").stack)))
 
 
 @pytest.mark.parametrize("folder", sorted(STACKS.glob("[0-9]*")), ids=lambda folder: folder.name)

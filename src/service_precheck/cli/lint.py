@@ -7,10 +7,10 @@ from collections.abc import Mapping
 
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.core.text import escaped
+from service_precheck.stack.inputs.manifests import Manifests
 from service_precheck.stack.lint import show
-from service_precheck.stack.lint.graph import Graph
-from service_precheck.stack.lint.manifests import Manifests
 from service_precheck.stack.lint.rules import Level, findings
+from service_precheck.stack.model.startup import Startup
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import TEXT, choice
 
@@ -45,15 +45,15 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     # The gates will not run where lint runs. So the check of a `kube:` target must not see the pod
     # of a CI job.
     os.environ.pop("KUBERNETES_SERVICE_HOST", None)
-    graph = Graph(manifests.stack)
-    found = sorted(findings(graph), key=lambda finding: finding.level != Level.ERROR)
+    startup = Startup(manifests.stack)
+    found = sorted(findings(startup), key=lambda finding: finding.level != Level.ERROR)
     if count := len(manifests.templates):
         templates, them = ("1 template", "it") if count == 1 else (f"{count} templates", "them")
         print_error(
             f"precheck lint: skipped {templates} of a Helm chart; to check {them}, run "
             "helm template . | precheck lint -\n"
         )
-    for note in show.notes(graph):
+    for note in show.notes(startup):
         print_error(f"precheck lint: {escaped(note, show.MAX_LINE_LENGTH)}\n")
-    print(*FORMATS[options["output"]](found, graph), sep="\n")
+    print(*FORMATS[options["output"]](found, startup), sep="\n")
     return int(any(finding.level == Level.ERROR for finding in found))

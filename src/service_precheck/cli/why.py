@@ -8,10 +8,10 @@ from collections.abc import Mapping
 
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.kubernetes.kinds import built_in, is_namespace
+from service_precheck.stack.inputs.kubectl import Kubectl
 from service_precheck.stack.why import show
 from service_precheck.stack.why.answer import Status
 from service_precheck.stack.why.cluster import Cluster
-from service_precheck.stack.why.kubectl import Kubectl
 from service_precheck.stack.why.search import why
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG, PATH, TEXT, Kind, Wrong, choice

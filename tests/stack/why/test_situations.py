@@ -12,8 +12,8 @@ from datetime import UTC, datetime
 
 import pytest
 
+from service_precheck.stack.inputs.kubectl import Reply
 from service_precheck.stack.why.answer import Kind
-from service_precheck.stack.why.kubectl import Reply
 from tests.stack.snapshot import Json, Snapshot
 
 

@@ -6,8 +6,8 @@ import posixpath
 import re
 
 from service_precheck.kubernetes.objects import Json, parts, text
-from service_precheck.stack.containers import may_set
-from service_precheck.stack.objects import Stack, Workload
+from service_precheck.stack.model.containers import may_set
+from service_precheck.stack.model.objects import Stack, Workload
 
 # Another name, or a tag such as `1.0-psql`, may belong to an image with more programs.
 _OWN_IMAGE = re.compile(r"(?:.*/)?service-precheck(?::(?:latest|v?\d[\d.]*))?(?:@.*)?")

@@ -9,7 +9,7 @@ from service_precheck.kubernetes.kinds import Kind, built_in
 from service_precheck.kubernetes.objects import Json, part, parts, text
 from service_precheck.kubernetes.rights import VERBS, Rule, rule
 from service_precheck.protocols.kube.options import Spec
-from service_precheck.stack.objects import Stack, Workload
+from service_precheck.stack.model.objects import Stack, Workload
 from service_precheck.targets.target import Target
 
 

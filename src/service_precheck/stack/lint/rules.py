@@ -12,11 +12,12 @@ from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import Json, part, parts
 from service_precheck.kubernetes.objects import text as text_of
 from service_precheck.protocols.kube.options import NODE_NAME_HINT, Spec
-from service_precheck.stack.containers import command, linked_service, may_have
-from service_precheck.stack.names import LOCAL, Place, lacking_svc, place_of
-from service_precheck.stack.objects import Object, Service, Stack, Workload, as_selector
-from service_precheck.stack.roles import rbac_command
-from service_precheck.stack.waits import (
+from service_precheck.stack.model.containers import command, linked_service, may_have
+from service_precheck.stack.model.names import LOCAL, Place, lacking_svc, place_of
+from service_precheck.stack.model.objects import Object, Service, Stack, Workload, as_selector
+from service_precheck.stack.model.roles import rbac_command
+from service_precheck.stack.model.startup import Need, Stage, Startup, name_of, object_of
+from service_precheck.stack.model.waits import (
     PROBES,
     ContainerWait,
     Gate,
@@ -32,7 +33,6 @@ from service_precheck.stack.waits import (
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import OPTIONAL, Target
 
-from .graph import Graph, Need, Stage, name_of, object_of
 from .image import lacks
 from .rights import lacks_token, missing_right
 
@@ -67,10 +67,10 @@ class Finding:
     cause: str = ""
 
 
-def findings(graph: Graph) -> Iterator[Finding]:
+def findings(startup: Startup) -> Iterator[Finding]:
     """Yield each mistake in a stack once, unless an annotation ignores it."""
     seen = set()
-    for finding in _all(graph):
+    for finding in _all(startup):
         key = finding.level, finding.rule, finding.subject, finding.cause or finding.problem
         ignored = text_of(finding.subject.annotations, IGNORE).replace(",", " ").split()
         if key not in seen and finding.rule not in ignored:
@@ -78,37 +78,37 @@ def findings(graph: Graph) -> Iterator[Finding]:
             yield finding
 
 
-def skipped(graph: Graph) -> Iterator[tuple[str, str]]:
+def skipped(startup: Startup) -> Iterator[tuple[str, str]]:
     """Yield each awaited host or object outside the files, and its namespace or ""."""
-    for workload, waits in graph.waits.items():
+    for workload, waits in startup.waits.items():
         for target in (leaf for wait in waits if wait.is_sure for leaf in targets_of(wait.node)):
             if target.scheme.name == "kube":
                 namespace = Spec.from_target(target).namespace or workload.namespace
             elif target.host and target.host not in LOCAL:
                 host = lacking_svc(target.host) or target.host
-                place = place_of(host, workload.namespace, graph.stack)
+                place = place_of(host, workload.namespace, startup.stack)
                 namespace = place.namespace if place else ""
             else:
                 continue
-            if namespace not in graph.stack.namespaces:
+            if namespace not in startup.stack.namespaces:
                 yield target.where() or str(target), namespace
 
 
-def _all(graph: Graph) -> Iterator[Finding]:
-    for workload, waits in graph.waits.items():
-        yield from _gates(workload, graph)
+def _all(startup: Startup) -> Iterator[Finding]:
+    for workload, waits in startup.waits.items():
+        yield from _gates(workload, startup)
         for wait in (wait for wait in waits if wait.is_sure):
             for target in targets_of(wait.node):
                 if target.scheme.name == "kube":
-                    yield from _object(workload, target, wait, graph)
+                    yield from _object(workload, target, wait, startup)
                 elif target.host in LOCAL:
                     yield from _local(workload, target, wait)
                 elif target.host:
-                    yield from _host(workload, target, graph, is_gate=wait.is_gate)
-    yield from (_cycle(cycle, graph) for cycle in graph.cycles())
+                    yield from _host(workload, target, startup, is_gate=wait.is_gate)
+    yield from (_cycle(cycle, startup) for cycle in startup.cycles())
 
 
-def _gates(workload: Workload, graph: Graph) -> Iterator[Finding]:
+def _gates(workload: Workload, startup: Startup) -> Iterator[Finding]:
     """Yield the mistakes in the arguments of the gates in a workload's containers."""
     for container, where in containers(workload):
         program = command(container)[0] if container.get("command") and command(container) else ""
@@ -119,7 +119,7 @@ def _gates(workload: Workload, graph: Graph) -> Iterator[Finding]:
             )
             remedy = "remove command, and write the targets into args"
             yield Finding(Level.ERROR, "shell", workload, problem, remedy)
-        elif not is_gate(container) and lacks(program, container, workload, graph.stack):
+        elif not is_gate(container) and lacks(program, container, workload, startup.stack):
             # The message omits the command, because a target may contain a password.
             problem = (
                 f"the command of the container {text_of(container, 'name')} is not a program in "
@@ -129,13 +129,13 @@ def _gates(workload: Workload, graph: Graph) -> Iterator[Finding]:
             yield Finding(Level.ERROR, "program", workload, problem, remedy)
         if not is_gate(container):
             continue
-        found = gate(container, workload, graph.stack)
+        found = gate(container, workload, startup.stack)
         for mistake in found.mistakes:
             given = f" ({mistake.given!r})" if mistake.given else ""
             problem = f"the gate rejects its input: {mistake.wrong}{given}"
             yield Finding(Level.ERROR, "target", workload, problem, mistake.right)
         if has_gate_image(container) and not may_have(
-            "NODE_NAME", container, workload, graph.stack
+            "NODE_NAME", container, workload, startup.stack
         ):
             for target in (leaf for node in found.targets for leaf in leaves(node)):
                 if target.scheme.name == "kube" and Spec.from_target(target).same_node:
@@ -144,8 +144,8 @@ def _gates(workload: Workload, graph: Graph) -> Iterator[Finding]:
                     )
                     yield Finding(Level.ERROR, "target", workload, problem, NODE_NAME_HINT)
         if has_gate_image(container):
-            yield from _links(found.unknown, container, workload, graph.stack)
-            yield from _programs(found, container, workload, graph.stack)
+            yield from _links(found.unknown, container, workload, startup.stack)
+            yield from _programs(found, container, workload, startup.stack)
         limit = "--timeout" if found.options.get("timeout") else ""
         if any(node.option("timeout") and not node.option("optional") for node in found.targets):
             limit = limit or "#timeout="
@@ -206,9 +206,11 @@ def _local(workload: Workload, target: Target, wait: ContainerWait) -> Iterator[
         yield Finding(Level.ERROR, "cycle", workload, *late)
 
 
-def _host(workload: Workload, target: Target, graph: Graph, *, is_gate: bool) -> Iterator[Finding]:
+def _host(
+    workload: Workload, target: Target, startup: Startup, *, is_gate: bool
+) -> Iterator[Finding]:
     """Yield what is wrong with the Service or the pod that a target names."""
-    stack = graph.stack
+    stack = startup.stack
     short = "" if target.host in workload.aliases else lacking_svc(target.host)
     place = place_of(short or target.host, workload.namespace, stack)
     if place is None or place.namespace not in stack.namespaces:
@@ -266,7 +268,7 @@ def _host(workload: Workload, target: Target, graph: Graph, *, is_gate: bool) ->
         yield Finding(
             Level.WARNING, "addresses", workload, problem, f"write #min={most}, or add replicas"
         )
-    elif is_gate and not service.is_headless and _only_looks_up(workload, target, place, graph):
+    elif is_gate and not service.is_headless and _only_looks_up(workload, target, place, startup):
         port = service.ports[0] if service.ports else "PORT"
         problem = f"it waits for the name {text}, which resolves even if no pod of {service} runs"
         yield Finding(Level.WARNING, "name-only", workload, problem, f"write {target.host}:{port}")
@@ -315,13 +317,13 @@ def _most_pods(workloads: list[Workload], stack: Stack) -> int:
     return sum(workload.replicas for workload in workloads) if is_fixed else 0
 
 
-def _only_looks_up(workload: Workload, target: Target, place: Place, graph: Graph) -> bool:
+def _only_looks_up(workload: Workload, target: Target, place: Place, startup: Startup) -> bool:
     """Return True if a target is a name to which no gate of the workload must connect."""
     return target.scheme.name == "dns" and not any(
         other.scheme.name != "dns"
         and (OPTIONAL.name, True) not in other.given
-        and place_of(other.host, workload.namespace, graph.stack) == place
-        for wait in graph.waits[workload]
+        and place_of(other.host, workload.namespace, startup.stack) == place
+        for wait in startup.waits[workload]
         if wait.is_gate
         for other in targets_of(wait.node)
     )
@@ -469,7 +471,7 @@ def _selector(service: Service, workload: Workload, text: str, stack: Stack) -> 
 
 
 def _object(
-    workload: Workload, target: Target, wait: ContainerWait, graph: Graph
+    workload: Workload, target: Target, wait: ContainerWait, startup: Startup
 ) -> Iterator[Finding]:
     """Yield the findings about a `kube:` target's object and permissions."""
     if wait.is_gate and _includes_own_pod(target, workload):
@@ -483,16 +485,16 @@ def _object(
         yield Finding(
             Level.WARNING, "role", workload, problem, "set automountServiceAccountToken: true"
         )
-    if wait.is_gate and (needed := missing_right(workload, target, graph.stack)):
+    if wait.is_gate and (needed := missing_right(workload, target, startup.stack)):
         what = needed.resource or f"this kind of the API group {needed.group}"
         problem = f"it waits for {target}, but no role lets it list and watch {what}"
-        remedy = f"create one with {rbac_command(workload, target, graph.stack)}"
+        remedy = f"create one with {rbac_command(workload, target, startup.stack)}"
         yield Finding(Level.WARNING, "role", workload, problem, remedy)
     named = name_of(target, workload)
     if named is None:
         return
     kind, namespace, name = named
-    stack, text = graph.stack, target.address()
+    stack, text = startup.stack, target.address()
     found = object_of(target, workload, stack)
     if isinstance(found, Workload) and found.is_off:
         yield _off(found, workload, text)
@@ -524,7 +526,7 @@ def _includes_own_pod(target: Target, workload: Workload) -> bool:
     return kind is not None and kind.name == "pod" and spec.namespace in ("", workload.namespace)
 
 
-def _cycle(cycle: list[tuple[Stage, Need]], graph: Graph) -> Finding:
+def _cycle(cycle: list[tuple[Stage, Need]], startup: Startup) -> Finding:
     """Return the finding that workloads wait for each other."""
     # Start with a container's wait. Every cycle has one.
     start = next(
@@ -540,7 +542,7 @@ def _cycle(cycle: list[tuple[Stage, Need]], graph: Graph) -> Finding:
         return Finding(
             Level.ERROR, "cycle", workloads[0], problem, remedy or "remove one of these waits"
         )
-    remedy = _for_peers(workloads[0], graph)
+    remedy = _for_peers(workloads[0], startup)
     problem = f"it waits for {'its own pods' if remedy else 'itself'}: {reasons}"
     return Finding(Level.ERROR, "cycle", workloads[0], problem, remedy or "remove this wait")
 
@@ -558,16 +560,16 @@ def _reason(stage: Stage, reason: ContainerWait | str) -> str:
     )
 
 
-def _for_peers(workload: Workload, graph: Graph) -> str:
+def _for_peers(workload: Workload, startup: Startup) -> str:
     """Return the changes that let the pods of a StatefulSet wait for each other, or ""."""
     name = text_of(workload.manifest, "spec", "serviceName")
-    service = graph.stack.services.get((workload.namespace, name))
+    service = startup.stack.services.get((workload.namespace, name))
     if service is None or not service.is_headless or len(workload.pods) < 2:
         return ""
     pods, connects = set(), False
-    for wait in graph.waits[workload]:
+    for wait in startup.waits[workload]:
         for target in leaves(wait.node):
-            place = place_of(target.host, workload.namespace, graph.stack)
+            place = place_of(target.host, workload.namespace, startup.stack)
             if wait.is_sure and place and place.service == name:
                 pods.add(place.pod)
                 connects |= wait.where != Where.READINESS_PROBE and (

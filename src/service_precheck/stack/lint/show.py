@@ -7,19 +7,19 @@ from collections.abc import Iterator
 
 from service_precheck.core.text import escaped
 from service_precheck.stack.diagram import diagram
-from service_precheck.stack.waits import containers, gate, is_gate
+from service_precheck.stack.model.startup import Startup
+from service_precheck.stack.model.waits import containers, gate, is_gate
 
-from .graph import Graph
 from .rules import Finding, Level, skipped
 
 VERSION = 1
 MAX_LINE_LENGTH = 2000
 
 
-def notes(graph: Graph) -> Iterator[str]:
+def notes(startup: Startup) -> Iterator[str]:
     """Yield a sentence for each reason why lint could not check some waits."""
     outside: dict[str, set[str]] = {}
-    for name, namespace in skipped(graph):
+    for name, namespace in skipped(startup):
         outside.setdefault(namespace, set()).add(name)
     for namespace, names in sorted(outside.items()):
         reason = (
@@ -31,17 +31,17 @@ def notes(graph: Graph) -> Iterator[str]:
         yield f"skipped {', '.join(sorted(names))}: {reason}"
     unknown = {
         f"$({name})"
-        for workload in graph.waits
+        for workload in startup.waits
         for container, _ in containers(workload)
         if is_gate(container)
-        for name in gate(container, workload, graph.stack).unknown
+        for name in gate(container, workload, startup.stack).unknown
     }
     if unknown:
         names_text = ", ".join(sorted(unknown))
         yield f"skipped parts of the targets with {names_text}: the values are unknown"
 
 
-def text(found: list[Finding], graph: Graph) -> Iterator[str]:
+def text(found: list[Finding], startup: Startup) -> Iterator[str]:
     """Yield a line for each finding, and a summary."""
     for finding in found:
         yield escaped(
@@ -53,29 +53,29 @@ def text(found: list[Finding], graph: Graph) -> Iterator[str]:
     waiting = sum(
         bool(waits)
         or any(
-            is_gate(container) and gate(container, workload, graph.stack).unknown
+            is_gate(container) and gate(container, workload, startup.stack).unknown
             for container, _ in containers(workload)
         )
-        for workload, waits in graph.waits.items()
+        for workload, waits in startup.waits.items()
     )
     errors = sum(finding.level == Level.ERROR for finding in found)
     counts = ((errors, "error"), (len(found) - errors, "warning"))
     total = ", ".join(f"{count} {name}{'s' * (count != 1)}" for count, name in counts)
-    if count := len(set(skipped(graph))):
+    if count := len(set(skipped(startup))):
         total += f", {count} target{'s' * (count != 1)} skipped"
-    workloads = f"{len(graph.waits)} workload{'s' * (len(graph.waits) != 1)}"
-    verb = "waits" if 1 in (waiting, len(graph.waits)) else "wait"
+    workloads = f"{len(startup.waits)} workload{'s' * (len(startup.waits) != 1)}"
+    verb = "waits" if 1 in (waiting, len(startup.waits)) else "wait"
     yield f"{waiting} of {workloads} {verb} for something: {total}"
 
 
-def as_json(found: list[Finding], _graph: Graph) -> Iterator[str]:
+def as_json(found: list[Finding], _startup: Startup) -> Iterator[str]:
     """Yield the findings as one JSON object."""
     yield json.dumps({"v": VERSION, "findings": list(map(_fields, found))}, indent=2)
 
 
-def mermaid(_found: list[Finding], graph: Graph) -> Iterator[str]:
+def mermaid(_found: list[Finding], startup: Startup) -> Iterator[str]:
     """Yield a diagram of the waits."""
-    yield from diagram(_arrows(graph))
+    yield from diagram(_arrows(startup))
 
 
 def _fields(finding: Finding) -> dict[str, object]:
@@ -91,7 +91,7 @@ def _fields(finding: Finding) -> dict[str, object]:
     }
 
 
-def _arrows(graph: Graph) -> Iterator[tuple[str, str, str]]:
-    for workload in graph.waits:
-        for label, others in graph.edges(workload):
-            yield from ((graph.label(workload), label, other) for other in others)
+def _arrows(startup: Startup) -> Iterator[tuple[str, str, str]]:
+    for workload in startup.waits:
+        for label, others in startup.edges(workload):
+            yield from ((startup.label(workload), label, other) for other in others)

@@ -21,7 +21,6 @@ something to fix.
 | `explainer` | the words that `pending_pods` and `started_pods` share |
 | `cluster` | how the objects of the cluster belong together |
 | `requests` | what kubectl has returned so far, and what to request next |
-| `kubectl` | how to run kubectl |
 | `pods` | the states of pods and containers, and events |
 | `gate_log` | how to read the log of a gate |
 | `quotes` | which lines of a log matter |

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from enum import StrEnum
 
 from service_precheck.kubernetes.masking import without_values
-from service_precheck.stack.objects import Object, Workload
+from service_precheck.stack.model.objects import Object, Workload
 
 # A sentence lists at most this many names.
 MAX_NAMES = 4

@@ -15,11 +15,11 @@ from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.objects import number, part, parts, text
 from service_precheck.net.addresses import is_address
 from service_precheck.protocols.kube.options import Spec
-from service_precheck.stack import containers
-from service_precheck.stack.mentions import addresses_in
-from service_precheck.stack.names import LOCAL, Place, lacking_svc, set_of
-from service_precheck.stack.objects import Service
-from service_precheck.stack.roles import rbac_command
+from service_precheck.stack.model import containers
+from service_precheck.stack.model.mentions import addresses_in
+from service_precheck.stack.model.names import LOCAL, Place, lacking_svc, set_of
+from service_precheck.stack.model.objects import Service
+from service_precheck.stack.model.roles import rbac_command
 from service_precheck.stack.shell.script import commands_of
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target

@@ -8,12 +8,19 @@ from typing import TypeVar
 
 from service_precheck.kubernetes.objects import Json, number, part, text
 from service_precheck.net.addresses import is_address
-from service_precheck.stack.names import Place, place_of
-from service_precheck.stack.objects import Ingress, Object, Service, Stack, Workload, classified
-from service_precheck.stack.waits import ContainerWait, meant_by, waits
+from service_precheck.stack.inputs.kubectl import Kubectl
+from service_precheck.stack.model.names import Place, place_of
+from service_precheck.stack.model.objects import (
+    Ingress,
+    Object,
+    Service,
+    Stack,
+    Workload,
+    classified,
+)
+from service_precheck.stack.model.waits import ContainerWait, meant_by, waits
 
 from .answer import Diagnosis, Subject, duration
-from .kubectl import Kubectl
 from .pods import Container, Event, Pod, controller_of
 from .requests import Requests
 

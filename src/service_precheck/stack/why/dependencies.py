@@ -14,8 +14,8 @@ from service_precheck.kubernetes.masking import without_values
 from service_precheck.kubernetes.objects import number, parts
 from service_precheck.net.addresses import is_address
 from service_precheck.protocols.kube.options import Spec
-from service_precheck.stack.names import LOCAL, place_of
-from service_precheck.stack.waits import late_listener
+from service_precheck.stack.model.names import LOCAL, place_of
+from service_precheck.stack.model.waits import late_listener
 from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
 

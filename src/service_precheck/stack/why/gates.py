@@ -15,9 +15,9 @@ from service_precheck.core.verdict import NO_SUCH_NAME
 from service_precheck.engine.state import ExitStatus
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.kubernetes.objects import number, text
-from service_precheck.stack.containers import command
-from service_precheck.stack.mentions import valid_targets
-from service_precheck.stack.waits import Gate, gate, read_arguments
+from service_precheck.stack.model.containers import command
+from service_precheck.stack.model.mentions import valid_targets
+from service_precheck.stack.model.waits import Gate, gate, read_arguments
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 

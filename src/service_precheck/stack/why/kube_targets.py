@@ -6,8 +6,8 @@ from service_precheck.kubernetes.kinds import Kind, built_in
 from service_precheck.kubernetes.objects import text
 from service_precheck.kubernetes.rules import judge
 from service_precheck.protocols.kube.options import Criterion, Spec
-from service_precheck.stack.names import Place
-from service_precheck.stack.objects import Object, Workload
+from service_precheck.stack.model.names import Place
+from service_precheck.stack.model.objects import Object, Workload
 
 from . import operators, services
 from .answer import Diagnosis, Subject

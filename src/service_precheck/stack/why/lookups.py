@@ -8,7 +8,7 @@ from typing import NamedTuple
 from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.objects import part, text
 from service_precheck.net.addresses import is_address
-from service_precheck.stack.objects import Service
+from service_precheck.stack.model.objects import Service
 from service_precheck.targets.target import Target
 
 from .answer import listed

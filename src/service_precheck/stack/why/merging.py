@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from service_precheck.stack.objects import Object, Workload
+from service_precheck.stack.model.objects import Object, Workload
 
 from .answer import (
     Diagnosis,

@@ -10,8 +10,8 @@ from dataclasses import replace
 
 from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.objects import parts, text
-from service_precheck.stack.containers import command
-from service_precheck.stack.names import LOCAL
+from service_precheck.stack.model.containers import command
+from service_precheck.stack.model.names import LOCAL
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 

@@ -14,7 +14,7 @@ from service_precheck.kubernetes.discovery import split_kind
 from service_precheck.kubernetes.objects import text
 from service_precheck.protocols.kube.fields import compare_fields
 from service_precheck.protocols.kube.options import Spec
-from service_precheck.stack.objects import Object, Reference, Workload
+from service_precheck.stack.model.objects import Object, Reference, Workload
 
 from .answer import Diagnosis, Kind, Step, Subject
 from .cluster import Cluster

@@ -12,7 +12,7 @@ from dataclasses import replace
 
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import part, parts, text
-from service_precheck.stack.objects import Object, Workload, as_selector
+from service_precheck.stack.model.objects import Object, Workload, as_selector
 
 from .answer import (
     Advice,

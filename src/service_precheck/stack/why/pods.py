@@ -13,12 +13,12 @@ from functools import cached_property
 
 from service_precheck.kubernetes.masking import SECRET_NAME, masked
 from service_precheck.kubernetes.objects import Json, number, part, parts, text
-from service_precheck.stack.containers import commands_run
-from service_precheck.stack.objects import HOOK, Stack, Workload
+from service_precheck.stack.model.containers import commands_run
+from service_precheck.stack.model.objects import HOOK, Stack, Workload
+from service_precheck.stack.model.waits import is_gate
 from service_precheck.stack.shell.script import Command
 from service_precheck.stack.shell.tools import INERT
 from service_precheck.stack.shell.waits import is_waiting, waits_of
-from service_precheck.stack.waits import is_gate
 
 # A container that ran for longer than this before it ended is not in a crash loop.
 LONG_RUN = 3600

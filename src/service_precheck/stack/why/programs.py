@@ -13,10 +13,10 @@ from dataclasses import replace
 from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.objects import number, part
 from service_precheck.net.addresses import is_address
-from service_precheck.stack.containers import commands_run
-from service_precheck.stack.mentions import addresses_in, targets_at, valid_targets
-from service_precheck.stack.names import Place
-from service_precheck.stack.waits import PROBES, Where
+from service_precheck.stack.model.containers import commands_run
+from service_precheck.stack.model.mentions import addresses_in, targets_at, valid_targets
+from service_precheck.stack.model.names import Place
+from service_precheck.stack.model.waits import PROBES, Where
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 

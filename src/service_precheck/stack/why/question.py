@@ -5,7 +5,7 @@ from __future__ import annotations
 from service_precheck.core.errors import Mistake, OperatorError, closest
 from service_precheck.kubernetes.discovery import split_kind
 from service_precheck.kubernetes.kinds import built_in
-from service_precheck.stack.objects import Object, Reference, Workload
+from service_precheck.stack.model.objects import Object, Reference, Workload
 
 from . import operators
 from .cluster import Cluster

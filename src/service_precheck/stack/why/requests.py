@@ -19,8 +19,8 @@ from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.kubernetes.kinds import built_in, is_namespace
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.kubernetes.objects import Json, text
+from service_precheck.stack.inputs.kubectl import Kubectl, Reply
 
-from .kubectl import Kubectl, Reply
 from .pods import Container
 
 # kubectl spends most of its time on printing objects, and half of that on pods. So two of them

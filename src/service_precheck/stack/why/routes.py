@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from service_precheck.kubernetes.objects import number, parts, text
-from service_precheck.stack.names import Place
-from service_precheck.stack.objects import Backend, Ingress, Service, Workload
+from service_precheck.stack.model.names import Place
+from service_precheck.stack.model.objects import Backend, Ingress, Service, Workload
 
 from . import services
 from .answer import Diagnosis, Edit, Kind, Step, Subject, listed

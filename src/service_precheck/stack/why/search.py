@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
 
-from service_precheck.stack.objects import Ingress, Object, Service, Workload
+from service_precheck.stack.model.objects import Ingress, Object, Service, Workload
 
 from . import operators, routes
 from .answer import (

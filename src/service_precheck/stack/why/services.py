@@ -11,10 +11,10 @@ from functools import cache
 
 from service_precheck.core.errors import similar
 from service_precheck.kubernetes.objects import Json, number, part, parts, text
-from service_precheck.stack.containers import command as command_of
-from service_precheck.stack.names import Place, place_of
-from service_precheck.stack.objects import Service, Workload, as_selector
-from service_precheck.stack.waits import containers
+from service_precheck.stack.model.containers import command as command_of
+from service_precheck.stack.model.names import Place, place_of
+from service_precheck.stack.model.objects import Service, Workload, as_selector
+from service_precheck.stack.model.waits import containers
 
 from .answer import (
     Advice,

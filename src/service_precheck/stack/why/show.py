@@ -13,7 +13,7 @@ from textwrap import wrap
 
 from service_precheck.core.text import escaped
 from service_precheck.stack.diagram import diagram
-from service_precheck.stack.objects import Object
+from service_precheck.stack.model.objects import Object
 
 from .answer import Answer, Diagnosis, Finding, Kind, Status, Step, Subject, listed
 

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from service_precheck.kubernetes.masking import command_line
 from service_precheck.kubernetes.objects import number, part, parts, text
-from service_precheck.stack import containers
+from service_precheck.stack.model import containers
 from service_precheck.targets.target import Target
 
 from .answer import (

@@ -8,8 +8,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 from service_precheck.kubernetes.objects import number, part, text
-from service_precheck.stack.objects import Workload, as_selector
-from service_precheck.stack.waits import waits
+from service_precheck.stack.model.objects import Workload, as_selector
+from service_precheck.stack.model.waits import waits
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 

@@ -8,6 +8,17 @@ from dataclasses import replace
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.kubernetes.kinds import built_in
+from service_precheck.stack.shell.expansion import SECRET_NAME
+from service_precheck.stack.shell.script import Command
+from service_precheck.stack.shell.tools import DEPENDENCY_KINDS, INERT, UNKNOWN_TOOL, Role
+from service_precheck.stack.shell.waits import (
+    Address,
+    Arguments,
+    Resource,
+    Wait,
+    parse_address,
+    waits_of,
+)
 from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
@@ -15,10 +26,6 @@ from service_precheck.targets.target import Target
 from .containers import as_started
 from .names import place_of
 from .objects import Stack, Workload
-from .shell.expansion import SECRET_NAME
-from .shell.script import Command
-from .shell.tools import DEPENDENCY_KINDS, INERT, UNKNOWN_TOOL, Role
-from .shell.waits import Address, Arguments, Resource, Wait, parse_address, waits_of
 
 _DEFAULT_PORTS = {"http": "80", "https": "443"}
 _HOST_VARIABLE = re.compile(r"(\w*?)(?:HOST|HOSTNAME|SERVER|ADDR|ADDRESS)")

@@ -15,19 +15,19 @@ from graphlib import CycleError, TopologicalSorter
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import text
 from service_precheck.protocols.kube.options import Spec
-from service_precheck.stack.names import place_of
-from service_precheck.stack.objects import Object, Service, Stack, Workload
-from service_precheck.stack.waits import (
+from service_precheck.targets.groups import Node, leaves
+from service_precheck.targets.target import Target
+
+from .names import place_of
+from .objects import Object, Service, Stack, Workload
+from .orders import orders
+from .selectors import selected
+from .waits import (
     ContainerWait,
     Where,
     containers,
     waits,
 )
-from service_precheck.targets.groups import Node, leaves
-from service_precheck.targets.target import Target
-
-from .orders import orders
-from .selectors import selected
 
 # The conditions that only a ready pod has. It may have others, such as PodScheduled, while it still
 # waits.
@@ -91,7 +91,7 @@ class Need:
 _MET = Need((), 0)
 
 
-class Graph:
+class Startup:
     """Who waits for whom in a stack. `waits` contains what each workload waits for."""
 
     def __init__(self, stack: Stack) -> None:

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import product
 
-from service_precheck.stack.objects import HOOK, Workload
+from .objects import HOOK, Workload
 
 WEIGHT = "helm.sh/hook-weight"
 ARGO_HOOK, WAVE = "argocd.argoproj.io/hook", "argocd.argoproj.io/sync-wave"

@@ -6,7 +6,8 @@ import re
 from collections.abc import Iterable
 
 from service_precheck.kubernetes.objects import Json, part
-from service_precheck.stack.objects import Workload
+
+from .objects import Workload
 
 _EQUALS = re.compile(r" *([\w./-]+) *==? *([\w.-]*) *")
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import yaml
 
 from service_precheck.core.errors import Masked, Mistake, OperatorError
-from service_precheck.stack.objects import Object, Stack, classified
+from service_precheck.stack.model.objects import Object, Stack, classified
 from service_precheck.targets.masking import mask
 
 from .sizes import check_size

@@ -9,10 +9,10 @@ import re
 from collections.abc import Mapping
 
 from service_precheck.kubernetes.objects import Json, part, parts, text
+from service_precheck.stack.shell.expansion import SECRET_NAME
+from service_precheck.stack.shell.script import SHELLS, Command, commands_of
 
 from .objects import Stack, Workload
-from .shell.expansion import SECRET_NAME
-from .shell.script import SHELLS, Command, commands_of
 
 VARIABLE = re.compile(r"\$\(([A-Za-z_.-][\w.-]*)\)")
 # The images whose entrypoint is a known tool.

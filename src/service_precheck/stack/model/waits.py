@@ -17,6 +17,9 @@ from service_precheck.core.errors import Masked, Mistake, MistakeKind, OperatorE
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import Json, number, part, parts, text
 from service_precheck.protocols.kube.options import Spec
+from service_precheck.stack.shell.script import Command
+from service_precheck.stack.shell.suggestions import suggest
+from service_precheck.stack.shell.waits import Address, is_waiting, waits_in_variables, waits_of
 from service_precheck.targets.command_line import (
     misplaced_commands,
     read_gate_arguments,
@@ -41,9 +44,6 @@ from .containers import (
 from .mentions import Mentions, targets_at
 from .names import LOCAL, place_of
 from .objects import Service, Stack, Workload
-from .shell.script import Command
-from .shell.suggestions import suggest
-from .shell.waits import Address, is_waiting, waits_in_variables, waits_of
 
 GATES = ("precheck", "service-precheck")
 # The verbs of `precheck` that do not hold anything back.

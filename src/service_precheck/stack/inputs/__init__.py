@@ -1,0 +1,1 @@
+"""Read the objects of a stack from files or from a cluster."""

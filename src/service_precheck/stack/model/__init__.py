@@ -1,0 +1,14 @@
+"""The model of a stack: its objects, and the dependencies between them. It does no I/O.
+
+| module | what it knows |
+|---|---|
+| `objects` | which workloads, Services and releases a stack has, and which belong together |
+| `names`, `selectors` | which objects a host name or a selector means |
+| `containers` | which command, variables and files a container gets |
+| `mentions`, `waits` | what the containers of a workload wait for |
+| `addresses` | which servers the settings of a workload name |
+| `evidence`, `edges` | who needs whom, and how we know |
+| `orders` | in which order Helm, Argo CD and Flux create workloads |
+| `startup` | which pods can start, and which are in a deadlock |
+| `roles` | which role the gates of a service account need |
+"""
