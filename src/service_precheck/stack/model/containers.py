@@ -176,6 +176,6 @@ def files(container: Json, workload: Workload, stack: Stack) -> dict[str, str]:
 
 
 def _data(name: str, workload: Workload, stack: Stack) -> dict[str, str]:
-    found = stack.find("ConfigMap", workload.namespace, name) if name else None
+    found = stack.named("configmap", workload.namespace, name) if name else None
     data = part(found.manifest, "data") if found else {}
     return {str(key): str(value) for key, value in data.items()}

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
 from service_precheck.core.verdict import Verdict
@@ -21,6 +22,10 @@ TEMPLATES = {
     "StatefulSet": ("spec", "template"),
 }
 HOOK = "helm.sh/hook"
+# The kinds with which Flux applies objects, and their API groups.
+RELEASES = {"HelmRelease": "helm.toolkit.fluxcd.io", "Kustomization": "kustomize.toolkit.fluxcd.io"}
+# A StatefulSet gives each pod these labels.
+_POD_LABELS = ("statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index")
 # If a StatefulSet has more replicas, the names of its pods count as unknown.
 MAX_NAMES = 1000
 # The API groups of Kubernetes itself. Other groups belong to operators, which may create further
@@ -92,6 +97,15 @@ class Object:
         """The objects in `ownerReferences`."""
         owners = parts(self.manifest, "metadata", "ownerReferences")
         return [Reference.of(owner, self.namespace, text(owner, "name")) for owner in owners]
+
+    @property
+    def applied_by(self) -> Reference | None:
+        """The release that applies the object, according to the labels that Flux adds."""
+        labels = part(self.manifest, "metadata", "labels")
+        for kind, group in RELEASES.items():
+            if name := text(labels, f"{group}/name"):
+                return Reference(group, kind.lower(), text(labels, f"{group}/namespace"), name)
+        return None
 
     @property
     def verdict(self) -> Verdict:
@@ -227,8 +241,7 @@ class Service(Object):
         """Return True if the workload's pods are behind the Service."""
         same = workload.namespace == self.namespace
         labels = workload.labels
-        # A StatefulSet gives each pod a label with its name.
-        given = {"statefulset.kubernetes.io/pod-name"} if workload.kind == "StatefulSet" else set()
+        given = _POD_LABELS if workload.kind == "StatefulSet" else ()
         return same and all(
             labels.get(name) == value or name in given for name, value in self.selector.items()
         )
@@ -276,15 +289,32 @@ class Ingress(Object):
         return found
 
 
-class Stack:
-    """All objects that are known.
+class Release(Object):
+    """A Kustomization or a HelmRelease of Flux. See https://fluxcd.io/flux/components/."""
 
-    `is_complete` is False if operators may create objects that are not among them.
+    @property
+    def depends_on(self) -> list[Reference]:
+        """The releases that must be ready before Flux applies this one."""
+        return [
+            Reference.of(
+                self.manifest, text(item, "namespace") or self.namespace, text(item, "name")
+            )
+            for item in parts(self.manifest, "spec", "dependsOn")
+        ]
+
+
+class Stack:
+    """The objects that run together in one cluster. Of two with the same name, the last counts.
+
+    `name` tells the stacks of a repository apart, such as `clusters/staging`. `is_complete` is
+    False if operators may create further objects.
     """
 
-    def __init__(self, objects: Iterable[Object]) -> None:
-        self.objects = list(objects)
+    def __init__(self, objects: Iterable[Object], name: str = "") -> None:
+        self.name = name
+        self.objects = list({resource.reference: resource for resource in objects}.values())
         self.workloads = [resource for resource in self.objects if isinstance(resource, Workload)]
+        self.releases = [resource for resource in self.objects if isinstance(resource, Release)]
         self.services = {
             (resource.namespace, resource.name): resource
             for resource in self.objects
@@ -294,38 +324,47 @@ class Stack:
         self.is_complete = all(
             _is_own(text(resource.manifest, "apiVersion")) for resource in self.objects
         )
-
-    def find(self, kind: str, namespace: str, name: str) -> Object | None:
-        """Return an object by its kind and name, or None."""
-        wanted = (kind, namespace, name)
-        return next(
-            (
-                resource
-                for resource in self.objects
-                if (resource.kind, resource.namespace, resource.name) == wanted
-            ),
-            None,
-        )
+        self._named = {
+            (resource.kind.lower(), resource.namespace, resource.name): resource
+            for resource in self.objects
+        }
+        self._with_label = defaultdict[tuple[str, str, str], list[Workload]](list)
+        for workload in self.workloads:
+            for label, value in workload.labels.items():
+                self._with_label[workload.namespace, label, str(value)].append(workload)
 
     def named(self, kind: str, namespace: str, name: str) -> Object | None:
         """Return an object by its name and its kind in lower case, or None."""
-        found = (
-            resource
-            for resource in self.objects
-            if (resource.namespace, resource.name) == (namespace, name)
+        return self._named.get((kind, namespace, name))
+
+    def candidates(self, namespace: str, selector: Mapping[str, object]) -> list[Workload]:
+        """Return a short list that includes each workload whose pods match a selector."""
+        lists = (
+            self._with_label.get((namespace, label, str(value)), [])
+            for label, value in selector.items()
+            if label not in _POD_LABELS
         )
-        return next((candidate for candidate in found if candidate.kind.lower() == kind), None)
+        return min(lists, key=len, default=self.workloads)
 
     def behind(self, service: Service) -> list[Workload]:
         """Return the workloads whose pods are behind a Service."""
-        return [workload for workload in self.workloads if service.selects(workload)]
+        if service.is_external:
+            return []
+        return list(filter(service.selects, self.candidates(service.namespace, service.selector)))
+
+    def servers(self, service: Service) -> list[Workload]:
+        """Return the workloads that serve a Service. Jobs and tests often only share the labels."""
+        behind = self.behind(service)
+        return [other for other in behind if other.kind not in ("CronJob", "Job", "Pod")] or behind
 
 
 def classified(manifest: Json, namespace: str = "", source: str = "") -> Object:
-    """Return a workload, a Service or another object."""
+    """Return a workload, a Service, a release or another object."""
     kind = text(manifest, "kind")
     if kind in TEMPLATES:
         return Workload(manifest, namespace, source)
+    if RELEASES.get(kind) == text(manifest, "apiVersion").partition("/")[0]:
+        return Release(manifest, namespace, source)
     is_service = kind == "Service" and text(manifest, "apiVersion") == "v1"
     return (Service if is_service else Object)(manifest, namespace, source)
 

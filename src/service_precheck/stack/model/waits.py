@@ -41,6 +41,7 @@ from .containers import (
     may_have,
     variables,
 )
+from .evidence import Evidence, Origin
 from .mentions import Mentions, targets_at
 from .names import LOCAL, place_of
 from .objects import Service, Stack, Workload
@@ -87,6 +88,13 @@ class ContainerWait:
     is_gate: bool
     is_sure: bool = True
     connects: bool = False
+
+    @property
+    def evidence(self) -> Evidence:
+        """The place that shows this wait."""
+        if self.is_gate:
+            return Evidence(Origin.GATE, self.container)
+        return Evidence(Origin.PROBE if self.where in PROBES else Origin.LOOP, self.container)
 
 
 @dataclass(frozen=True)

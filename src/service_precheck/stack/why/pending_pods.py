@@ -339,7 +339,7 @@ class PendingPod(Explainer):
             name = f"{self._pod.name}-{text(volume, 'name')}"
         if not name:
             return None
-        claim = self._cluster.stack.find("PersistentVolumeClaim", self._pod.namespace, name)
+        claim = self._cluster.stack.named("persistentvolumeclaim", self._pod.namespace, name)
         if claim is None:
             claim = named("PersistentVolumeClaim", self._pod.namespace, name)
             cause = missing(self._cluster, claim, self._workload)

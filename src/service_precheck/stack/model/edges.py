@@ -1,0 +1,106 @@
+"""Who needs whom in a stack, and how we know."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from service_precheck.targets.groups import Node
+from service_precheck.targets.target import Target
+
+from .addresses import endpoints
+from .evidence import Evidence, Origin
+from .names import LOCAL, place_of
+from .objects import Object, Release, Service, Stack, Workload
+from .startup import object_of
+from .waits import waits
+
+
+@dataclass(frozen=True)
+class Edge:
+    """One dependency of a workload or a release, with one piece of evidence.
+
+    address: the host as written, or the name of an object, such as `job/migrate`.
+    server: the Service, workload or release at this address. It is None if the stack lacks it.
+    scheme: that of the target or the URL, or "".
+    waits: True if the client does not come up without the server. A mere address never waits.
+    is_sure: False if the client may not use the server.
+    """
+
+    client: Workload | Release
+    address: str
+    server: Object | None
+    evidence: Evidence
+    port: int | None = None
+    scheme: str = ""
+    waits: bool = False
+    is_sure: bool = True
+
+    @property
+    def service(self) -> Service | None:
+        """The server, if it is a Service."""
+        return self.server if isinstance(self.server, Service) else None
+
+
+def edges(client: Workload | Release, stack: Stack) -> Iterator[Edge]:
+    """Yield the dependencies of a workload or a release, the waits first."""
+    if isinstance(client, Release):
+        for needed in client.depends_on:
+            server = stack.named(needed.kind, needed.namespace, needed.name)
+            evidence = Evidence(Origin.FLUX, name="dependsOn")
+            yield Edge(client, f"{needed.kind}/{needed.name}", server, evidence, waits=True)
+    else:
+        yield from wait_edges(client, stack)
+        yield from address_edges(client, stack)
+
+
+def wait_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:
+    """Yield the targets of a workload's gates, wait loops and probes, also the optional ones."""
+    for wait in waits(workload, stack):
+        for target, is_required in _targets(wait.node):
+            if target.scheme.name == "kube":
+                address = target.address().removeprefix("kube://")
+                server = object_of(target, workload, stack)
+            elif target.host and target.host not in LOCAL:
+                address, server = target.host, _service(target.host, workload, stack)
+            else:
+                continue
+            yield Edge(
+                workload,
+                address,
+                server,
+                wait.evidence,
+                target.port,
+                target.scheme.name if wait.is_gate else "",
+                waits=wait.is_sure and is_required,
+                is_sure=wait.is_sure,
+            )
+
+
+def address_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:
+    """Yield the servers that a workload's own settings name."""
+    for endpoint in endpoints(workload, stack):
+        yield Edge(
+            workload,
+            endpoint.host,
+            _service(endpoint.host, workload, stack),
+            endpoint.evidence,
+            endpoint.port,
+            endpoint.scheme,
+            is_sure=endpoint.is_sure,
+        )
+
+
+def _targets(node: Node, *, is_required: bool = True) -> Iterator[tuple[Target, bool]]:
+    """Yield each target that should be ready, with False if it is optional."""
+    is_required = is_required and not node.option("optional")
+    if isinstance(node, Target):
+        yield node, is_required
+    elif node.kind != "not":
+        for member in node.members:
+            yield from _targets(member, is_required=is_required)
+
+
+def _service(host: str, workload: Workload, stack: Stack) -> Service | None:
+    place = place_of(host, workload.namespace, stack)
+    return stack.services.get((place.namespace, place.service)) if place else None
