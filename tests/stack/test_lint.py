@@ -17,7 +17,8 @@ from service_precheck.cli.gate import understand
 from service_precheck.core.errors import OperatorError
 from service_precheck.kubernetes import locate
 from service_precheck.stack.inputs.manifests import Manifests
-from service_precheck.stack.lint.rules import Finding, findings
+from service_precheck.stack.lint.findings import Finding
+from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.startup import Startup
 from tests.bed.process import TOOLBOX, Finished, run
 from tests.stack.builders import Json, graph_of, headless, service, shell, three, with_pod, workload

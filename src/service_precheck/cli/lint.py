@@ -9,7 +9,8 @@ from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.core.text import escaped
 from service_precheck.stack.inputs.manifests import Manifests
 from service_precheck.stack.lint import show
-from service_precheck.stack.lint.rules import Level, findings
+from service_precheck.stack.lint.findings import Level
+from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.startup import Startup
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import TEXT, choice

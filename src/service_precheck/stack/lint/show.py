@@ -10,7 +10,8 @@ from service_precheck.stack.diagram import diagram
 from service_precheck.stack.model.startup import Startup
 from service_precheck.stack.model.waits import containers, gate, is_gate
 
-from .rules import Finding, Level, skipped
+from .findings import Finding, Level
+from .rules import skipped
 
 VERSION = 1
 MAX_LINE_LENGTH = 2000

@@ -1,0 +1,91 @@
+"""Find waits that block each other."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from service_precheck.kubernetes.objects import text as text_of
+from service_precheck.stack.model.names import place_of
+from service_precheck.stack.model.objects import Workload
+from service_precheck.stack.model.startup import Need, Stage, Startup
+from service_precheck.stack.model.waits import (
+    PROBES,
+    ContainerWait,
+    Where,
+    late_listener,
+)
+from service_precheck.targets.groups import leaves
+from service_precheck.targets.target import Target
+
+from .findings import Finding, Level, Rule
+
+
+def check_cycles(startup: Startup) -> Iterator[Finding]:
+    """Yield a finding for each deadlock."""
+    return (_cycle(cycle, startup) for cycle in startup.cycles())
+
+
+def check_local(workload: Workload, target: Target, wait: ContainerWait) -> Iterator[Finding]:
+    """Yield the finding that an init container waits for a later container of its pod."""
+    # In the node's network, another pod may have the port.
+    is_needed = not target.flag("optional") and not workload.pod.get("hostNetwork")
+    if is_needed and (late := late_listener(workload, wait.container, target.port)):
+        yield Finding(Level.ERROR, Rule.CYCLE, workload, *late)
+
+
+def _cycle(cycle: list[tuple[Stage, Need]], startup: Startup) -> Finding:
+    """Return the finding that workloads wait for each other."""
+    # Start with a container's wait. Every cycle has one.
+    start = next(
+        (at for at, (_, need) in enumerate(cycle) if isinstance(need.reason, ContainerWait)), 0
+    )
+    cycle = cycle[start:] + cycle[:start]
+    workloads = list(dict.fromkeys(stage.workload for stage, _ in cycle))
+    *others, last = (workload.name for workload in workloads)
+    reasons = "; ".join(_reason(stage, need.reason) for stage, need in cycle if need.reason)
+    remedy = next((need.remedy for _, need in cycle if need.remedy), "")
+    if others:
+        problem = f"{', '.join(others)} and {last} wait for each other: {reasons}"
+        return Finding(
+            Level.ERROR, Rule.CYCLE, workloads[0], problem, remedy or "remove one of these waits"
+        )
+    remedy = _for_peers(workloads[0], startup)
+    problem = f"it waits for {'its own pods' if remedy else 'itself'}: {reasons}"
+    return Finding(Level.ERROR, Rule.CYCLE, workloads[0], problem, remedy or "remove this wait")
+
+
+def _reason(stage: Stage, reason: ContainerWait | str) -> str:
+    """Return one step of a cycle."""
+    if isinstance(reason, str):
+        return reason
+    name, node = stage.workload.name, reason.node
+    what = (isinstance(node, Target) and node.where()) or node
+    if reason.where in PROBES:
+        return f"the {reason.where} of {name} needs {what}"
+    return f"{name} waits for {what}" + (
+        "" if reason.is_gate else f" (container {reason.container})"
+    )
+
+
+def _for_peers(workload: Workload, startup: Startup) -> str:
+    """Return the changes that let the pods of a StatefulSet wait for each other, or ""."""
+    name = text_of(workload.manifest, "spec", "serviceName")
+    service = startup.stack.services.get((workload.namespace, name))
+    if service is None or not service.is_headless or len(workload.pods) < 2:
+        return ""
+    pods, connects = set(), False
+    for wait in startup.waits[workload]:
+        for target in leaves(wait.node):
+            place = place_of(target.host, workload.namespace, startup.stack)
+            if wait.is_sure and place and place.service == name:
+                pods.add(place.pod)
+                connects |= wait.where != Where.READINESS_PROBE and (
+                    wait.connects or target.scheme.name != "dns"
+                )
+    needs_later_pod = not pods.isdisjoint(workload.pods[1:])
+    changes = {
+        "wait only for their names, without a port": connects,
+        "set podManagementPolicy: Parallel": workload.is_ordered and needs_later_pod,
+        f"set publishNotReadyAddresses: true in {service}": not service.publishes_early,
+    }
+    return ", and ".join(change for change, is_needed in changes.items() if is_needed and pods)

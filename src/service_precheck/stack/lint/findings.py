@@ -1,0 +1,81 @@
+"""The rules of `precheck lint`, and the mistakes that they find."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import StrEnum
+
+from service_precheck.stack.model.objects import Object, Workload
+
+
+class Level(StrEnum):
+    """How serious a finding is. Only an error makes `precheck lint` fail."""
+
+    ERROR = "error"
+    WARNING = "warning"
+
+
+class Rule(StrEnum):
+    """A kind of mistake."""
+
+    ADDRESSES = "addresses"
+    CYCLE = "cycle"
+    MISSING = "missing"
+    NAME_ONLY = "name-only"
+    OFF = "off"
+    POD = "pod"
+    PORT = "port"
+    PROGRAM = "program"
+    ROLE = "role"
+    SELECTOR = "selector"
+    SHELL = "shell"
+    TARGET = "target"
+    TIME_LIMIT = "time-limit"
+
+
+DESCRIPTIONS = {
+    Rule.ADDRESSES: "A gate needs more addresses than a Service has.",
+    Rule.CYCLE: "Workloads or releases wait for each other.",
+    Rule.MISSING: "A dependency is not in the manifests.",
+    Rule.NAME_ONLY: "A wait only looks up a name that always resolves.",
+    Rule.OFF: "A dependency starts no pods.",
+    Rule.POD: "A wait names a pod that will not exist.",
+    Rule.PORT: "A Service does not have or forward a port.",
+    Rule.PROGRAM: "The gate's image lacks a program.",
+    Rule.ROLE: "A gate may not read the object that it waits for.",
+    Rule.SELECTOR: "A Service's selector matches no pod.",
+    Rule.SHELL: "The gate's image has no shell.",
+    Rule.TARGET: "The gate rejects its input.",
+    Rule.TIME_LIMIT: "A gate in an init container can give up.",
+}
+
+
+@dataclass(frozen=True)
+class Finding:
+    """A mistake in a stack: what is wrong with an object, and what to write instead.
+
+    `cause` is the same for findings that differ only in the wait that they name.
+    """
+
+    level: Level
+    rule: Rule
+    subject: Object
+    problem: str
+    remedy: str
+    cause: str = ""
+
+
+def missing(workload: Workload, text: str, what: str, near: list[str], *, is_sure: bool) -> Finding:
+    """Return the finding that there is no such object. `near` contains the similar names, if any.
+
+    `is_sure` is False if the object may appear anyway, for example because an operator creates it.
+    """
+    problem = f"it waits for {text}, but there is no {what}"
+    if not near:
+        remedy = f"create it or remove the wait, unless the {what} is already in the cluster"
+        return Finding(Level.WARNING, Rule.MISSING, workload, problem, remedy, what)
+    question = f"did you mean {' or '.join(near)}?"
+    if not is_sure:
+        remedy = f"{question} If not, the {what} may already be in the cluster"
+        return Finding(Level.WARNING, Rule.MISSING, workload, problem, remedy, what)
+    return Finding(Level.ERROR, Rule.MISSING, workload, problem, question, what)
