@@ -16,7 +16,7 @@ from service_precheck.cli import lint as verb
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import OperatorError
 from service_precheck.kubernetes import locate
-from service_precheck.stack.inputs.manifests import Manifests
+from service_precheck.stack.inputs.repository import read_stacks
 from service_precheck.stack.lint.findings import Finding
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.startup import Startup
@@ -32,7 +32,7 @@ def lint(*words: str, stdin: IO[str] | None = None) -> Finished:
 
 
 def found_in(path: Path) -> list[Finding]:
-    return list(findings(Startup(Manifests([str(path)], "default").stack)))
+    return list(findings(Startup(read_stacks([str(path)]).stacks[0])))
 
 
 @pytest.mark.parametrize("folder", sorted(STACKS.glob("[0-9]*")), ids=lambda folder: folder.name)
@@ -645,7 +645,7 @@ def test_an_emoji_in_json(tmp_path: Path) -> None:
     """JSON escapes such a character as a surrogate pair, which libyaml rejects."""
     manifest = annotated(workload("a"), "note", "\U0001f504 \\ud83d\\udd04")
     (tmp_path / "a.json").write_text(json.dumps(manifest))
-    (found,) = Manifests([str(tmp_path)], "default").stack.objects
+    (found,) = read_stacks([str(tmp_path)]).stacks[0].objects
     assert found.manifest == manifest
 
 
