@@ -8,6 +8,7 @@
 | `mentions`, `waits` | what the containers of a workload wait for |
 | `addresses` | which servers the settings of a workload name |
 | `evidence`, `edges` | who needs whom, and how we know |
+| `servers` | whether an edge leads to a database, a queue, telemetry or another service |
 | `orders` | in which order Helm, Argo CD and Flux create workloads |
 | `startup` | which pods can start, and which are in a deadlock |
 | `roles` | which role the gates of a service account need |

@@ -1,0 +1,45 @@
+"""What kind of server an edge leads to."""
+
+from __future__ import annotations
+
+import pytest
+
+from service_precheck.stack.model.edges import Edge
+from service_precheck.stack.model.evidence import Evidence, Origin
+from service_precheck.stack.model.objects import Service, Stack, Workload
+from service_precheck.stack.model.servers import server_of
+
+
+@pytest.mark.parametrize(
+    ("image", "ports", "used", "expected"),
+    [
+        ("own", {"a": 5432}, ("jdbc:postgresql", None), "database postgresql 5432"),
+        ("own", {"a": 3306}, ("", None), "database mysql 3306"),
+        ("own", {"tcp-redis": 7000}, ("", 7000), "cache redis 7000"),
+        ("example.org:5000/valkey:8", {"a": 7000}, ("", None), "cache redis 7000"),
+        ("redis", {"metrics": 9121, "a": 6379}, ("", None), "cache redis 6379"),
+        ("redis", {"metrics": 9121, "a": 6379}, ("", 9121), "telemetry  9121"),
+        ("rabbitmq", {"a": 5672, "b": 15672}, ("http", 15672), "service  15672"),
+        ("mongo-express", {"a": 8081}, ("", 8081), "service  8081"),
+        ("postgres-exporter", {"a": 9187}, ("", None), "telemetry  9187"),
+        ("cp-kafka", {"a": 9092}, ("", 9092), "queue kafka 9092"),
+        ("own", {"a": 9092}, ("", 9092), "service  9092"),
+        ("nats", {"a": 8222, "b": 4222}, ("", None), "queue  4222"),
+        ("own", {"a": 4317}, ("http", 4317), "telemetry  4317"),
+        ("own", {"a": 80, "b": 81}, ("", None), "service  None"),
+    ],
+)
+def test_server(
+    image: str, ports: dict[str, int], used: tuple[str, int | None], expected: str
+) -> None:
+    """The URL's scheme, the port, its name and the image show what a server is."""
+    metadata = {"name": "far", "labels": {"app": "far"}}
+    pod = Workload(
+        {"kind": "Pod", "metadata": metadata, "spec": {"containers": [{"image": image}]}}
+    )
+    entries = [{"name": name, "port": port} for name, port in ports.items()]
+    spec = {"selector": {"app": "far"}, "ports": entries}
+    service = Service({"kind": "Service", "metadata": metadata, "spec": spec})
+    edge = Edge(pod, "far", service, Evidence(Origin.VARIABLE), scheme=used[0], port=used[1])
+    server = server_of(edge, Stack([pod, service]))
+    assert f"{server.category} {server.scheme} {server.port}" == expected
