@@ -17,7 +17,7 @@ from .printing import print_error
 from .stacks import INPUT_OPTIONS, read_inputs
 from .syntax import Syntax
 
-FORMATS = {"text": show.text, "json": show.as_json, "mermaid": show.mermaid}
+FORMATS = {"text": show.text, "json": show.as_json}
 OPTIONS = (
     Option("output", choice(*FORMATS), "the format of the results", "text"),
     *INPUT_OPTIONS,

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from service_precheck.kubernetes.objects import text as text_of
 from service_precheck.stack.model.names import place_of
 from service_precheck.stack.model.objects import Workload
-from service_precheck.stack.model.startup import Need, Stage, Startup
+from service_precheck.stack.model.startup import Startup, Step
 from service_precheck.stack.model.waits import (
     PROBES,
     ContainerWait,
@@ -33,32 +33,30 @@ def check_local(workload: Workload, target: Target, wait: ContainerWait) -> Iter
         yield Finding(Level.ERROR, Rule.CYCLE, workload, *late)
 
 
-def _cycle(cycle: list[tuple[Stage, Need]], startup: Startup) -> Finding:
-    """Return the finding that workloads wait for each other."""
-    # Start with a container's wait. Every cycle has one.
-    start = next(
-        (at for at, (_, need) in enumerate(cycle) if isinstance(need.reason, ContainerWait)), 0
-    )
+def _cycle(cycle: list[Step], startup: Startup) -> Finding:
+    """Return the finding that workloads or releases wait for each other."""
+    # Start with a container's wait, if there is one.
+    start = next((at for at, step in enumerate(cycle) if isinstance(step.reason, ContainerWait)), 0)
     cycle = cycle[start:] + cycle[:start]
-    workloads = list(dict.fromkeys(stage.workload for stage, _ in cycle))
-    *others, last = (workload.name for workload in workloads)
-    reasons = "; ".join(_reason(stage, need.reason) for stage, need in cycle if need.reason)
-    remedy = next((need.remedy for _, need in cycle if need.remedy), "")
+    subject = cycle[0].subject
+    *others, last = dict.fromkeys(step.subject for step in cycle)
+    reasons = "; ".join(map(_reason, cycle))
+    remedy = next((step.remedy for step in cycle if step.remedy), "")
     if others:
-        problem = f"{', '.join(others)} and {last} wait for each other: {reasons}"
-        return Finding(
-            Level.ERROR, Rule.CYCLE, workloads[0], problem, remedy or "remove one of these waits"
-        )
-    remedy = _for_peers(workloads[0], startup)
-    problem = f"it waits for {'its own pods' if remedy else 'itself'}: {reasons}"
-    return Finding(Level.ERROR, Rule.CYCLE, workloads[0], problem, remedy or "remove this wait")
+        names = f"{', '.join(other.name for other in others)} and {last.name}"
+        problem, remedy = f"{names} wait for each other", remedy or "remove one of these waits"
+    elif isinstance(subject, Workload) and (remedy := _for_peers(subject, startup)):
+        problem = "it waits for its own pods"
+    else:
+        problem, remedy = "it waits for itself", remedy or "remove this wait"
+    return Finding(Level.ERROR, Rule.CYCLE, subject, f"{problem}: {reasons}", remedy)
 
 
-def _reason(stage: Stage, reason: ContainerWait | str) -> str:
+def _reason(step: Step) -> str:
     """Return one step of a cycle."""
-    if isinstance(reason, str):
+    if isinstance(reason := step.reason, str):
         return reason
-    name, node = stage.workload.name, reason.node
+    name, node = step.subject.name, reason.node
     what = (isinstance(node, Target) and node.where()) or node
     if reason.where in PROBES:
         return f"the {reason.where} of {name} needs {what}"

@@ -6,7 +6,6 @@ import json
 from collections.abc import Iterator
 
 from service_precheck.core.text import escaped
-from service_precheck.stack.diagram import diagram
 from service_precheck.stack.model.startup import Startup
 from service_precheck.stack.model.waits import containers, gate, is_gate
 
@@ -74,11 +73,6 @@ def as_json(found: list[Finding], _startup: Startup) -> Iterator[str]:
     yield json.dumps({"v": VERSION, "findings": list(map(_fields, found))}, indent=2)
 
 
-def mermaid(_found: list[Finding], startup: Startup) -> Iterator[str]:
-    """Yield a diagram of the waits."""
-    yield from diagram(_arrows(startup))
-
-
 def _fields(finding: Finding) -> dict[str, object]:
     subject = finding.subject
     return {
@@ -90,9 +84,3 @@ def _fields(finding: Finding) -> dict[str, object]:
         "wrong": finding.problem,
         "right": finding.remedy,
     }
-
-
-def _arrows(startup: Startup) -> Iterator[tuple[str, str, str]]:
-    for workload in startup.waits:
-        for label, others in startup.edges(workload):
-            yield from ((startup.label(workload), label, other) for other in others)

@@ -12,7 +12,7 @@ from service_precheck.kubernetes.objects import Json, part, parts, text
 from service_precheck.stack.shell.expansion import SECRET_NAME
 from service_precheck.stack.shell.script import SHELLS, Command, commands_of
 
-from .objects import Stack, Workload
+from .objects import Stack, Workload, once_per_stack
 
 VARIABLE = re.compile(r"\$\(([A-Za-z_.-][\w.-]*)\)")
 # The images whose entrypoint is a known tool.
@@ -26,6 +26,7 @@ _LINK = re.compile(
     r"(?P<service>[A-Z\d_]+?)_(?:SERVICE_(?:HOST|PORT(?:_\w+)?)"
     r"|PORT_\d+_(?:TCP|UDP|SCTP)_(?:ADDR|PORT|PROTO)|(?P<url>PORT(?:_\d+_(?:TCP|UDP|SCTP))?))"
 )
+_LINK_USE = re.compile(r"\b(?P<service>[A-Z\d_]+)_SERVICE_(?:HOST|PORT)\b")
 
 
 def command(container: Json) -> list[str]:
@@ -42,9 +43,10 @@ def as_started(word: str, values: Mapping[str, str]) -> str:
     )
 
 
+@once_per_stack
 def commands_run(container: Json, workload: Workload, stack: Stack) -> list[Command]:
     """Return the commands that a container runs, including those in scripts from ConfigMaps."""
-    values = links(workload, stack)
+    values = links(container, workload, stack)
     given = variables(container, workload, stack)
     public = {name: value for name, value in given.items() if not SECRET_NAME.search(name)}
     values |= {name: as_started(value, values | public) for name, value in public.items()}
@@ -104,9 +106,7 @@ def may_have(
 def is_url_link(name: str, workload: Workload, stack: Stack) -> bool:
     """Return True if a Service in the stack sets a variable to `tcp://IP:PORT`."""
     link = _LINK.fullmatch(name)
-    return bool(
-        link and link["url"] and f"{link['service']}_SERVICE_HOST" in links(workload, stack)
-    )
+    return bool(link and link["url"] and _linked_port(_service_of(link), workload, stack))
 
 
 def linked_service(name: str, container: Json, workload: Workload, stack: Stack) -> str:
@@ -142,18 +142,25 @@ def may_set(name: str, container: Json, workload: Workload, stack: Stack) -> boo
     )
 
 
-def links(workload: Workload, stack: Stack) -> dict[str, str]:
-    """Return the variables that Kubernetes sets for each Service.
-
-    The name takes the place of the address.
-    """
+def links(container: Json, workload: Workload, stack: Stack) -> dict[str, str]:
+    """Return the service links that a container mentions. The name replaces the address."""
+    texts = (
+        *command(container),
+        *variables(container, workload, stack).values(),
+        *files(container, workload, stack).values(),
+    )
     found = {}
-    for (namespace, name), service in stack.services.items():
-        if namespace == workload.namespace and service.ports and _may_link(name, workload, stack):
-            start = name.upper().replace("-", "_")
-            found[f"{start}_SERVICE_HOST"] = name
-            found[f"{start}_SERVICE_PORT"] = str(service.ports[0])
+    for content in (content for content in texts if "_SERVICE_" in content):
+        for link in _LINK_USE.finditer(content):
+            if port := _linked_port(name := _service_of(link), workload, stack):
+                found[link[0]] = name if link[0].endswith("HOST") else str(port)
     return found
+
+
+def _linked_port(name: str, workload: Workload, stack: Stack) -> int | None:
+    """Return the first port of a Service in the stack, if a workload gets its links."""
+    service = stack.services.get((workload.namespace, name))
+    return next(iter(service.ports), None) if service and _may_link(name, workload, stack) else None
 
 
 def files(container: Json, workload: Workload, stack: Stack) -> dict[str, str]:

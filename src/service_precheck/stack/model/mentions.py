@@ -142,10 +142,11 @@ class Mentions:
 
     def _selected(self, selector: str, namespace: str) -> Iterator[Workload]:
         """Yield the workloads whose pods have the labels of a selector such as `app=db,tier=a`."""
-        labels = [pair.partition("=") for pair in selector.split(",")]
-        for workload in self._stack.workloads:
+        pairs = (pair.partition("=") for pair in selector.split(","))
+        labels = {key: value.lstrip("=") for key, _, value in pairs}
+        for workload in self._stack.candidates(namespace, labels):
             is_owner = workload.kind in ("DaemonSet", "Deployment", "StatefulSet")
-            matches = all(workload.labels.get(key) == value.lstrip("=") for key, _, value in labels)
+            matches = all(workload.labels.get(key) == value for key, value in labels.items())
             if is_owner and matches and workload.namespace == namespace:
                 yield workload
 

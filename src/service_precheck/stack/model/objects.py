@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
+from functools import cached_property, wraps
+from typing import Any, TypeVar, cast
 
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes.kinds import Kind, built_in
@@ -22,6 +24,8 @@ TEMPLATES = {
     "StatefulSet": ("spec", "template"),
 }
 HOOK = "helm.sh/hook"
+# The admission policy in the examples adds a gate with the targets in this annotation.
+INJECTION = "service-precheck/targets"
 # The kinds with which Flux applies objects, and their API groups.
 RELEASES = {"HelmRelease": "helm.toolkit.fluxcd.io", "Kustomization": "kustomize.toolkit.fluxcd.io"}
 # A StatefulSet gives each pod these labels.
@@ -31,6 +35,8 @@ MAX_NAMES = 1000
 # The API groups of Kubernetes itself. Other groups belong to operators, which may create further
 # objects.
 _OWN_GROUPS = ("", "apps", "autoscaling", "batch", "extensions", "policy")
+
+Reader = TypeVar("Reader", bound=Callable[..., object])
 
 
 @dataclass(frozen=True)
@@ -87,7 +93,7 @@ class Object:
         """The annotations of the object."""
         return part(self.manifest, "metadata", "annotations")
 
-    @property
+    @cached_property
     def reference(self) -> Reference:
         """The reference to this object."""
         return Reference.of(self.manifest, self.namespace, self.name)
@@ -98,7 +104,7 @@ class Object:
         owners = parts(self.manifest, "metadata", "ownerReferences")
         return [Reference.of(owner, self.namespace, text(owner, "name")) for owner in owners]
 
-    @property
+    @cached_property
     def applied_by(self) -> Reference | None:
         """The release that applies the object, according to the labels that Flux adds."""
         labels = part(self.manifest, "metadata", "labels")
@@ -118,15 +124,25 @@ class Object:
 class Workload(Object):
     """An object that creates pods, or a single pod."""
 
-    @property
+    @cached_property
     def template(self) -> Json:
         """The metadata and the spec of the workload's pods."""
         return part(self.manifest, *TEMPLATES[self.kind])
 
-    @property
+    @cached_property
     def pod(self) -> Json:
         """The spec of the workload's pods."""
         return part(self.template, "spec")
+
+    @cached_property
+    def injected_gate(self) -> Json | None:
+        """The container that the admission policy will add for the annotation, or None."""
+        targets = text(self.template, "metadata", "annotations", INJECTION)
+        names = (text(container, "name") for container in parts(self.pod, "initContainers"))
+        if not targets or "precheck" in names or text(self.template, "metadata", "uid"):
+            return None
+        variable = {"name": "PRECHECK_TARGETS", "value": targets}
+        return {"name": "precheck", "image": "service-precheck", "env": [variable]}
 
     @property
     def account(self) -> str:
@@ -146,7 +162,7 @@ class Workload(Object):
             for name in names
         }
 
-    @property
+    @cached_property
     def labels(self) -> Json:
         """The labels of the workload's pods."""
         return part(self.template, "metadata", "labels")
@@ -169,7 +185,7 @@ class Workload(Object):
             return "is paused"
         return ""
 
-    @property
+    @cached_property
     def pods(self) -> tuple[str, ...]:
         """The names of the pods, if they are known in advance.
 
@@ -324,6 +340,7 @@ class Stack:
         self.is_complete = all(
             _is_own(text(resource.manifest, "apiVersion")) for resource in self.objects
         )
+        self.cache: dict[object, Any] = {}
         self._named = {
             (resource.kind.lower(), resource.namespace, resource.name): resource
             for resource in self.objects
@@ -356,6 +373,20 @@ class Stack:
         """Return the workloads that serve a Service. Jobs and tests often only share the labels."""
         behind = self.behind(service)
         return [other for other in behind if other.kind not in ("CronJob", "Job", "Pod")] or behind
+
+
+def once_per_stack(reader: Reader) -> Reader:
+    """Cache a function whose last argument is a stack. Callers must not change its results."""
+
+    @wraps(reader)
+    def cached(*arguments: object) -> object:
+        # Containers are not hashable. The cache keeps the arguments, so their ids stay unique.
+        cache, key = cast("Stack", arguments[-1]).cache, (reader, *map(id, arguments))
+        if key not in cache:
+            cache[key] = reader(*arguments), arguments
+        return cache[key][0]
+
+    return cast("Reader", cached)
 
 
 def classified(manifest: Json, namespace: str = "", source: str = "") -> Object:

@@ -3,30 +3,39 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections import defaultdict
 
 from service_precheck.kubernetes.objects import Json, part
 
-from .objects import Workload
+from .objects import Stack, Workload, once_per_stack
 
 _EQUALS = re.compile(r" *([\w./-]+) *==? *([\w.-]*) *")
 
 
-def selected(kind: str, selector: str, workloads: Iterable[Workload]) -> list[Workload]:
+def selected(kind: str, selector: str, namespace: str, stack: Stack) -> list[Workload]:
     """Return the workloads that are or create objects of a kind with a selector's labels.
 
     The list is empty unless the selector has the form `app=db,tier=main`. Others, such as
-    `app!=db`, easily match objects outside the files.
+    `app!=db`, easily match objects outside the files. The namespace "" means all namespaces.
     """
     found = [_EQUALS.fullmatch(requirement) for requirement in selector.split(",")]
-    return [
-        workload
-        for workload in workloads
-        if all(
-            candidate and _labels(kind, workload).get(candidate[1]) == candidate[2]
-            for candidate in found
-        )
-    ]
+    keys = [(kind, namespace, match[1], match[2]) for match in found if match]
+    if len(keys) < len(found):
+        return []
+    fewest, *others = sorted((_index(stack).get(key, {}) for key in keys), key=len)
+    return [workload for workload in fewest if all(workload in other for other in others)]
+
+
+@once_per_stack
+def _index(stack: Stack) -> dict[tuple[str, ...], dict[Workload, None]]:
+    """Return the workloads for each kind, namespace, label and value."""
+    index = defaultdict[tuple[str, ...], dict[Workload, None]](dict)
+    for workload in stack.workloads:
+        for kind in ("pod", "job", workload.kind.lower()):
+            for label, value in _labels(kind, workload).items():
+                for namespace in ("", workload.namespace):
+                    index[kind, namespace, label, str(value)][workload] = None
+    return index
 
 
 def _labels(kind: str, workload: Workload) -> Json:

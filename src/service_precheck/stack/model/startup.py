@@ -1,26 +1,29 @@
-"""Find out who waits for whom, and which pods can never start.
+"""Play through the start of a stack, and find out which pods can never start.
 
 A pod goes through three stages: it has an address, its containers have started, and it is ready. A
-stage is reached when everything that it needs is reached. Stages that are never reached belong to a
-cycle, or need one.
+release of Flux has started once it is applied. A stage is reached when everything that it needs is
+reached. Stages that are never reached belong to a cycle, or need one.
 """
 
 from __future__ import annotations
 
+from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
-from graphlib import CycleError, TopologicalSorter
+from functools import cache
+from itertools import pairwise
+from typing import NamedTuple, cast
 
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import text
 from service_precheck.protocols.kube.options import Spec
-from service_precheck.targets.groups import Node, leaves
+from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
 
 from .names import place_of
-from .objects import Object, Service, Stack, Workload
-from .orders import orders
+from .objects import Object, Release, Service, Stack, Workload
+from .orders import Order, health_checks, orders, release_of
 from .selectors import selected
 from .waits import (
     ContainerWait,
@@ -42,135 +45,179 @@ class Milestone(StrEnum):
     READY = "ready"
 
 
-@dataclass(frozen=True)
-class Stage:
-    """A stage of a workload's pods. For a StatefulSet, `pod` is the name of one pod."""
+class Stage(NamedTuple):
+    """A stage of a release, or of a workload's pods. For a StatefulSet, `pod` names one pod."""
 
-    workload: Workload
+    subject: Workload | Release
     milestone: Milestone
     pod: str = ""
 
 
-def stages(workload: Workload, milestone: Milestone) -> list[Stage]:
-    """Return a stage of each of a workload's pods, or one stage if their names are unknown."""
-    return [Stage(workload, milestone, pod) for pod in workload.pods or ("",)]
+def stages(subject: Workload | Release, milestone: Milestone) -> list[Stage]:
+    """Return a stage of each of a workload's pods, or one stage if there are no known names."""
+    pods = subject.pods if isinstance(subject, Workload) else ()
+    return [Stage(subject, milestone, pod) for pod in pods or ("",)]
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False)
 class Need:
-    """What a stage needs: at least `count` of its `parts`, which are stages or further needs.
+    """At least `count` of some stages or further needs. Many stages can share one need.
 
-    `reason` is the wait of a container, or a sentence about an order that Kubernetes or Helm keeps.
-    It is None for the stages of the same pod. `remedy` is the way to change the order of Helm or
-    Argo CD.
+    `reason` is the wait of a container, the order of a tool, or a sentence. `remedy` is the way to
+    remove the need.
     """
 
     parts: Sequence[Need | Stage]
     count: int = 1
-    reason: ContainerWait | str | None = None
+    reason: ContainerWait | Order | str = ""
     remedy: str = ""
 
-    def is_met(self, reached: set[Stage]) -> bool:
-        """Return True if enough of the parts are reached."""
-        met = sum(
-            part in reached if isinstance(part, Stage) else part.is_met(reached)
-            for part in self.parts
-        )
-        return met >= self.count
 
-    def missing(self, reached: set[Stage]) -> Iterator[Stage]:
-        """Yield the stages whose absence keeps this need from being met."""
-        for part in self.parts:
-            if isinstance(part, Stage):
-                if part not in reached:
-                    yield part
-            elif not part.is_met(reached):
-                yield from part.missing(reached)
+@dataclass(frozen=True)
+class Step:
+    """One link of a cycle: a wait of the subject, or a sentence about an order with its remedy."""
+
+    subject: Workload | Release
+    reason: ContainerWait | str
+    remedy: str = ""
 
 
 _MET = Need((), 0)
 
 
 class Startup:
-    """Who waits for whom in a stack. `waits` contains what each workload waits for."""
+    """The start of a stack, as if its waits were the only problem. The cost is linear.
+
+    waits: what each workload waits for.
+    reached: each reachable stage and need, with the parts that were enough for it.
+    """
 
     def __init__(self, stack: Stack) -> None:
         self.stack = stack
-        self.waits: dict[Workload, tuple[ContainerWait, ...]] = {}
-        self._needs: dict[Stage, list[Need]] = {}
+        self.waits = {workload: waits(workload, stack) for workload in stack.workloads}
+        self._needs = defaultdict[Stage, list[Need | Stage]](list)
+        self._behind = cache(self._of_service)
         for workload in stack.workloads:
-            # If the files contain a workload twice, the last one counts.
-            self.waits.pop(workload, None)
-            self.waits[workload] = tuple(waits(workload, stack))
-        for workload in self.waits:
-            self._add(workload)
-        for order in orders(list(self.waits)):
-            need = Need(
-                stages(order.first, Milestone.READY)[-1:], reason=order.why, remedy=order.remedy
-            )
-            for address in stages(order.then, Milestone.ADDRESS):
-                self._needs[address].append(need)
-        self._reached: set[Stage] = set()
-        before = -1
-        while len(self._reached) > before:
-            before = len(self._reached)
-            # Each stage counts at once, so one round is enough for all pods of a StatefulSet.
-            for stage, needs in self._needs.items():
-                if stage not in self._reached and all(need.is_met(self._reached) for need in needs):
-                    self._reached.add(stage)
+            self._add_workload(workload)
+        for release in stack.releases:
+            self._add_release(release)
+        for order in orders(stack):
+            self._add_order(order)
+        self.reached = self._play()
 
-    def _add(self, workload: Workload) -> None:
-        """Add the stages of a workload, as if its waits were the only problem."""
+    def cycles(self) -> Iterator[list[Step]]:
+        """Yield the cycles that the first unmet need of each stage leads to, each once."""
+        seen: set[Need | Stage] = set()
+        for stage in (stage for stage in self._needs if stage not in self.reached):
+            node: Need | Stage = stage
+            path = []
+            while node not in seen:
+                seen.add(node)
+                path.append(node)
+                node = next(part for part in self._parts(node) if part not in self.reached)
+            if node in path:
+                yield list(_steps(path[path.index(node) :]))
+
+    def _parts(self, node: Need | Stage) -> Sequence[Need | Stage]:
+        return node.parts if isinstance(node, Need) else self._needs[node]
+
+    def _play(self) -> dict[Need | Stage, list[Need | Stage]]:
+        """Reach all that can be reached. This is Kahn's algorithm, with "some of" for "all of"."""
+        users: dict[Need | Stage, list[Need | Stage]] = {stage: [] for stage in self._needs}
+        pending = list(users)
+        while pending:
+            for part in self._parts(node := pending.pop()):
+                if part not in users:
+                    pending.append(part)
+                users.setdefault(part, []).append(node)
+        counts = {
+            node: node.count if isinstance(node, Need) else len(self._parts(node)) for node in users
+        }
+        met = defaultdict[Need | Stage, list[Need | Stage]](list)
+        queue, reached = deque(node for node, count in counts.items() if not count), {}
+        while queue:
+            node = queue.popleft()
+            reached[node] = met[node][: counts[node]]
+            for user in users[node]:
+                met[user].append(node)
+                if len(met[user]) == counts[user]:
+                    queue.append(user)
+        return reached
+
+    def _add_workload(self, workload: Workload) -> None:
+        needs = [
+            (held, Need([self._of_node(wait.node, wait, workload)], reason=wait))
+            for wait in self.waits[workload]
+            if wait.is_sure and (held := _held_back(wait, workload))
+        ]
         before: Stage | None = None
         for pod in workload.pods or ("",):
             address, started, ready = (Stage(workload, milestone, pod) for milestone in Milestone)
-            self._needs[address] = []
+            self._needs[address] = [self._applied(workload)]
             if before is not None and workload.is_ordered:
                 order = f"Kubernetes starts {pod} only after {before.pod} is ready"
-                self._needs[address].append(Need((before,), reason=order))
-            self._needs[started] = [Need((address,))]
-            self._needs[ready] = [Need((started,))]
-            for wait in self.waits[workload]:
-                if wait.is_sure and (held := _held_back(wait, workload)):
-                    need = Need((self._of_node(wait.node, wait, workload),), reason=wait)
-                    self._needs[Stage(workload, held, pod)].append(need)
+                self._needs[address].append(Need([before], reason=order))
+            self._needs[started], self._needs[ready] = [address], [started]
+            for milestone, need in needs:
+                self._needs[Stage(workload, milestone, pod)].append(need)
             before = ready
 
+    def _add_release(self, release: Release) -> None:
+        applied, ready = Stage(release, Milestone.STARTED), Stage(release, Milestone.READY)
+        self._needs[applied], self._needs[ready] = [self._applied(release)], [applied]
+        for name in release.depends_on:
+            if isinstance(first := self.stack.named(name.kind, name.namespace, name.name), Release):
+                reason = f"{release} depends on {first.name}"
+                remedy = f"remove {first.name} from the dependsOn of {release}"
+                self._needs[applied].append(Need(_ready(first), reason=reason, remedy=remedy))
+        for member in health_checks(release, self.stack):
+            reason = f"{release} is ready only after {member}"
+            self._needs[ready].append(Need(_ready(member), reason=reason))
+
+    def _applied(self, resource: Object) -> Need:
+        """Return the need for the release that creates an object."""
+        if release := release_of(resource, self.stack):
+            return Need(stages(release, Milestone.STARTED), reason=f"{release} creates {resource}")
+        return _MET
+
+    def _add_order(self, order: Order) -> None:
+        earlier = _MET
+        for batch, following in pairwise(order.batches()):
+            awaited = [stage for workload in order.awaited(batch) for stage in _ready(workload)]
+            earlier = Need([earlier, *awaited], 1 + len(awaited))
+            for workload in following:
+                for address in stages(workload, Milestone.ADDRESS):
+                    self._needs[address].append(Need([earlier], reason=order))
+
     def _of_node(self, node: Node, wait: ContainerWait, workload: Workload) -> Need:
-        if isinstance(node, Target):
-            if node.flag("optional"):
-                return _MET
-            stages = self._stages(node, wait, workload)
-            return Need(stages) if stages else _MET
-        if node.kind == "not" or node.option("optional"):
+        """Return what a target or a group needs, as far as the stack shows it."""
+        if node.option("optional"):
             return _MET
-        return Need([self._of_node(member, wait, workload) for member in node.members], node.need)
-
-    def _stages(self, target: Target, wait: ContainerWait, workload: Workload) -> list[Stage]:
-        """Return the stages of which a target needs one.
-
-        The list is empty if the files do not show this.
-        """
-        if target.scheme.name == "kube":
-            if target.text("selector"):
-                return self._selected(target, workload)
-            found = object_of(target, workload, self.stack)
-            if isinstance(found, Service) and not found.is_external:
-                return list(self._behind(found, "", is_name=False))
-            if not isinstance(found, Workload):
-                return []
-            spec = Spec.from_target(target)
-            if found.kind == "Pod" or found.name != spec.name:
-                return [Stage(found, Milestone.READY, spec.name)] * (
-                    _is_about_ready(spec) and spec.name in found.pods
-                )
-            return stages(found, Milestone.READY)[-1:]
-        place = place_of(target.host, workload.namespace, self.stack)
+        if not isinstance(node, Target):
+            members = [self._of_node(member, wait, workload) for member in node.members]
+            return _MET if node.kind == "not" else Need(members, node.need)
+        if node.scheme.name == "kube":
+            return self._of_object(node, workload)
+        place = place_of(node.host, workload.namespace, self.stack)
         service = place and self.stack.services.get((place.namespace, place.service))
-        is_name = target.scheme.name == "dns" and not wait.connects
-        if not place or not service or service.is_external or (is_name and not service.is_headless):
-            return []
-        return list(self._behind(service, place.pod, is_name=is_name))
+        if not place or not service:
+            return _MET
+        is_name = node.scheme.name == "dns" and not wait.connects
+        return self._behind(service, place.pod, is_name=is_name)
+
+    def _of_object(self, target: Target, workload: Workload) -> Need:
+        if target.text("selector"):
+            return _any_of(self._selected(target, workload))
+        found = object_of(target, workload, self.stack)
+        if isinstance(found, Service):
+            return self._behind(found, "", is_name=False)
+        if not isinstance(found, Workload):
+            return self._applied(found) if found else _MET
+        spec = Spec.from_target(target)
+        if found.kind != "Pod" and found.name == spec.name:
+            return Need(_ready(found))
+        is_needed = _is_about_ready(spec) and spec.name in found.pods
+        return Need([Stage(found, Milestone.READY, spec.name)]) if is_needed else _MET
 
     def _selected(self, target: Target, workload: Workload) -> list[Stage]:
         """Return the stages of which a target with a selector needs one, if this is certain.
@@ -190,13 +237,8 @@ class Startup:
             or target.text("context")
         ):
             return []
-        namespace = spec.namespace or workload.namespace
-        near = (
-            candidate
-            for candidate in self.waits
-            if spec.all_namespaces or candidate.namespace == namespace
-        )
-        found = selected(kind.name, spec.selector, near)
+        namespace = "" if spec.all_namespaces else spec.namespace or workload.namespace
+        found = selected(kind.name, spec.selector, namespace, self.stack)
         if workload in found:
             found = [workload]
         elif not self.stack.is_complete:
@@ -223,53 +265,44 @@ class Startup:
             for container, _ in containers(workload)
         )
 
-    def _behind(self, service: Service, pod: str, *, is_name: bool) -> Iterator[Stage]:
-        """Yield the stages in which a Service, or one pod behind it, can be used."""
-        stage = Milestone.READY
+    def _of_service(self, service: Service, pod: str, *, is_name: bool) -> Need:
+        """Return what a Service, or one pod behind it, needs before it can be used."""
+        if is_name and not service.is_headless:
+            return self._applied(service)
+        milestone = Milestone.READY
         if service.publishes_early:
-            stage = Milestone.ADDRESS if is_name else Milestone.STARTED
-        behind = self.stack.behind(service)
-        # Jobs and tests often share the labels of a server, but they do not serve its port.
-        servers = [backend for backend in behind if backend.kind not in ("CronJob", "Job", "Pod")]
-        for workload in servers or behind:
-            for pod_stage in stages(workload, stage):
-                if not pod or pod_stage.pod in ("", pod):
-                    yield pod_stage
+            milestone = Milestone.ADDRESS if is_name else Milestone.STARTED
+        pods = [
+            stage
+            for workload in self.stack.servers(service)
+            for stage in stages(workload, milestone)
+            if not pod or stage.pod in ("", pod)
+        ]
+        return Need([_any_of(pods), self._applied(service)], 2)
 
-    def label(self, workload: Workload) -> str:
-        """Return a workload's kind and name, after its namespace if the stack has several."""
-        several = any(other.namespace != workload.namespace for other in self.waits)
-        return f"{workload.namespace}/{workload}" if several else str(workload)
 
-    def edges(self, workload: Workload) -> Iterator[tuple[str, list[str]]]:
-        """Yield each target that a workload waits for, and the objects or hosts behind it.
+def _ready(subject: Workload | Release) -> list[Stage]:
+    """Return the stage in which a release, or the last pod of a workload, is ready."""
+    return stages(subject, Milestone.READY)[-1:]
 
-        `?` marks a guess.
-        """
-        for wait in self.waits[workload]:
-            for target in leaves(wait.node):
-                where = target.where() or str(target)
-                found = self._stages(target, wait, workload)
-                behind = dict.fromkeys(self.label(candidate.workload) for candidate in found)
-                yield where + "?" * (not wait.is_sure), list(behind) or [where]
 
-    def cycles(self) -> Iterator[list[tuple[Stage, Need]]]:
-        """Yield each cycle once, as stages with their unmet needs."""
-        unmet = {
-            stage: next(need for need in needs if not need.is_met(self._reached))
-            for stage, needs in self._needs.items()
-            if stage not in self._reached
-        }
-        while True:
-            sorter = TopologicalSorter[Stage](dict.fromkeys(unmet, ()))
-            for stage, need in unmet.items():
-                sorter.add(next(need.missing(self._reached)), stage)
-            try:
-                sorter.prepare()
-            except CycleError as error:
-                yield [(stage, unmet.pop(stage)) for stage in error.args[1][:-1]]
+def _any_of(options: list[Stage]) -> Need:
+    """Return the need for one of some stages. Without any, the stack shows no need."""
+    return Need(options) if options else _MET
+
+
+def _steps(cycle: list[Need | Stage]) -> Iterator[Step]:
+    """Yield the needs of a cycle that have a reason."""
+    marks = [(at, node.subject) for at, node in enumerate(cycle) if isinstance(node, Stage)]
+    marks.append((marks[0][0] + len(cycle), marks[0][1]))
+    twice = cycle * 2
+    for (start, subject), (end, first) in pairwise(marks):
+        for need in (node for node in twice[start:end] if isinstance(node, Need) and node.reason):
+            if isinstance(need.reason, Order):
+                pair = cast("tuple[Workload, Workload]", (first, subject))
+                yield Step(subject, *need.reason.describe(*pair))
             else:
-                return
+                yield Step(subject, need.reason, need.remedy)
 
 
 def _is_about_ready(spec: Spec) -> bool:

@@ -44,7 +44,7 @@ from .containers import (
 from .evidence import Evidence, Origin
 from .mentions import Mentions, targets_at
 from .names import LOCAL, place_of
-from .objects import Service, Stack, Workload
+from .objects import INJECTION, Service, Stack, Workload, once_per_stack
 
 GATES = ("precheck", "service-precheck")
 # The verbs of `precheck` that do not hold anything back.
@@ -80,6 +80,7 @@ class ContainerWait:
     is_sure: False if that program may not wait for the target, for example because only a variable
         names it.
     connects: True if that program connects to a host, although the target has no port.
+    is_injected: True if the gate comes from the annotation.
     """
 
     node: Node
@@ -88,10 +89,13 @@ class ContainerWait:
     is_gate: bool
     is_sure: bool = True
     connects: bool = False
+    is_injected: bool = False
 
     @property
     def evidence(self) -> Evidence:
         """The place that shows this wait."""
+        if self.is_injected:
+            return Evidence(Origin.ANNOTATION, self.container, INJECTION)
         if self.is_gate:
             return Evidence(Origin.GATE, self.container)
         return Evidence(Origin.PROBE if self.where in PROBES else Origin.LOOP, self.container)
@@ -112,13 +116,19 @@ class Gate:
     partial: tuple[Node, ...]
 
 
-def waits(workload: Workload, stack: Stack) -> Iterator[ContainerWait]:
-    """Yield everything that a workload's pods wait for."""
+@once_per_stack
+def waits(workload: Workload, stack: Stack) -> tuple[ContainerWait, ...]:
+    """Return everything that a workload's pods wait for."""
+    return tuple(_waits(workload, stack))
+
+
+def _waits(workload: Workload, stack: Stack) -> Iterator[ContainerWait]:
     for container, where in containers(workload):
         name = text(container, "name")
         if is_gate(container):
+            is_injected = container is workload.injected_gate
             for node in _gate_targets(container, workload, stack):
-                yield ContainerWait(node, where, name, is_gate=True)
+                yield ContainerWait(node, where, name, is_gate=True, is_injected=is_injected)
         elif where != Where.SIDECAR:
             yield from _of_program(container, where, stack, workload)
         if where != Where.INIT:
@@ -130,19 +140,23 @@ def waits(workload: Workload, stack: Stack) -> Iterator[ContainerWait]:
 
 def _gate_targets(container: Json, workload: Workload, stack: Stack) -> tuple[Node, ...]:
     """Return the targets and groups of a gate, as far as their addresses are known."""
-    found = gate(container, workload, stack, links(workload, stack))
+    found = gate(container, workload, stack)
+    if assumed := links(container, workload, stack):
+        found = read_arguments(_arguments(container), container, workload, stack, assumed)
     return found.targets + found.partial
 
 
-def containers(workload: Workload) -> Iterator[tuple[Json, Where]]:
-    """Yield each container of a workload's pods, with INIT, SIDECAR or MAIN."""
-    for container in parts(workload.pod, "initContainers"):
-        yield (
-            container,
-            Where.SIDECAR if text(container, "restartPolicy") == "Always" else Where.INIT,
-        )
-    for container in parts(workload.pod, "containers"):
-        yield container, Where.MAIN
+def containers(workload: Workload) -> list[tuple[Json, Where]]:
+    """Return the containers of a workload's pods in their order, with INIT, SIDECAR or MAIN."""
+    found = [
+        (container, Where.SIDECAR if text(container, "restartPolicy") == "Always" else Where.INIT)
+        for container in parts(workload.pod, "initContainers")
+    ]
+    found += ((container, Where.MAIN) for container in parts(workload.pod, "containers"))
+    if workload.injected_gate:
+        first = next((at for at, (_, where) in enumerate(found) if where != Where.SIDECAR), 0)
+        found.insert(first, (workload.injected_gate, Where.INIT))
+    return found
 
 
 def late_listener(workload: Workload, waiter: str, port: int | None) -> tuple[str, str] | None:
@@ -206,16 +220,16 @@ def has_gate_image(container: Json) -> bool:
     return text(container, "image").partition("@")[0].rpartition("/")[2].partition(":")[0] in GATES
 
 
-def gate(
-    container: Json, workload: Workload, stack: Stack, assumed: dict[str, str] | None = None
-) -> Gate:
-    """Read the arguments and variables of a gate.
+@once_per_stack
+def gate(container: Json, workload: Workload, stack: Stack) -> Gate:
+    """Read the arguments and variables of a gate."""
+    return read_arguments(_arguments(container), container, workload, stack)
 
-    `assumed` contains variables that its manifest does not set.
-    """
+
+def _arguments(container: Json) -> list[str]:
+    """Return the arguments of a gate, with the command that it runs afterwards."""
     whole = command(container)
-    after = whole[whole.index("--") :] if "--" in whole else []
-    return read_arguments([*_words(container), *after], container, workload, stack, assumed)
+    return _words(container) + (whole[whole.index("--") :] if "--" in whole else [])
 
 
 def read_arguments(
