@@ -6,6 +6,7 @@
 | `names`, `selectors` | which objects a host name or a selector means |
 | `containers` | which command, variables and files a container gets |
 | `mentions`, `waits` | what the containers of a workload wait for |
+| `settings`, `secrets` | which words of a text or a Secret may be addresses |
 | `addresses` | which servers the settings of a workload name |
 | `evidence`, `edges` | who needs whom, and how we know |
 | `servers` | whether an edge leads to a database, a queue, telemetry or another service |

@@ -1,6 +1,6 @@
 """Read what a container gets: its command, its variables and its files.
 
-Values from Secrets are unknown. So are values from a ConfigMap that is not in the stack.
+Values from objects that are not in the stack are unknown. Of a Secret, only addresses are known.
 """
 
 from __future__ import annotations
@@ -12,8 +12,12 @@ from service_precheck.kubernetes.objects import Json, part, parts, text
 from service_precheck.stack.shell.expansion import SECRET_NAME
 from service_precheck.stack.shell.script import SHELLS, Command, commands_of
 
-from .objects import Stack, Workload, once_per_stack
+from .objects import Object, Stack, Workload, once_per_stack
+from .secrets import SecretValue, values_of
+from .settings import Meaning, key_named
 
+# Linux starts no program with a longer variable.
+MAX_VARIABLE_LENGTH = 128 * 1024
 VARIABLE = re.compile(r"\$\(([A-Za-z_.-][\w.-]*)\)")
 # The images whose entrypoint is a known tool.
 _TOOL_IMAGE = re.compile(r"dockerize|wait4x|(?:k8s-)?wait-for|(?:curl|kubectl)(?=[:@][^/]*$|$)")
@@ -37,6 +41,8 @@ def command(container: Json) -> list[str]:
 
 def as_started(word: str, values: Mapping[str, str]) -> str:
     """Return a text as Kubernetes passes it on: it replaces `$(NAME)`, but not `$$(NAME)`."""
+    if "$(" not in word:
+        return word
     pieces = word.split("$$(")
     return "$(".join(
         VARIABLE.sub(lambda use: values.get(use[1], use[0]), piece) for piece in pieces
@@ -47,7 +53,7 @@ def as_started(word: str, values: Mapping[str, str]) -> str:
 def commands_run(container: Json, workload: Workload, stack: Stack) -> list[Command]:
     """Return the commands that a container runs, including those in scripts from ConfigMaps."""
     values = links(container, workload, stack)
-    given = variables(container, workload, stack)
+    given = variables(container, workload, stack) | secret_addresses(container, workload, stack)
     public = {name: value for name, value in given.items() if not SECRET_NAME.search(name)}
     values |= {name: as_started(value, values | public) for name, value in public.items()}
     words = [as_started(word, values).replace("$${", "${") for word in command(container)]
@@ -69,23 +75,50 @@ def commands_run(container: Json, workload: Workload, stack: Stack) -> list[Comm
     )
 
 
-def variables(container: Json, workload: Workload, stack: Stack) -> dict[str, str]:
-    """Return the variables of a container whose values are known."""
-    found: dict[str, str] = {}
+@once_per_stack
+def environment(container: Json, workload: Workload, stack: Stack) -> dict[str, str | SecretValue]:
+    """Return the variables of a container whose values are in the stack."""
+    found: dict[str, str | SecretValue] = {}
     for source in parts(container, "envFrom"):
-        data = _data(text(source, "configMapRef", "name"), workload, stack)
-        found |= {text(source, "prefix") + name: value for name, value in data.items()}
+        _, data = _source(source, "Ref", workload, stack)
+        prefix = text(source, "prefix")
+        found |= {prefix + name: value for name, value in data.items()}
     for variable in parts(container, "env"):
-        name, key = text(variable, "name"), part(variable, "valueFrom", "configMapKeyRef")
+        name = text(variable, "name")
+        found.pop(name, None)
         if variable.get("value") is not None:
             found[name] = str(variable["value"])
         elif text(variable, "valueFrom", "fieldRef", "fieldPath") == "metadata.namespace":
             found[name] = workload.namespace
-        elif text(key, "key") in (data := _data(text(key, "name"), workload, stack)):
-            found[name] = data[text(key, "key")]
         else:
-            found.pop(name, None)
+            reference, data = _source(part(variable, "valueFrom"), "KeyRef", workload, stack)
+            if (key := text(reference, "key")) in data:
+                found[name] = data[key]
     return found
+
+
+def variables(container: Json, workload: Workload, stack: Stack) -> dict[str, str]:
+    """Return the variables of a container whose values are known, except those from Secrets."""
+    return _public(environment(container, workload, stack))
+
+
+def secret_addresses(container: Json, workload: Workload, stack: Stack) -> dict[str, str]:
+    """Return the variables from Secrets that contain an address, with nothing but this address."""
+    return {
+        name: address
+        for name, value in environment(container, workload, stack).items()
+        if isinstance(value, SecretValue)
+        and (address := value.address(name, workload.namespace, stack))
+    }
+
+
+def expanded(container: Json, workload: Workload, stack: Stack) -> dict[str, str]:
+    """Return the variables and the addresses from Secrets, with each `$(NAME)` replaced."""
+    values = secret_addresses(container, workload, stack)
+    for name, value in variables(container, workload, stack).items():
+        if key_named(name).meaning is not Meaning.LOGIN:
+            values[name] = as_started(value, values)[:MAX_VARIABLE_LENGTH]
+    return values
 
 
 def may_have(
@@ -135,7 +168,7 @@ def may_set(name: str, container: Json, workload: Workload, stack: Stack) -> boo
         any(text(variable, "name") == name for variable in parts(container, "env"))
         or any(
             name.startswith(text(source, "prefix"))
-            and not _data(text(source, "configMapRef", "name"), workload, stack)
+            and ("secretRef" in source or not _source(source, "Ref", workload, stack)[1])
             for source in parts(container, "envFrom")
         )
         or name in variables(container, workload, stack)
@@ -165,15 +198,16 @@ def _linked_port(name: str, workload: Workload, stack: Stack) -> int | None:
 
 def files(container: Json, workload: Workload, stack: Stack) -> dict[str, str]:
     """Return the paths and texts of the files that a container gets from ConfigMaps."""
-    volumes = {
-        text(volume, "name"): part(volume, "configMap") for volume in parts(workload.pod, "volumes")
-    }
-    found: dict[str, str] = {}
+    return _public(mounted(container, workload, stack))
+
+
+@once_per_stack
+def mounted(container: Json, workload: Workload, stack: Stack) -> dict[str, str | SecretValue]:
+    """Return the paths and contents of a container's files from ConfigMaps and Secrets."""
+    volumes = {text(volume, "name"): volume for volume in parts(workload.pod, "volumes")}
+    found: dict[str, str | SecretValue] = {}
     for mount in parts(container, "volumeMounts"):
-        volume = volumes.get(text(mount, "name"))
-        data = _data(text(volume, "name"), workload, stack)
-        if items := parts(volume, "items"):
-            data = {text(item, "path"): data.get(text(item, "key"), "") for item in items}
+        data = _in_volume(volumes.get(text(mount, "name"), {}), workload, stack)
         path = text(mount, "mountPath").rstrip("/")
         if single := text(mount, "subPath"):
             found[path] = data.get(single, "")
@@ -182,7 +216,33 @@ def files(container: Json, workload: Workload, stack: Stack) -> dict[str, str]:
     return found
 
 
-def _data(name: str, workload: Workload, stack: Stack) -> dict[str, str]:
-    found = stack.named("configmap", workload.namespace, name) if name else None
-    data = part(found.manifest, "data") if found else {}
-    return {str(key): str(value) for key, value in data.items()}
+def _in_volume(volume: Json, workload: Workload, stack: Stack) -> dict[str, str | SecretValue]:
+    found: dict[str, str | SecretValue] = {}
+    for source in parts(volume, "projected", "sources") or [volume]:
+        reference, data = _source(source, "", workload, stack)
+        items = parts(reference, "items")
+        found |= {text(item, "path"): data.get(text(item, "key"), "") for item in items} or data
+    return found
+
+
+def _source(
+    source: Json, suffix: str, workload: Workload, stack: Stack
+) -> tuple[Json, Mapping[str, str | SecretValue]]:
+    """Return the field `configMapSUFFIX` or `secretSUFFIX`, and the data to which it refers."""
+    for kind in ("configMap", "secret"):
+        if reference := part(source, kind + suffix):
+            name = text(reference, "name") or text(reference, "secretName")
+            resource = stack.named(kind.lower(), workload.namespace, name)
+            return reference, _data(resource, stack) if resource else {}
+    return {}, {}
+
+
+@once_per_stack
+def _data(resource: Object, _: Stack) -> Mapping[str, str | SecretValue]:
+    if resource.kind.lower() == "secret":
+        return values_of(resource)
+    return {str(key): str(value) for key, value in part(resource.manifest, "data").items()}
+
+
+def _public(values: Mapping[str, str | SecretValue]) -> dict[str, str]:
+    return {name: value for name, value in values.items() if isinstance(value, str)}

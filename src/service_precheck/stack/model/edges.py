@@ -10,7 +10,7 @@ from service_precheck.targets.target import Target
 
 from .addresses import endpoints
 from .evidence import Evidence, Origin
-from .names import LOCAL, place_of
+from .names import LOCAL, service_at
 from .objects import Object, Release, Service, Stack, Workload
 from .startup import object_of
 from .waits import waits
@@ -62,7 +62,7 @@ def wait_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:
                 address = target.address().removeprefix("kube://")
                 server = object_of(target, workload, stack)
             elif target.host and target.host not in LOCAL:
-                address, server = target.host, _service(target.host, workload, stack)
+                address, server = target.host, service_at(target.host, workload.namespace, stack)
             else:
                 continue
             yield Edge(
@@ -83,7 +83,7 @@ def address_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:
         yield Edge(
             workload,
             endpoint.host,
-            _service(endpoint.host, workload, stack),
+            service_at(endpoint.host, workload.namespace, stack),
             endpoint.evidence,
             endpoint.port,
             endpoint.scheme,
@@ -99,8 +99,3 @@ def _targets(node: Node, *, is_required: bool = True) -> Iterator[tuple[Target, 
     elif node.kind != "not":
         for member in node.members:
             yield from _targets(member, is_required=is_required)
-
-
-def _service(host: str, workload: Workload, stack: Stack) -> Service | None:
-    place = place_of(host, workload.namespace, stack)
-    return stack.services.get((place.namespace, place.service)) if place else None

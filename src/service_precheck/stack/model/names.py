@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from service_precheck.net.addresses import is_address
 
-from .objects import Stack
+from .objects import Service, Stack
 
 LOCAL = ("localhost", "127.0.0.1")
 
@@ -51,6 +51,12 @@ def place_of(host: str, namespace: str, stack: Stack) -> Place | None:
     ):
         return Place(last, namespace, labels[0])
     return None
+
+
+def service_at(host: str, namespace: str, stack: Stack) -> Service | None:
+    """Return the Service that a host name means in a namespace, or None."""
+    place = place_of(host, namespace, stack)
+    return stack.services.get((place.namespace, place.service)) if place else None
 
 
 def set_of(label: str) -> str:

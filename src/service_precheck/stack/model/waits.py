@@ -39,6 +39,7 @@ from .containers import (
     is_url_link,
     links,
     may_have,
+    secret_addresses,
     variables,
 )
 from .evidence import Evidence, Origin
@@ -288,7 +289,8 @@ def read_arguments(
             targets += parse_all([entry], values, probed=False).members
         if entry not in known:
             mistakes += _unknown_options(*entry)
-            partial += _with_known_hosts(*entry, values, unknown)
+            secrets = secret_addresses(container, workload, stack)
+            partial += _with_secrets(*entry, values, unknown, secrets)
     try:
         # The mistakes of several texts may have one cause, such as a group that YAML has split.
         parse_all(known, values, probed=False)
@@ -319,6 +321,21 @@ def _about_link(mistake: Mistake, name: str) -> Mistake:
     problem = f"Kubernetes sets the variable {name} to tcp://IP:PORT, not to a number"
     remedy = "write the number of the port, or set the variable in the container's env"
     return Mistake(Masked(mistake.given), problem, remedy, mistake.place)
+
+
+def _with_secrets(
+    target: str,
+    place: str,
+    values: dict[str, str],
+    unknown: tuple[str, ...],
+    secrets: dict[str, str],
+) -> tuple[Node, ...]:
+    """Return the target with only those addresses from Secrets that its hosts and ports need."""
+    hidden = tuple(name for name in unknown if name not in secrets)
+    for name in secrets:
+        if name in unknown and _with_known_hosts(target, place, values | secrets, (*hidden, name)):
+            hidden += (name,)
+    return _with_known_hosts(target, place, values | secrets, hidden)
 
 
 def _with_known_hosts(

@@ -1,0 +1,73 @@
+"""The only reader of the values in Secrets. Only schemes, hosts and ports leave this module.
+
+A password can look like anything. So a host counts only if the whole value has one strict form,
+or if it is the name of a Service, which the manifests show anyway.
+"""
+
+from __future__ import annotations
+
+import base64
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from service_precheck.kubernetes.objects import part, text
+from service_precheck.stack.shell.expansion import SECRET_NAME
+
+from .names import service_at
+from .objects import Object, Stack
+from .settings import HOST_NAME, SERVER_SCHEME, Candidate, Meaning, candidates, key_named, port_in
+
+_SERVERS = rf"{HOST_NAME}(?::\d{{1,5}})?(?:, ?{HOST_NAME}(?::\d{{1,5}})?)*+"
+# The login ends at the last `@`, unless that may be part of a path or a parameter.
+_URL = re.compile(
+    rf"((?:jdbc:)?(?:http|{SERVER_SCHEME.pattern})[a-z\d+]*+://)"
+    rf"(?:[^\s?;/]*@|[^\s?;/:]*+:(?!\d++[/,])[^\s?;]*@)?({_SERVERS})(?:[/?;][^\s@]*+)?"
+)
+
+
+@dataclass(frozen=True)
+class SecretValue:
+    """One value of a Secret. Its text is empty if it is encrypted or binary."""
+
+    _text: str = field(repr=False)
+
+    def address(self, name: str, namespace: str, stack: Stack) -> str:
+        """Return the value of the variable `name` as a port, hosts or `SCHEME://HOSTS`, or ""."""
+        meaning, value = key_named(name).meaning, self._text.strip()
+        if meaning in (Meaning.LOGIN, Meaning.UNUSED) or SECRET_NAME.search(name):
+            return ""
+        if url := _URL.fullmatch(value):
+            return url[1] + url[2]
+        if meaning is Meaning.PORT and port_in(value):
+            return value
+        if not re.fullmatch(_SERVERS, value):
+            return ""
+        is_host = meaning is Meaning.HOST and (":" in value or "host" in name.lower())
+        return value if is_host or (namespace, value) in stack.services else ""
+
+    def services(self, name: str, namespace: str, stack: Stack) -> Iterator[Candidate]:
+        """Yield the Services in a value of any form. `name` is that of the variable or file."""
+        # `postgres:1234` may be a user and the start of a password.
+        may_be_login = "@" in self._text
+        for found in candidates(self._text, name):
+            if service := service_at(found.host, namespace, stack):
+                is_known = found.port in service.ports
+                if is_known or found.scheme or found.key.meaning is Meaning.HOST:
+                    port = found.port if is_known or not may_be_login else None
+                    yield Candidate(key_named("host"), found.host, port, found.scheme)
+
+
+def values_of(secret: Object) -> dict[str, SecretValue]:
+    """Return the values in `data` and `stringData`."""
+    encoded, plain = part(secret.manifest, "data"), part(secret.manifest, "stringData")
+    values = {key: _decoded(text(encoded, key)) for key in encoded}
+    values |= {key: str(value or "") for key, value in plain.items()}
+    return {str(key): SecretValue(value) for key, value in values.items()}
+
+
+def _decoded(value: str) -> str:
+    try:
+        return base64.b64decode("".join(value.split()), validate=True).decode()
+    except ValueError:
+        return ""
