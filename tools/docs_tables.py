@@ -26,7 +26,7 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from service_precheck.cli import check, explain, lint, monitor, rbac, why
+from service_precheck.cli import check, explain, graph, lint, monitor, rbac, why
 from service_precheck.core import remedies
 from service_precheck.stack.why.answer import KINDS
 from service_precheck.targets import schemes
@@ -54,6 +54,7 @@ VERB_OPTIONS = {
     "lint": lint.OPTIONS,
     "why": why.OPTIONS,
     "monitor": monitor.OPTIONS,
+    "graph": graph.OPTIONS,
     "rbac": rbac.OPTIONS,
 }
 

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
-from service_precheck.stack.model.objects import Stack, classified
+from service_precheck.stack.model.objects import RELEASES, Stack, classified
 from service_precheck.stack.model.startup import Startup
 
 Json = dict[str, Any]
@@ -62,3 +63,35 @@ def shell(script: str, name: str = "setup", **variables: str) -> Json:
     """Return a container that runs a script."""
     env = [{"name": key, "value": value} for key, value in variables.items()]
     return {"name": name, "image": "x", "command": ["sh", "-c", script], "env": env}
+
+
+def release(name: str, *depends_on: str, kind: str = "Kustomization", **spec: object) -> Json:
+    """Return a Kustomization or a HelmRelease of Flux."""
+    spec["dependsOn"] = [{"name": first} for first in depends_on]
+    version = f"{RELEASES[kind]}/v1"
+    return {"apiVersion": version, "kind": kind, "metadata": {"name": name}, "spec": spec}
+
+
+def applied(name: str, *manifests: Json) -> list[Json]:
+    """Return objects with the labels of the Kustomization that applies them."""
+    group = RELEASES["Kustomization"]
+    labels = {f"{group}/name": name, f"{group}/namespace": "default"}
+    return [item | {"metadata": item["metadata"] | {"labels": labels}} for item in manifests]
+
+
+def large_stack(count: int) -> Iterator[Json]:
+    """Yield a chain of workloads, each with a Service and the address of another one.
+
+    Half of them wait with a gate, and half with a shell loop.
+    """
+    for number in range(count):
+        name, following = f"app-{number}", f"app-{number + 1}"
+        pod = {"containers": [shell("exec serve", API_URL=f"http://app-{number // 2}:80/v1")]}
+        if number == count - 1:
+            yield workload(name)
+        elif number % 2:
+            yield with_pod(workload(name, f"{following}:80"), **pod)
+        else:
+            loop = shell(f"until nc -z {following} 80; do sleep 1; done", "wait")
+            yield with_pod(workload(name), initContainers=[loop], **pod)
+        yield service(name)

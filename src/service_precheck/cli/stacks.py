@@ -12,9 +12,7 @@ from service_precheck.targets.values import TEXT
 
 from .printing import print_error
 
-INPUT_OPTIONS = (
-    Option("namespace", TEXT, "the namespace of objects that do not name one", "default"),
-)
+INPUT_OPTIONS = (Option("namespace", TEXT, "the namespace of objects that do not name one"),)
 
 
 def read_inputs(program: str, parsed: Arguments) -> Inputs:
@@ -27,7 +25,9 @@ def read_inputs(program: str, parsed: Arguments) -> Inputs:
         raise OperatorError((Mistake("", "there is no file to read", advice),))
     # The gates run elsewhere. So the check of a `kube:` target must not see the pod of a CI job.
     os.environ.pop("KUBERNETES_SERVICE_HOST", None)
-    inputs = read_stacks([path for path, _ in parsed.operands], parsed.options["namespace"])
+    inputs = read_stacks(
+        [path for path, _ in parsed.operands], parsed.options["namespace"] or "default"
+    )
     if count := inputs.unseen.total():
         templates, them = ("1 template", "it") if count == 1 else (f"{count} templates", "them")
         print_error(

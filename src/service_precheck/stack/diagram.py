@@ -1,30 +1,82 @@
-"""Draw who waits for whom as a Mermaid diagram."""
+"""Draw boxes and arrows in the languages of Mermaid and Graphviz."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field
+from enum import Enum
 
 from service_precheck.core.text import escaped
 
 
-def diagram(arrows: Iterable[tuple[str, str, str]], marked: Iterable[str] = ()) -> Iterator[str]:
-    """Yield the lines of a diagram.
+class Shape(Enum):
+    """The look of a box in Mermaid and in DOT."""
 
-    Each arrow has a start, a text and an end. The `marked` boxes stand out.
-    """
-    numbers: dict[str, int] = {}
-
-    def box(name: str) -> str:
-        return f"n{numbers.setdefault(name, len(numbers))}[{_quoted(name)}]"
-
-    yield "flowchart LR"
-    for start, text, end in dict.fromkeys(arrows):
-        yield f"    {box(start)} -->|{_quoted(text)}| {box(end)}"
-    for name in marked:
-        yield f"    {box(name)}"
-        yield f"    style n{numbers[name]} stroke-width:4px"
+    PLAIN = "[{}]", "shape=box"
+    CYLINDER = "[({})]", "shape=cylinder"
+    ROUND = "([{}])", "shape=box, style=rounded"
 
 
-def _quoted(text: str) -> str:
-    codes = (f"#{ord(c)};" if c in '"#&<>`' else c for c in escaped(text))
+class Line(Enum):
+    """The look of an arrow in Mermaid and in DOT."""
+
+    PLAIN = "-->", "penwidth=1"
+    THICK = "==>", "penwidth=2.5"
+    DOTTED = "-.->", "style=dashed, color=gray65, fontcolor=gray45, weight=0"
+
+
+@dataclass(frozen=True)
+class Box:
+    """A box. Boxes with the same label are the same box."""
+
+    label: str
+    shape: Shape = field(default=Shape.PLAIN, compare=False)
+    is_marked: bool = field(default=False, compare=False)
+
+
+@dataclass(frozen=True)
+class Arrow:
+    """An arrow. Its label may be empty."""
+
+    start: Box
+    label: str
+    end: Box
+    line: Line = Line.PLAIN
+
+
+class Diagram:
+    """Arrows with their boxes, and further boxes. The first mention of a box sets its look."""
+
+    def __init__(self, boxes: Iterable[Box], arrows: Iterable[Arrow]) -> None:
+        self._arrows = list(dict.fromkeys(arrows))
+        ends = (box for arrow in self._arrows for box in (arrow.start, arrow.end))
+        self._ids = {box: f"n{at}" for at, box in enumerate(dict.fromkeys((*boxes, *ends)))}
+
+    def mermaid(self) -> Iterator[str]:
+        """Yield the lines of a Mermaid flowchart."""
+        yield "flowchart LR"
+        for box, name in self._ids.items():
+            yield f"    {name}{box.shape.value[0].format(_quoted(box.label, '#'))}"
+            if box.is_marked:
+                yield f"    style {name} stroke:red,stroke-width:4px"
+        for arrow in self._arrows:
+            line = arrow.line.value[0] + (arrow.label and f"|{_quoted(arrow.label, '#')}|")
+            yield f"    {self._ids[arrow.start]} {line} {self._ids[arrow.end]}"
+
+    def dot(self) -> Iterator[str]:
+        """Yield the lines of a graph for Graphviz."""
+        yield "digraph {"
+        yield "    rankdir=LR; node [fontname=Helvetica]; edge [fontname=Helvetica, fontsize=10]"
+        for box, name in self._ids.items():
+            look = box.shape.value[1] + ", color=red, penwidth=3" * box.is_marked
+            yield f"    {name} [label={_quoted(box.label, '&#')}, {look}]"
+        for arrow in self._arrows:
+            look = f"label={_quoted(arrow.label, '&#')}, {arrow.line.value[1]}"
+            yield f"    {self._ids[arrow.start]} -> {self._ids[arrow.end]} [{look}]"
+        yield "}"
+
+
+def _quoted(text: str, entity: str) -> str:
+    """Return a text in quotes. `entity` starts the number of a special character."""
+    codes = (f"{entity}{ord(c)};" if c in '"#&<>`\\' else c for c in escaped(text))
     return f'"{"".join(codes)}"'

@@ -63,6 +63,7 @@ VERBS = {
     "explain": "show what a target means, without sending anything",
     "why": "name the cause that keeps workloads in a cluster from being up",
     "lint": "find mistakes about waiting in Kubernetes manifests",
+    "graph": "show who needs whom, and in which order a stack can start",
     "rbac": "print the smallest Role that your kube: targets need",
     "causes": "explain a cause and what to do about it",
     "completion": "print a completion script for bash or zsh",
@@ -107,7 +108,13 @@ _FIRST_COMMANDS = {
     "timeout": r"\d+[hms]?",
 }
 
-_SHORT_NAMES = {"verbose": "-v", "quiet": "-q", "output": "-o", "namespace": "-n"}
+_SHORT_NAMES = {
+    "verbose": "-v",
+    "quiet": "-q",
+    "output": "-o",
+    "namespace": "-n",
+    "all-namespaces": "-A",
+}
 # What to write instead of the options of similar tools, such as wait-for-it.
 _FOREIGN_OPTIONS = {
     **dict.fromkeys(("-t", "--wait"), "write --timeout DURATION"),

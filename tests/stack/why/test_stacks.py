@@ -109,8 +109,10 @@ def test_diagram() -> None:
     ]
     assert lines == [
         "flowchart LR",
-        '    n0["deployment/web"] -->|"has waited 1 s for api:80"| n1["deployment/api"]',
-        '    n1["deployment/api"] -->|"cannot start"| n2["there is no secret api-database"]',
-        '    n2["there is no secret api-database"]',
-        "    style n2 stroke-width:4px",
+        '    n0["there is no secret api-database"]',
+        "    style n0 stroke:red,stroke-width:4px",
+        '    n1["deployment/web"]',
+        '    n2["deployment/api"]',
+        '    n1 -->|"has waited 1 s for api:80"| n2',
+        '    n2 -->|"cannot start"| n0',
     ]

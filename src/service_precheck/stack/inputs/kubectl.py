@@ -30,6 +30,11 @@ class Reply:
         """True if the user lacks a permission."""
         return "forbidden" in self.error
 
+    @property
+    def lacks_kind(self) -> bool:
+        """True if the cluster does not have the requested kind."""
+        return "doesn't have a resource type" in self.error
+
     @cached_property
     def items(self) -> list[Json]:
         """The objects in the output of `kubectl get`."""

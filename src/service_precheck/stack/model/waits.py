@@ -21,6 +21,7 @@ from service_precheck.stack.shell.script import Command
 from service_precheck.stack.shell.suggestions import suggest
 from service_precheck.stack.shell.waits import Address, is_waiting, waits_in_variables, waits_of
 from service_precheck.targets.command_line import (
+    VERBS,
     misplaced_commands,
     read_gate_arguments,
     starts_with_tool,
@@ -49,7 +50,7 @@ from .objects import INJECTION, Service, Stack, Workload, once_per_stack
 
 GATES = ("precheck", "service-precheck")
 # The verbs of `precheck` that do not hold anything back.
-_NO_GATE = frozenset(("causes", "completion", "demo", "explain", "lint", "monitor", "rbac", "why"))
+_NO_GATE = VERBS.keys() - {"check"}
 # A variable in the place of a port, in a target without its options.
 _PORT_VARIABLE = re.compile(r":\$\((\w+)\)(?!@)")
 # The value of an option such as `#password-env=`.

@@ -126,7 +126,7 @@ class Requests:
         """Return True if kubectl reports that the cluster does not have a custom kind."""
         if built_in(kind) or not _KIND.fullmatch(kind):
             return False
-        return "doesn't have a resource type" in self._ask(_get(kind, namespace)).error
+        return self._ask(_get(kind, namespace)).lacks_kind
 
     def log(
         self,

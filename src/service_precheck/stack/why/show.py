@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator
 from textwrap import wrap
 
 from service_precheck.core.text import escaped
-from service_precheck.stack.diagram import diagram
+from service_precheck.stack.diagram import Arrow, Box, Diagram
 from service_precheck.stack.model.objects import Object
 
 from .answer import Answer, Diagnosis, Finding, Kind, Status, Step, Subject, listed
@@ -219,15 +219,14 @@ def as_json(answer: Answer) -> Iterator[str]:
 def mermaid(answer: Answer) -> Iterator[str]:
     """Yield the lines of a diagram of who waits for whom, with the causes marked."""
 
-    def box(node: Subject | Diagnosis) -> str:
-        return (
+    def box(node: Subject | Diagnosis) -> Box:
+        return Box(
             node.sentence
             if isinstance(node, Diagnosis)
             else _called(answer, node.workload, str(node))
         )
 
     steps = (step for finding in answer.findings for step in finding.steps)
-    arrows = ((box(step.subject), step.text, box(step.to)) for step in steps)
-    return diagram(
-        arrows, [finding.cause.sentence for finding in answer.findings] or [headline(answer)]
-    )
+    arrows = (Arrow(box(step.subject), step.text, box(step.to)) for step in steps)
+    causes = [finding.cause.sentence for finding in answer.findings] or [headline(answer)]
+    return Diagram((Box(cause, is_marked=True) for cause in causes), arrows).mermaid()

@@ -1,0 +1,69 @@
+"""`precheck graph`: show who needs whom, and in which order a stack can start."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.engine.state import ExitStatus
+from service_precheck.stack.graph import show
+from service_precheck.stack.inputs.cluster import read_cluster
+from service_precheck.stack.inputs.kubectl import Kubectl
+from service_precheck.stack.model.objects import Stack
+from service_precheck.targets.command_line import Arguments
+from service_precheck.targets.target import Option
+from service_precheck.targets.values import FLAG, PATH, TEXT, choice
+
+from .printing import print_error
+from .stacks import INPUT_OPTIONS, read_inputs
+from .syntax import Syntax
+
+FORMATS = {"text": show.text, "json": show.as_json, "mermaid": show.mermaid, "dot": show.dot}
+CLUSTER_OPTIONS = (
+    Option("cluster", FLAG, "read a namespace of a cluster instead of files", False),
+    Option("all-namespaces", FLAG, "read all namespaces of a cluster", False),
+    Option("context", TEXT, "read the cluster of this context of kubectl"),
+    Option("kubeconfig", PATH, "read the cluster of this kubeconfig file"),
+)
+OPTIONS = (
+    Option("output", choice(*FORMATS), "the format of the graph", "text"),
+    *INPUT_OPTIONS,
+    *CLUSTER_OPTIONS,
+)
+DESCRIPTION = """\
+Show who needs whom, and in which order the stack can start. Each PATH is a
+file, a folder or a repository. - means standard input:
+
+  helm template . | precheck graph -o dot - | dot -Tsvg > stack.svg
+  precheck graph --cluster -n shop
+
+The exit status is 0, or 2 for wrong usage or a broken file.
+"""
+SYNTAX = Syntax("precheck graph", "[OPTIONS] (PATH... | --cluster)", DESCRIPTION, OPTIONS)
+
+
+def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
+    """Print the graph, and return the exit status."""
+    parsed = SYNTAX.read(arguments)
+    if any(parsed.options[option.name] for option in CLUSTER_OPTIONS):
+        stacks, status = [_from_cluster(parsed)], 0
+    else:
+        inputs = read_inputs(SYNTAX.program, parsed)
+        stacks, status = inputs.stacks, ExitStatus.MISTAKE if inputs.broken else 0
+    graphs = [show.Graph(stack) for stack in stacks if stack.workloads or stack.releases]
+    if not graphs:
+        raise OperatorError((Mistake("", "there are no workloads", "check the path or namespace"),))
+    print(*FORMATS[parsed.options["output"]](graphs), sep="\n")
+    return status
+
+
+def _from_cluster(parsed: Arguments) -> Stack:
+    if parsed.operands:
+        problem, remedy = "a graph shows either files or a cluster", "remove the path or the option"
+        raise OperatorError((Mistake("", problem, remedy, parsed.operands[0][1]),))
+    names = ("all-namespaces", "context", "kubeconfig", "namespace")
+    flags = (f"--{name}={parsed.options[name]}" for name in names if parsed.options[name])
+    stack, unread = read_cluster(Kubectl(tuple(flags)))
+    for kind in unread:
+        print_error(f"{SYNTAX.program}: cannot read {kind}, so the graph may be incomplete\n")
+    return stack

@@ -1,0 +1,1 @@
+"""Show who needs whom in a stack, and in which order it can start."""

@@ -1,0 +1,141 @@
+"""`precheck graph` shows who needs whom, and in which order a stack can start."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+
+import pytest
+import yaml
+
+from service_precheck.stack.graph import show
+from tests.bed.process import TOOLBOX, run
+from tests.stack.builders import (
+    Json,
+    applied,
+    graph_of,
+    headless,
+    release,
+    service,
+    shell,
+    three,
+    with_pod,
+    workload,
+)
+
+ROOT = Path(__file__).parents[2]
+
+
+def app(name: str, *targets: str, **variables: str) -> list[Json]:
+    main = shell("serve", "main", **variables)
+    return [with_pod(workload(name, *targets), containers=[main]), service(name)]
+
+
+def graph(*manifests: Json) -> show.Graph:
+    return show.Graph(graph_of(*manifests).stack)
+
+
+def edges(*manifests: Json) -> list[Json]:
+    return list(json.loads("".join(show.as_json([graph(*manifests)])))["edges"])
+
+
+def test_an_edge_has_all_its_evidence() -> None:
+    """A gate and a variable for the same server are one edge. A workload's own address is none."""
+    web = app("web", "api.default.svc:80", API_HOST="api", OWN_URL="http://web")
+    assert edges(*web, *app("api")) == [
+        {
+            "stack": "",
+            "from": "default/deployment/web",
+            "to": ["default/deployment/api"],
+            "address": "api.default.svc",
+            "service": "api",
+            "port": 80,
+            "category": "service",
+            "waits": True,
+            "certain": True,
+            "evidence": [
+                {"origin": "gate", "container": "gate", "name": ""},
+                {"origin": "variable", "container": "main", "name": "API_HOST"},
+            ],
+        }
+    ]
+
+
+def test_optional_dependencies_and_telemetry() -> None:
+    """They appear, but nobody waits for them. A target that must be gone is not a dependency."""
+    web = app("web", "redis://a#optional", "not(b:80)", OTEL_EXPORTER_OTLP_ENDPOINT="http://c:4317")
+    found = [(edge["address"], edge["category"], edge["waits"]) for edge in edges(*web)]
+    assert found == [("a", "cache", False), ("c", "telemetry", False)]
+
+
+A_CALLS_B, B_CALLS_A = app("a", B_URL="http://b"), app("b", A_URL="http://a")
+ORDERS = {
+    "address": (A_CALLS_B + app("b"), "b; a"),
+    "mutual calls": (A_CALLS_B + B_CALLS_A + app("c", A_URL="http://a"), "a b; c"),
+    "wait against address": (app("a", "b:80") + B_CALLS_A, "b; a"),
+    "any": (app("a", "any(b:80, c:80)") + app("b", "a:80") + app("c"), "c; a; b"),
+    "telemetry": (app("a", OTEL_EXPORTER_OTLP_ENDPOINT="http://b:4317") + app("b"), "a b"),
+    "hook": ([workload("a"), workload("b", kind="Job", hook="pre-install")], "b; a"),
+    "replicas": ([three(policy="OrderedReady"), headless("zk"), workload("a")], "a zk"),
+    "flux": ([release("a", "c"), release("c", wait=True), *applied("c", workload("b"))], "c; b; a"),
+}
+
+
+@pytest.mark.parametrize(("manifests", "expected"), ORDERS.values(), ids=ORDERS)
+def test_start_order(manifests: list[Json], expected: str) -> None:
+    """Waits always count, and addresses unless they form a cycle."""
+    order = graph(*manifests).order
+    assert "; ".join(" ".join(item.name for item in wave) for wave in order.waves) == expected
+    assert not order.blocked
+
+
+def test_a_deadlock() -> None:
+    """It blocks those who wait for it, but not those who only have an address."""
+    found = graph(*app("b", "b:80"), *app("c", "b:80"), *A_CALLS_B)
+    assert [item.name for item in found.order.blocked] == ["b", "c"]
+
+
+def test_diagrams() -> None:
+    """Equal names get separate boxes, and a name cannot end its label."""
+    twin = workload("b") | {"metadata": {"name": "b", "namespace": 'x"]'}}
+    graphs = [graph(*app("a", "redis://b:80"), *app("b"), twin)]
+    assert list(map(str.strip, show.mermaid(graphs)))[1:] == [
+        'n0["a"]',
+        'n1[("default/deployment/b")]',
+        'n2["x#34;]/deployment/b"]',
+        'n0 ==>|"80"| n1',
+    ]
+    assert list(map(str.strip, show.dot(graphs)))[-3:-1] == [
+        'n2 [label="x&#34;]/deployment/b", shape=box]',
+        'n0 -> n1 [label="80", penwidth=2.5]',
+    ]
+
+
+@pytest.mark.parametrize("output", ["text", "json", "mermaid", "dot"])
+def test_no_secrets(output: str, tmp_path: Path) -> None:
+    """Each format shows only hosts and ports. The manifests come from standard input."""
+    web = app("web", "redis://:hunter2@cache", DB_URL="postgresql://u:hunter2@ledger/hunter2")
+    (tmp_path / "stack").write_text(yaml.safe_dump_all(web))
+    with (tmp_path / "stack").open() as stdin:
+        done = run("graph", "-o", output, "-", command=TOOLBOX, stdin=stdin)
+    assert (done.status, done.stderr) == (0, "")
+    assert "ledger" in done.stdout
+    assert "hunter2" not in done.stdout
+
+
+@pytest.mark.parametrize(
+    ("words", "message"), [((), "no file to read"), (("--cluster", "."), "either files or")]
+)
+def test_mistakes(words: tuple[str, ...], message: str) -> None:
+    """Wrong usage has status 2."""
+    done = run("graph", *words, command=TOOLBOX)
+    assert (done.status, done.stdout) == (2, "")
+    assert message in done.stderr
+
+
+def test_the_documented_output() -> None:
+    """The page shows real output."""
+    page = (ROOT / "docs/graph.md").read_text()
+    ((path, shown),) = re.findall(r"\$ precheck graph (\S+)\n([^`]*)", page)
+    assert run("graph", str(ROOT / path), command=TOOLBOX).stdout == shown
