@@ -21,7 +21,7 @@ from pathlib import Path
 
 import pytest
 
-from . import cost, lateness, many, monitor, pages, services, signals
+from . import cost, lateness, lint, many, monitor, pages, services, signals
 from .launch import Failed
 from .pages import OUTPUT, Pages, Section
 from .results import Row
@@ -42,6 +42,7 @@ ALONE: dict[str, Measure] = {
     "services-late": services.lateness,
     "stack": services.stack,
     "monitor": monitor.monitor,
+    "lint": lint.lint,
 }
 TOGETHER: dict[str, Measure] = {
     "lateness": lateness.lateness,
@@ -64,6 +65,7 @@ TITLES = {
     "services-late": "Services with their own protocols: delay after a service is ready",
     "stack": "One gate that waits for eight servers",
     "monitor": "The monitor",
+    "lint": "Time to lint a large stack",
 }
 PAGES = Pages("results", "Results", TITLES)
 
