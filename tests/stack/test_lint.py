@@ -58,7 +58,7 @@ def test_the_examples_are_healthy() -> None:
     ] == [
         (
             f"{EXAMPLES}/first.yaml:9: warning: pod/first: it waits for the name cache, "
-            "which resolves even if no pod of service/cache runs; write cache:80"
+            "which resolves even if no pod of service/cache runs; wait for cache:80"
         )
     ]
 
@@ -370,10 +370,7 @@ def serving(port: str) -> Json:
         ([workload("a", "kube://job/migrat"), job("migrate")], "error: did you mean migrate?"),
         (
             [workload("a", "kube://job/migrate")],
-            (
-                "warning: create it or remove the wait, unless the job migrate is already in the "
-                "cluster"
-            ),
+            "warning: create it, unless it is already in the cluster",
         ),
         ([workload("a", "kube://secret/db", "kube://job/b#absent")], ""),
         ([workload("a", "kube://service/b"), B], "warning: correct the selector"),
@@ -387,7 +384,7 @@ def serving(port: str) -> Json:
         ([workload("a", "b:80"), serving("http"), NAMED], ""),
         (
             [workload("a", "b:80"), ELSEWHERE],
-            "warning: did you mean b.data? If not, the service b may already be in the cluster",
+            "warning: did you mean b.data?",
         ),
         ([workload("a", "zk-0:80"), three(), headless("zk")], "error: did you mean zk-0.zk?"),
         ([workload("a", "kafka:9092"), service("kafka-ui")], "warning: did you mean kafka-ui?"),
@@ -679,7 +676,7 @@ def test_ignored_rules(ignored: str, rules: list[str]) -> None:
     first = workload("a", "redis2:80", "kube://secret/db")
     manifests = annotated(first, "service-precheck/ignore", ignored), workload("b", "redis2:80")
     found = findings(graph_of(*manifests, service("redis")))
-    assert [finding.rule for finding in found] == [*rules, "missing"]
+    assert [finding.rule for finding in found] == ["missing", *rules]
 
 
 @pytest.mark.parametrize("replicas", [1000, 10**9])
@@ -1145,7 +1142,7 @@ def test_a_selector_that_matches_several_workloads() -> None:
     hook, twin = workload("b", kind="Job", hook="post-install"), workload("b")
     waiter = workload("a", "kube://pod#selector=app=b")
     assert rules_besides_role(waiter, hook, twin) == []
-    operated = {"apiVersion": "x.io/v1", "kind": "Mouse", "metadata": {"name": "m"}}
+    operated = {"apiVersion": "x.io/v1", "kind": "Mouse", "metadata": {"name": "b"}}
     assert rules_besides_role(waiter, hook, operated) == []
     waiter["spec"]["template"]["metadata"]["labels"] = {"app": "b"}
     assert rules_besides_role(waiter, twin, operated) == ["error cycle"]

@@ -304,7 +304,7 @@ def probed(field: str, **probe: object) -> Json:
 def test_places_to_wait(pod: Json, is_cycle: bool) -> None:
     """While `b` waits for `a`, there is a cycle if a wait for `b` holds `a` back."""
     manifests = with_pod(workload("a"), **pod), workload("b", "a:80"), service("a"), service("b")
-    assert [finding.rule for finding in findings(graph_of(*manifests))] == ["cycle"] * is_cycle
+    assert any(finding.rule == "cycle" for finding in findings(graph_of(*manifests))) == is_cycle
 
 
 def test_the_first_pod_may_skip_its_wait() -> None:

@@ -1,7 +1,11 @@
-"""Find mistakes about waiting in manifests, by playing through the start of the stack.
+"""Find mistakes about dependencies in manifests.
 
 | module | what it knows |
 |---|---|
-| `rules` | which mistakes `precheck lint` reports |
-| `rights` | whether the roles of a stack let a gate read its objects |
+| `findings`, `rules` | which rules exist, and how to apply them to a stack |
+| `gates`, `image`, `sources` | whether a gate has valid arguments, programs and ConfigMaps |
+| `uses`, `hosts`, `services` | whether each host leads to a Service, a port and a pod |
+| `objects`, `rights` | whether awaited objects and releases exist, and a gate may read them |
+| `cycles` | how to explain a deadlock |
+| `report`, `show`, `sarif` | how to merge and print the findings of several stacks |
 """

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
-from service_precheck.stack.model.objects import Object, Workload
+from service_precheck.stack.model.objects import Object
 
 
 class Level(StrEnum):
@@ -13,6 +13,11 @@ class Level(StrEnum):
 
     ERROR = "error"
     WARNING = "warning"
+
+    @classmethod
+    def of(cls, *, is_sure: bool) -> Level:
+        """Return ERROR for certain evidence, and WARNING for any other."""
+        return cls.ERROR if is_sure else cls.WARNING
 
 
 class Rule(StrEnum):
@@ -65,17 +70,14 @@ class Finding:
     cause: str = ""
 
 
-def missing(workload: Workload, text: str, what: str, near: list[str], *, is_sure: bool) -> Finding:
+def missing(client: Object, action: str, what: str, near: list[str], *, is_sure: bool) -> Finding:
     """Return the finding that there is no such object. `near` contains the similar names, if any.
 
-    `is_sure` is False if the object may appear anyway, for example because an operator creates it.
+    `is_sure` is False if the object may appear anyway, or if the client may not need it.
     """
-    problem = f"it waits for {text}, but there is no {what}"
-    if not near:
-        remedy = f"create it or remove the wait, unless the {what} is already in the cluster"
-        return Finding(Level.WARNING, Rule.MISSING, workload, problem, remedy, what)
-    question = f"did you mean {' or '.join(near)}?"
-    if not is_sure:
-        remedy = f"{question} If not, the {what} may already be in the cluster"
-        return Finding(Level.WARNING, Rule.MISSING, workload, problem, remedy, what)
-    return Finding(Level.ERROR, Rule.MISSING, workload, problem, question, what)
+    remedy = "create it, unless it is already in the cluster"
+    if near:
+        remedy = f"did you mean {' or '.join(near)}?"
+    level = Level.of(is_sure=is_sure and bool(near))
+    lack = "there is" if level is Level.ERROR else "the files have"
+    return Finding(level, Rule.MISSING, client, f"it {action}, but {lack} no {what}", remedy, what)

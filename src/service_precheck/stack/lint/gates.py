@@ -11,6 +11,7 @@ from service_precheck.kubernetes.objects import text as text_of
 from service_precheck.protocols.kube.options import NODE_NAME_HINT, Spec
 from service_precheck.stack.model.containers import command, linked_service, may_have
 from service_precheck.stack.model.objects import Stack, Workload
+from service_precheck.stack.model.spelling import lookalikes
 from service_precheck.stack.model.startup import Startup
 from service_precheck.stack.model.waits import (
     Gate,
@@ -108,12 +109,14 @@ def _links(
     names: tuple[str, ...], container: Json, workload: Workload, stack: Stack
 ) -> Iterator[Finding]:
     """Yield a warning for each missing Service whose variables a gate uses."""
-    services = [name for namespace, name in stack.services if namespace == workload.namespace]
     used = {linked_service(name, container, workload, stack): name for name in reversed(names)}
     for service, name in used.items():
-        if service and service not in services:
+        if service and (workload.namespace, service) not in stack.services:
+            others = lookalikes("service", workload.namespace, service, stack)
             near = [
                 f"$({similar_name.upper().replace('-', '_')}{name[len(service) :]})"
-                for similar_name in similar(service, services)
+                for similar_name in similar(service, (other.name for other in others))
             ]
-            yield missing(workload, f"$({name})", f"service {service}", near, is_sure=False)
+            yield missing(
+                workload, f"waits for $({name})", f"service {service}", near, is_sure=False
+            )

@@ -7,17 +7,21 @@ from collections.abc import Iterator
 from service_precheck.core.errors import similar
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.protocols.kube.options import Spec
-from service_precheck.stack.model.objects import Service, Workload
+from service_precheck.stack.model.creators import has_creator, may_appear
+from service_precheck.stack.model.objects import Object, Release, Service, Stack, Workload
 from service_precheck.stack.model.roles import rbac_command
-from service_precheck.stack.model.startup import Startup, name_of, object_of
+from service_precheck.stack.model.spelling import WORKLOAD, lookalikes, namesakes
+from service_precheck.stack.model.startup import name_of, object_of
 from service_precheck.stack.model.waits import (
     ContainerWait,
 )
 from service_precheck.targets.target import Target
 
 from .findings import Finding, Level, Rule, missing
+from .hosts import is_placed
 from .rights import lacks_token, missing_right
 from .services import most_pods, no_pods, off
+from .uses import Use
 
 # The kinds that usually come with the manifests. Others, such as secrets and pods, are often
 # created later.
@@ -25,7 +29,7 @@ _EXPECTED = ("daemonset", "deployment", "job", "service", "statefulset")
 
 
 def check_object(
-    workload: Workload, target: Target, wait: ContainerWait, startup: Startup
+    workload: Workload, target: Target, wait: ContainerWait, stack: Stack
 ) -> Iterator[Finding]:
     """Yield the findings about a `kube:` target's object and permissions."""
     if wait.is_gate and _includes_own_pod(target, workload):
@@ -39,38 +43,71 @@ def check_object(
         yield Finding(
             Level.WARNING, Rule.ROLE, workload, problem, "set automountServiceAccountToken: true"
         )
-    if wait.is_gate and (needed := missing_right(workload, target, startup.stack)):
+    if wait.is_gate and (needed := missing_right(workload, target, stack)):
         what = needed.resource or f"this kind of the API group {needed.group}"
         problem = f"it waits for {target}, but no role lets it list and watch {what}"
-        remedy = f"create one with {rbac_command(workload, target, startup.stack)}"
+        remedy = f"create one with {rbac_command(workload, target, stack)}"
         yield Finding(Level.WARNING, Rule.ROLE, workload, problem, remedy)
+    yield from filter(None, [_named_object(workload, target, wait, stack)])
+
+
+def _named_object(
+    workload: Workload, target: Target, wait: ContainerWait, stack: Stack
+) -> Finding | None:
+    """Return the finding that the object of a `kube:` target will never be ready."""
     named = name_of(target, workload)
     if named is None:
-        return
+        return None
     kind, namespace, name = named
-    stack, text = startup.stack, target.address()
-    found = object_of(target, workload, stack)
+    found, action = object_of(target, workload, stack), f"waits for {target.address()}"
     if isinstance(found, Workload) and found.is_off:
-        yield off(found, workload, text)
-    elif isinstance(found, Workload) and kind == "pod" and name not in (found.pods or (name,)):
-        is_sure = stack.is_complete and most_pods([found], stack) > 0
-        problem = f"it waits for {text}, but {found} has no pod {name}"
+        return off(found, workload, action)
+    if isinstance(found, Workload) and kind == "pod" and name not in (found.pods or (name,)):
+        is_sure = most_pods([found], stack) > 0 and not may_appear(kind, namespace, [name], stack)
+        problem = f"it {action}, but {found} has no pod {name}"
         remedy = f"use {', '.join(found.pods[:5])}, or add replicas"
-        yield Finding(
-            Level.ERROR if is_sure else Level.WARNING, Rule.POD, workload, problem, remedy
-        )
-    elif isinstance(found, Service) and not found.is_external:
-        yield from filter(None, [no_pods(found, workload, text, stack)])
-    elif found is None and kind in _EXPECTED and namespace in stack.namespaces:
-        others = (
-            resource
-            for resource in stack.objects
-            if (resource.kind.lower(), resource.namespace) == (kind, namespace)
-        )
-        near = similar(name, (other.name for other in others if other != workload))
-        # Other programs often list the objects of other charts, and optional ones.
-        if near or wait.is_gate:
-            yield missing(workload, text, f"{kind} {name}", near, is_sure=stack.is_complete)
+        return Finding(Level.of(is_sure=is_sure), Rule.POD, workload, problem, remedy)
+    if isinstance(found, Service) and not found.is_external:
+        return no_pods(Use(workload, name, None, action, blocks=True), found, stack)
+    if found or kind not in _EXPECTED:
+        return None
+    # Other programs often list the objects of other charts, and optional ones.
+    return _absent(workload, action, named, stack, is_expected=wait.is_gate)
+
+
+def check_release(release: Release, stack: Stack) -> Iterator[Finding]:
+    """Yield a finding for each entry of `dependsOn` that names no release."""
+    for needed in release.depends_on:
+        named = needed.kind, needed.namespace, needed.name
+        if stack.named(*named) or "$" in needed.namespace + needed.name:
+            continue
+        action, is_expected = f"depends on {needed.name}", not stack.has_unseen_parts
+        if finding := _absent(release, action, named, stack, is_expected=is_expected):
+            yield finding
+
+
+def _absent(
+    client: Object, action: str, named: tuple[str, str, str], stack: Stack, *, is_expected: bool
+) -> Finding | None:
+    """Return the finding for an absent object, if it is expected or if another one fits."""
+    kind, namespace, name = named
+    # Charts and operators rarely create releases.
+    is_created = isinstance(client, Workload) and has_creator(kind, namespace, [name], stack)
+    is_known = namespace in stack.namespaces
+    is_sure = is_known and not is_created and not stack.has_unseen_parts
+    twins = [twin for twin in namesakes(kind, name, stack) if twin != client and is_placed(twin)]
+    if twins and not is_created:
+        near = [f"the one in {twin.namespace}" for twin in twins]
+        what = f"{kind} {name} in the namespace {namespace}"
+        return missing(client, action, what, near, is_sure=is_sure and is_placed(client))
+    family = WORKLOAD if isinstance(client, Workload) and kind != "service" else kind
+    others = [other for other in lookalikes(family, namespace, name, stack) if other != client]
+    near = [str(other) for other in others if other.name == name] or similar(
+        name, (other.name for other in others if other.kind.lower() == kind)
+    )
+    if near or (is_expected and not is_created and (is_known or isinstance(client, Release))):
+        return missing(client, action, f"{kind} {name}", near, is_sure=is_sure)
+    return None
 
 
 def _includes_own_pod(target: Target, workload: Workload) -> bool:

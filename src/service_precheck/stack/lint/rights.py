@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
+from itertools import product
 
 from service_precheck.kubernetes.discovery import split_kind
 from service_precheck.kubernetes.kinds import Kind, built_in
 from service_precheck.kubernetes.objects import Json, part, parts, text
 from service_precheck.kubernetes.rights import VERBS, Rule, rule
 from service_precheck.protocols.kube.options import Spec
-from service_precheck.stack.model.objects import Stack, Workload
+from service_precheck.stack.model.objects import Object, Stack, Workload, once_per_stack
+from service_precheck.stack.model.spelling import namesakes
 from service_precheck.targets.target import Target
 
 
@@ -38,49 +41,45 @@ def missing_right(workload: Workload, target: Target, stack: Stack) -> Rule | No
         # If the kind has no namespace, this accepts too many bindings, but never too few.
         kind = Kind(name, "", group, version)
     needed = rule(spec.query(kind, workload.namespace))
-    for rules in _roles(workload, needed.namespace, stack):
-        if rules is None or any(_grants(rule, needed) for rule in rules):
-            return None
-    return needed
+    granted = _permissions(stack).get((workload.namespace, workload.account), set())
+    fields = (needed.namespace, needed.group, needed.resource, needed.name)
+    is_allowed = all(
+        granted.intersection(product(*((field, "*") for field in (*fields, verb))))
+        for verb in VERBS
+    )
+    return None if is_allowed else needed
 
 
-def _roles(workload: Workload, namespace: str, stack: Stack) -> Iterator[list[Json] | None]:
-    """Yield the rules of each role of a workload's pods, or None for an unknown role."""
+@once_per_stack
+def _permissions(stack: Stack) -> dict[tuple[str, str], set[tuple[str, ...]]]:
+    """Return the permissions of each service account, by its namespace and name."""
+    index = defaultdict[tuple[str, str], set[tuple[str, ...]]](set)
     for binding in stack.objects:
-        in_namespace = binding.kind == "RoleBinding" and binding.namespace == namespace
-        if not in_namespace and binding.kind != "ClusterRoleBinding":
-            continue
-        for subject in parts(binding.manifest, "subjects"):
-            where = text(subject, "namespace") or binding.namespace
-            if (text(subject, "name"), where) != (workload.account, workload.namespace):
-                continue
-            kind, name = (text(binding.manifest, "roleRef", field) for field in ("kind", "name"))
-            role = next(
-                (
-                    resource
-                    for resource in stack.objects
-                    if (resource.kind, resource.name) == (kind, name)
-                ),
-                None,
-            )
-            # Kubernetes fills an aggregated role with the rules of other roles.
-            if role is None or part(role.manifest, "aggregationRule"):
-                yield None
-            else:
-                yield parts(role.manifest, "rules")
+        if binding.kind in ("RoleBinding", "ClusterRoleBinding"):
+            granted = set(_granted_by(binding, stack))
+            for subject in parts(binding.manifest, "subjects"):
+                namespace = text(subject, "namespace") or binding.namespace
+                index[namespace, text(subject, "name")] |= granted
+    return index
 
 
-def _grants(given: Json, needed: Rule) -> bool:
-    """Return True if a rule of a role includes the permission."""
-    groups, resources, names, verbs = (
-        _strings(given, field) for field in ("apiGroups", "resources", "resourceNames", "verbs")
-    )
-    return (
-        not {needed.group, "*"}.isdisjoint(groups)
-        and (not needed.resource or not {needed.resource, "*"}.isdisjoint(resources))
-        and (not names or needed.name in names)
-        and ("*" in verbs or set(VERBS) <= verbs)
-    )
+def _granted_by(binding: Object, stack: Stack) -> Iterator[tuple[str, ...]]:
+    """Yield permissions as a namespace, an API group, a resource, a name and a verb, or `*`."""
+    scope = binding.namespace if binding.kind == "RoleBinding" else "*"
+    kind, name = (text(binding.manifest, "roleRef", field) for field in ("kind", "name"))
+    if kind == "Role":
+        role = stack.named("role", binding.namespace, name)
+    else:
+        role = next(iter(namesakes("clusterrole", name, stack)), None)
+    # Kubernetes fills an aggregated role with the rules of other roles.
+    if role is None or part(role.manifest, "aggregationRule"):
+        yield scope, "*", "*", "*", "*"
+        return
+    for given in parts(role.manifest, "rules"):
+        groups, resources, names, verbs = (
+            _strings(given, field) for field in ("apiGroups", "resources", "resourceNames", "verbs")
+        )
+        yield from product([scope], groups, {"", *resources}, names or "*", verbs & {*VERBS, "*"})
 
 
 def _strings(given: Json, field: str) -> set[str]:

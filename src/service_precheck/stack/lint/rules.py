@@ -13,20 +13,22 @@ from service_precheck.stack.model.waits import (
 )
 
 from .cycles import check_cycles, check_local
-from .findings import Finding
+from .findings import Finding, Level
 from .gates import check_gates
-from .objects import check_object
-from .services import check_host
+from .hosts import check_host
+from .objects import check_object, check_release
+from .sources import check_sources
+from .uses import uses
 
 # This annotation lists the rules that do not apply to an object.
 IGNORE = "service-precheck/ignore"
 
 
 def findings(startup: Startup) -> Iterator[Finding]:
-    """Yield each mistake in a stack once, unless an annotation ignores it."""
+    """Yield each mistake in a stack once, the errors first, unless an annotation ignores it."""
     seen = set()
-    for finding in _all(startup):
-        key = finding.level, finding.rule, finding.subject, finding.cause or finding.problem
+    for finding in sorted(_all(startup), key=lambda finding: finding.level != Level.ERROR):
+        key = finding.rule, finding.subject, finding.cause or finding.problem
         ignored = text_of(finding.subject.annotations, IGNORE).replace(",", " ").split()
         if key not in seen and finding.rule not in ignored:
             seen.add(key)
@@ -50,14 +52,17 @@ def skipped(startup: Startup) -> Iterator[tuple[str, str]]:
 
 
 def _all(startup: Startup) -> Iterator[Finding]:
+    stack = startup.stack
     for workload, waits in startup.waits.items():
         yield from check_gates(workload, startup)
         for wait in (wait for wait in waits if wait.is_sure):
             for target in targets_of(wait.node):
                 if target.scheme.name == "kube":
-                    yield from check_object(workload, target, wait, startup)
+                    yield from check_object(workload, target, wait, stack)
                 elif target.host in LOCAL:
                     yield from check_local(workload, target, wait)
-                elif target.host:
-                    yield from check_host(workload, target, startup, is_gate=wait.is_gate)
+        yield from filter(None, (check_host(use, stack) for use in uses(workload, stack)))
+        yield from check_sources(workload, stack)
+    for release in stack.releases:
+        yield from check_release(release, stack)
     yield from check_cycles(startup)

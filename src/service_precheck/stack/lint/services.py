@@ -1,266 +1,216 @@
-"""Find mistakes in dependencies on Services."""
+"""Find mistakes in the use of a Service that exists: its ports, its selector and its pods."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import re
 
-from service_precheck.core.errors import similar
-from service_precheck.kubernetes.objects import part, parts
-from service_precheck.kubernetes.objects import text as text_of
-from service_precheck.stack.model.names import Place, lacking_svc, place_of
-from service_precheck.stack.model.objects import Service, Stack, Workload, as_selector
-from service_precheck.stack.model.startup import Startup
-from service_precheck.stack.model.waits import (
-    containers,
-    meant_by,
-    targets_of,
+from service_precheck.kubernetes.objects import Json, number, part, parts, text
+from service_precheck.stack.model.creators import has_creator, may_appear
+from service_precheck.stack.model.edges import wanted_targets
+from service_precheck.stack.model.names import Place, place_of
+from service_precheck.stack.model.objects import (
+    Service,
+    Stack,
+    Workload,
+    as_selector,
+    once_per_stack,
 )
-from service_precheck.targets.target import OPTIONAL, Target
+from service_precheck.stack.model.waits import containers, meant_by, waits
 
-from .findings import Finding, Level, Rule, missing
-
-
-def check_host(
-    workload: Workload, target: Target, startup: Startup, *, is_gate: bool
-) -> Iterator[Finding]:
-    """Yield what is wrong with the Service or the pod that a target names."""
-    stack = startup.stack
-    short = "" if target.host in workload.aliases else lacking_svc(target.host)
-    place = place_of(short or target.host, workload.namespace, stack)
-    if place is None or place.namespace not in stack.namespaces:
-        return
-    text = target.where()
-    service = stack.services.get((place.namespace, place.service))
-    if short:
-        # Without such a Service, somebody may have added the name to the cluster's DNS server.
-        problem = f"it waits for {text}, but the name lacks .svc"
-        level = Level.ERROR if service else Level.WARNING
-        yield Finding(level, Rule.MISSING, workload, problem, f"write {place.host}", target.host)
-        return
-    if service is None:
-        if not _resolves_anyway(target.host, place, workload):
-            near, is_sure = _meant(place, target.port, workload, stack)
-            what = f"service {place.service}"
-            yield missing(workload, text, what, near, is_sure=is_sure and stack.is_complete)
-        return
-    if service.has_cluster_ip and _needs_several_addresses(target):
-        problem = (
-            f"it waits for several addresses of {text}, but {service} has only one, its cluster IP"
-        )
-        remedy = "use a headless Service (clusterIP: None), which has an address for each ready pod"
-        yield Finding(Level.ERROR, Rule.ADDRESSES, workload, problem, remedy)
-        return
-    behind = stack.behind(service)
-    if service.has_cluster_ip and target.port is not None and target.port not in service.ports:
-        ports = ", ".join(map(str, service.ports))
-        problem = f"it waits for {text}, but {service} does not have this port"
-        yield Finding(Level.ERROR, Rule.PORT, workload, problem, f"use {ports}")
-    elif service.is_external:
-        yield from _alias(service, workload, target, stack)
-    elif finding := no_pods(service, workload, text, stack) or _target_port(service, target, stack):
-        yield finding
-    elif place.pod and not any(place.pod in (other.pods or (place.pod,)) for other in behind):
-        pods = [pod for other in behind for pod in other.pods]
-        problem = f"it waits for {text}, but {service} has no pod {place.pod}"
-        yield Finding(Level.ERROR, Rule.POD, workload, problem, f"use {', '.join(pods[:5])}")
-    elif place.pod and (owner := _governed_by_another(behind, place)):
-        name = text_of(owner.manifest, "spec", "serviceName")
-        problem = (
-            f"it waits for {text}, but the pods of {owner} have their names under the Service "
-            f"{name}"
-        )
-        yield Finding(Level.ERROR, Rule.POD, workload, problem, f"write {place.pod}.{name}")
-    elif _needs_several_addresses(target) and (
-        0 < (most := most_pods(behind, stack)) < (least := target.number("min") or 1)
-    ):
-        problem = (
-            f"it waits for {least} addresses of {text}, but {service} has only {most} "
-            f"pod{'s' * (most != 1)}"
-        )
-        yield Finding(
-            Level.WARNING, Rule.ADDRESSES, workload, problem, f"write #min={most}, or add replicas"
-        )
-    elif is_gate and not service.is_headless and _only_looks_up(workload, target, place, startup):
-        port = service.ports[0] if service.ports else "PORT"
-        problem = f"it waits for the name {text}, which resolves even if no pod of {service} runs"
-        yield Finding(
-            Level.WARNING, Rule.NAME_ONLY, workload, problem, f"write {target.host}:{port}"
-        )
+from .findings import Finding, Level, Rule
+from .uses import Use
 
 
-def _alias(service: Service, workload: Workload, target: Target, stack: Stack) -> Iterator[Finding]:
-    """Yield the finding that a Service is another name for a Service that the manifests lack."""
-    host = service.external_name.removesuffix(".")
-    place = place_of(host, service.namespace, stack)
-    if (
-        not place
-        or not host.endswith(".svc.cluster.local")
-        or place.namespace not in stack.namespaces
-    ):
-        return
-    if (place.namespace, place.service) in stack.services or place.service == "kubernetes":
-        return
-    others = (other for other in stack.services.values() if other.namespace == place.namespace)
-    near = similar(
-        place.service,
-        (other.name for other in others if other != service and _accepts(other, target.port)),
-    )
-    text = f"{target.where()}, another name for {host}"
-    yield missing(workload, text, f"service {place.service}", near, is_sure=stack.is_complete)
-
-
-def _needs_several_addresses(target: Target) -> bool:
-    """Return True if a target needs more than one address from the cluster's DNS server."""
+def check_service(use: Use, service: Service, pod: str, stack: Stack) -> Finding | None:
+    """Return the first mistake in the use of a Service or of one of its pods, or None."""
+    finding = _addresses(use, service, stack) or _port(use, service, stack)
+    if finding or service.is_external:
+        return finding
     return (
-        target.scheme.name == "dns"
-        and target.text("type") in ("", "A", "AAAA")
-        and not target.option("server")
-        and (target.number("min") or 1) > 1
+        no_pods(use, service, stack)
+        or _target_port(use, service, stack)
+        or _pod(use, service, pod, stack)
+        or _name_only(use, service, stack)
     )
+
+
+def _addresses(use: Use, service: Service, stack: Stack) -> Finding | None:
+    """Return the finding that a `dns:` target needs more addresses than a Service has."""
+    target = use.lookup
+    if not target or target.text("type") not in ("", "A", "AAAA") or target.option("server"):
+        return None
+    if (least := target.number("min") or 1) == 1:
+        return None
+    problem = f"it waits for {least} addresses of {use.host}, but {service} has only"
+    if service.has_cluster_ip:
+        remedy = "use a headless Service (clusterIP: None), which has an address for each ready pod"
+        return Finding(Level.ERROR, Rule.ADDRESSES, use.client, f"{problem} its cluster IP", remedy)
+    if 0 < (most := most_pods(stack.behind(service), stack)) < least:
+        remedy = f"write #min={most}, or add replicas"
+        return Finding(Level.WARNING, Rule.ADDRESSES, use.client, f"{problem} {most}", remedy)
+    return None
+
+
+def _port(use: Use, service: Service, stack: Stack) -> Finding | None:
+    """Return the finding that a Service, or the pods behind a headless one, lack a port."""
+    port = use.port or use.default_port
+    if port is None or service.external_name:
+        return None
+    if service.is_headless:
+        # Such a Service forwards nothing: clients connect to the pods.
+        rules = parts(service.manifest, "spec", "ports")
+        targets = {number(rule, "targetPort") or number(rule, "port") for rule in rules}
+        ports = [] if port in targets else _other_ports(port, service, stack)
+        level, lack = Level.WARNING, f"no pod of the headless {service} declares"
+    else:
+        ports = [] if port in service.ports else list(service.ports)
+        level, lack = use.level if use.port else Level.WARNING, f"{service} does not have"
+    # A server's settings often contain its own name with the port on which it listens.
+    is_own = not use.blocks and not service.is_external and service.selects(use.client)
+    if not ports or is_own:
+        return None
+    which = "this port" if use.port else f"the default port {port}"
+    problem, remedy = f"it {use.action}, but {lack} {which}", f"use {_either(ports)}"
+    return Finding(level, Rule.PORT, use.client, problem, remedy, f"{service}:{port}")
+
+
+def _target_port(use: Use, service: Service, stack: Stack) -> Finding | None:
+    """Return the finding that a Service forwards to a port that no container has."""
+    rules = {number(rule, "port"): rule for rule in parts(service.manifest, "spec", "ports")}
+    port = use.port or use.default_port or (service.ports[0] if len(rules) == 1 else 0)
+    if service.is_headless or port not in rules or not _behind(service, stack):
+        return None
+    if name := text(rules[port], "targetPort"):
+        names = {text(declared, "name") for declared in _container_ports(service, stack)} - {""}
+        if name in names or "$" in name:
+            return None
+        problem = (
+            f"its port {port} has the targetPort {name}, but no container's port has this name"
+        )
+        remedy = f"use {' or '.join([*sorted(names), 'the number of the port'])}"
+        return Finding(
+            use.level if use.port else Level.WARNING, Rule.PORT, service, problem, remedy
+        )
+    target = number(rules[port], "targetPort") or port
+    served = {rule.get("targetPort", key) for key, rule in rules.items()}
+    if ports := [other for other in _other_ports(target, service, stack) if other not in served]:
+        problem = f"it forwards port {port} to {target}, but no container declares this port"
+        remedy = f"set targetPort to {_either(ports)}, or declare the containerPort"
+        return Finding(Level.WARNING, Rule.PORT, service, problem, remedy)
+    return None
+
+
+def _other_ports(port: int, service: Service, stack: Stack) -> list[int]:
+    """Return the ports that a Service's pods declare, unless their spec mentions this port."""
+    ports = {number(declared, "containerPort") for declared in _container_ports(service, stack)}
+    if port in ports or 0 in ports or str(port) in _numbers(service, stack):
+        return []
+    return sorted(ports)
+
+
+@once_per_stack
+def _numbers(service: Service, stack: Stack) -> set[str]:
+    """Return the numbers in the specs of a Service's pods. A container need not declare a port."""
+    return set(re.findall(r"\d+", str([server.pod for server in stack.servers(service)])))
+
+
+@once_per_stack
+def _container_ports(service: Service, stack: Stack) -> list[Json]:
+    """Return the ports of a Service's pods, with an empty one for a first container without any."""
+    ports: list[Json] = []
+    for server in stack.servers(service):
+        ports += (port for container, _ in containers(server) for port in parts(container, "ports"))
+        ports += ({} for first in parts(server.pod, "containers")[:1] if not first.get("ports"))
+    return ports
+
+
+def _either(ports: list[int]) -> str:
+    return " or ".join(map(str, dict.fromkeys(ports)))
+
+
+def _pod(use: Use, service: Service, pod: str, stack: Stack) -> Finding | None:
+    """Return the finding that no pod has a name such as `db-0.db`."""
+    behind = stack.servers(service) if pod else []
+    if not behind or not all(server.pods for server in behind):
+        return None
+    owner = next((server for server in behind if pod in server.pods), None)
+    if owner is None:
+        pods = [name for server in behind for name in server.pods]
+        problem = f"it {use.action}, but {service} has no pod {pod}"
+        return Finding(use.level, Rule.POD, use.client, problem, f"use {', '.join(pods[:5])}", pod)
+    name = text(owner.manifest, "spec", "serviceName")
+    if name in ("", service.name):
+        return None
+    problem = f"it {use.action}, but the pods of {owner} have their names under the Service {name}"
+    return Finding(use.level, Rule.POD, use.client, problem, f"write {pod}.{name}", pod)
+
+
+def _name_only(use: Use, service: Service, stack: Stack) -> Finding | None:
+    """Return the finding that a workload waits for a cluster IP, but never for a connection."""
+    if not use.lookup or service.is_headless:
+        return None
+    if Place(service.name, service.namespace) in _connections(use.client, stack):
+        return None
+    port = service.ports[0] if service.ports else "PORT"
+    problem = f"it waits for the name {use.host}, which resolves even if no pod of {service} runs"
+    remedy = f"wait for {use.host}:{port}"
+    return Finding(Level.WARNING, Rule.NAME_ONLY, use.client, problem, remedy)
+
+
+@once_per_stack
+def _connections(workload: Workload, stack: Stack) -> set[Place | None]:
+    return {
+        place_of(target.host, workload.namespace, stack)
+        for wait in waits(workload, stack)
+        for target, is_required in wanted_targets(wait.node)
+        if is_required and wait.is_sure and (wait.connects or target.scheme.name != "dns")
+    }
+
+
+def no_pods(use: Use, service: Service, stack: Stack) -> Finding | None:
+    """Return the finding that no pod will ever be behind a Service, or None."""
+    if behind := _behind(service, stack):
+        is_off = use.blocks and all(server.is_off for server in behind)
+        return off(behind[0], use.client, use.action) if is_off else None
+    near, values = meant_by(service, stack), service.selector.values()
+    if has_creator("pod", service.namespace, values, stack):
+        if not (use.blocks and near):
+            return None
+    elif not (use.blocks or near):
+        return None
+    selector = as_selector(service.selector)
+    problem = f"its selector {selector} matches no pod, and {use.client} {use.action}"
+    level, remedy = (
+        Level.WARNING,
+        "correct the selector, unless its pods are already in the cluster",
+    )
+    if near:
+        level = level if may_appear("pod", service.namespace, values, stack) else use.level
+        remedy = f"the pods of {near} have {near.labels_for(service)}"
+    return Finding(level, Rule.SELECTOR, service, problem, remedy, selector)
+
+
+@once_per_stack
+def _behind(service: Service, stack: Stack) -> list[Workload]:
+    return stack.behind(service)
+
+
+def off(server: Workload, client: Workload, action: str) -> Finding:
+    """Return the finding that a server starts no pods."""
+    problem = f"it {action}, but {server} {server.is_off}"
+    remedy = f"start {server}, or remove the wait"
+    return Finding(Level.WARNING, Rule.OFF, client, problem, remedy, str(server))
 
 
 def most_pods(workloads: list[Workload], stack: Stack) -> int:
     """Return how many pods some workloads have together, or 0 if the manifests leave this open."""
-    scaled = {
-        text_of(resource.manifest, "spec", "scaleTargetRef", "name") for resource in stack.objects
-    }
     is_fixed = all(
-        "replicas" in part(workload.manifest, "spec") and workload.name not in scaled
+        "replicas" in part(workload.manifest, "spec") and workload.name not in _autoscaled(stack)
         for workload in workloads
     )
     return sum(workload.replicas for workload in workloads) if is_fixed else 0
 
 
-def _only_looks_up(workload: Workload, target: Target, place: Place, startup: Startup) -> bool:
-    """Return True if a target is a name to which no gate of the workload must connect."""
-    return target.scheme.name == "dns" and not any(
-        other.scheme.name != "dns"
-        and (OPTIONAL.name, True) not in other.given
-        and place_of(other.host, workload.namespace, startup.stack) == place
-        for wait in startup.waits[workload]
-        if wait.is_gate
-        for other in targets_of(wait.node)
-    )
-
-
-def _governed_by_another(behind: list[Workload], place: Place) -> Workload | None:
-    """Return the StatefulSet that gives a pod its name under another Service."""
-    return next(
-        (
-            backend
-            for backend in behind
-            if backend.kind == "StatefulSet"
-            and place.pod in backend.pods
-            and text_of(backend.manifest, "spec", "serviceName") not in ("", place.service)
-        ),
-        None,
-    )
-
-
-def _resolves_anyway(host: str, place: Place, workload: Workload) -> bool:
-    """Return True for the API server, and for the names in a pod's own /etc/hosts."""
-    return host in workload.aliases or workload.pods == (host,) or place.service == "kubernetes"
-
-
-def _meant(
-    place: Place, port: int | None, workload: Workload, stack: Stack
-) -> tuple[list[str], bool]:
-    """Return the hosts that a workload probably means, and whether it clearly means one of them."""
-    for other in stack.workloads:
-        governing = text_of(other.manifest, "spec", "serviceName")
-        if governing and other.namespace == place.namespace and place.service in other.pods:
-            return [f"{place.service}.{governing}"], True
-    if twins := [other for other in stack.services.values() if other.name == place.service]:
-        # An object that names no namespace may end up in any, so the two may still meet.
-        are_apart = all(
-            text_of(twin.manifest, "metadata", "namespace") for twin in (workload, *twins)
-        )
-        twin = next((twin for twin in twins if _accepts(twin, port)), twins[0])
-        return [f"{twin.name}.{twin.namespace}"], are_apart and _accepts(twin, port)
-    others = [
-        other
-        for other in stack.services.values()
-        if other.namespace == place.namespace
-        # The exporter `db-metrics` waits for a `db` that another chart installs.
-        and (other.is_external or not other.selects(workload) or place.pod)
-    ]
-    if near := similar(place.service, (other.name for other in others if _accepts(other, port))):
-        return near, True
-    # The namePrefix of kustomize changes the names of all objects, but not the hosts in their
-    # arguments.
-    prefixes = {
-        other.name: other.name.removesuffix(place.service)
-        for other in others
-        if other.name.endswith(f"-{place.service}") and port in other.ports
-    }
-    if near := [name for name in prefixes if workload.name.startswith(prefixes[name])]:
-        return near, True
-    if len(prefixes) == 1:
-        return list(prefixes), False
-    return similar(place.service, (other.name for other in others)), False
-
-
-def _accepts(service: Service, port: int | None) -> bool:
-    """Return True unless it is known that a Service does not have a port."""
-    return port is None or service.is_headless or not service.ports or port in service.ports
-
-
-def no_pods(service: Service, workload: Workload, text: str, stack: Stack) -> Finding | None:
-    """Return the finding that no pod will ever be behind a Service, or None."""
-    behind = stack.behind(service)
-    if not behind:
-        return _selector(service, workload, text, stack)
-    return off(behind[0], workload, text) if all(other.is_off for other in behind) else None
-
-
-def off(other: Workload, workload: Workload, text: str) -> Finding:
-    problem = f"it waits for {text}, but {other} {other.is_off}"
-    return Finding(
-        Level.WARNING, Rule.OFF, workload, problem, f"start {other}, or remove the wait", str(other)
-    )
-
-
-def _target_port(service: Service, target: Target, stack: Stack) -> Finding | None:
-    """Return a finding if a Service forwards to a port name that no container has."""
-    names = {
-        text_of(port, "name")
-        for other in stack.behind(service)
-        for container, _ in containers(other)
-        for port in parts(container, "ports")
-    } - {""}
-    for port in parts(service.manifest, "spec", "ports"):
-        name = text_of(port, "targetPort")
-        if (
-            port.get("port") == target.port
-            and name
-            and name not in names
-            and not service.is_headless
-        ):
-            problem = (
-                f"its port {target.port} has the targetPort {name}, but no container has a port "
-                "with this name"
-            )
-            remedy = f"use {' or '.join([*sorted(names), 'the number of the port'])}"
-            return Finding(Level.ERROR, Rule.PORT, service, problem, remedy)
-    return None
-
-
-def _selector(service: Service, workload: Workload, text: str, stack: Stack) -> Finding:
-    """Return the finding that no pod is behind a Service."""
-    problem = (
-        f"its selector {as_selector(service.selector)} matches no pod, and {workload} waits for "
-        f"{text}"
-    )
-    near = meant_by(service, stack)
-    if near is None:
-        remedy = "correct the selector, unless its pods are already in the cluster"
-        return Finding(Level.WARNING, Rule.SELECTOR, service, problem, remedy, str(workload))
-    remedy = f"the pods of {near} have {near.labels_for(service)}"
-    return Finding(
-        Level.ERROR if stack.is_complete else Level.WARNING,
-        Rule.SELECTOR,
-        service,
-        problem,
-        remedy,
-        str(workload),
-    )
+@once_per_stack
+def _autoscaled(stack: Stack) -> set[str]:
+    return {text(scaler.manifest, "spec", "scaleTargetRef", "name") for scaler in stack.objects}

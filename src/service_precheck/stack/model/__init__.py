@@ -4,6 +4,7 @@
 |---|---|
 | `objects` | which workloads, Services and releases a stack has, and which belong together |
 | `names`, `selectors` | which objects a host name or a selector means |
+| `spelling`, `creators` | which object a wrong name means, and who may create a missing one |
 | `containers` | which command, variables and files a container gets |
 | `mentions`, `waits` | what the containers of a workload wait for |
 | `settings`, `secrets` | which words of a text or a Secret may be addresses |

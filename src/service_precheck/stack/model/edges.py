@@ -57,7 +57,7 @@ def edges(client: Workload | Release, stack: Stack) -> Iterator[Edge]:
 def wait_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:
     """Yield the targets of a workload's gates, wait loops and probes, also the optional ones."""
     for wait in waits(workload, stack):
-        for target, is_required in _targets(wait.node):
+        for target, is_required in wanted_targets(wait.node):
             if target.scheme.name == "kube":
                 address = target.address().removeprefix("kube://")
                 server = object_of(target, workload, stack)
@@ -91,11 +91,11 @@ def address_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:
         )
 
 
-def _targets(node: Node, *, is_required: bool = True) -> Iterator[tuple[Target, bool]]:
+def wanted_targets(node: Node, *, is_required: bool = True) -> Iterator[tuple[Target, bool]]:
     """Yield each target that should be ready, with False if it is optional."""
     is_required = is_required and not node.option("optional")
     if isinstance(node, Target):
         yield node, is_required
     elif node.kind != "not":
         for member in node.members:
-            yield from _targets(member, is_required=is_required)
+            yield from wanted_targets(member, is_required=is_required)

@@ -24,7 +24,7 @@ from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
 
 from .containers import as_started
-from .names import place_of
+from .names import place_of, stray_place
 from .objects import Stack, Workload
 
 _DEFAULT_PORTS = {"http": "80", "https": "443"}
@@ -104,6 +104,7 @@ class Mentions:
             if service and not service.selects(self._workload):
                 address = replace(address, host=pod[1])
         place = place_of(address.host, namespace, self._stack)
+        place = place or stray_place(address.host, self._stack)
         # A request to the API server is only the means to wait for something else.
         return targets_at(address) if place and place.service != "kubernetes" else []
 

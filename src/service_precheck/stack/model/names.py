@@ -5,13 +5,16 @@ See "DNS for Services and Pods" in the Kubernetes documentation.
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 
 from service_precheck.net.addresses import is_address
 
 from .objects import Service, Stack
+from .spelling import namesakes
 
 LOCAL = ("localhost", "127.0.0.1")
+_TOP_LEVEL_DOMAIN = re.compile(r"..|app|cloud|com|consul|dev|home|internal|lan|local\w*|net|org")
 
 
 @dataclass(frozen=True)
@@ -57,6 +60,13 @@ def service_at(host: str, namespace: str, stack: Stack) -> Service | None:
     """Return the Service that a host name means in a namespace, or None."""
     place = place_of(host, namespace, stack)
     return stack.services.get((place.namespace, place.service)) if place else None
+
+
+def stray_place(host: str, stack: Stack) -> Place | None:
+    """Return the place for `db.shop` if the stack has a Service `db`, but not that namespace."""
+    name, _, rest = host.partition(".")
+    is_namespace = rest and "." not in rest and not _TOP_LEVEL_DOMAIN.fullmatch(rest)
+    return Place(name, rest) if is_namespace and namesakes("service", name, stack) else None
 
 
 def set_of(label: str) -> str:

@@ -32,9 +32,6 @@ RELEASES = {"HelmRelease": "helm.toolkit.fluxcd.io", "Kustomization": "kustomize
 _POD_LABELS = ("statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index")
 # If a StatefulSet has more replicas, the names of its pods count as unknown.
 MAX_NAMES = 1000
-# The API groups of Kubernetes itself. Other groups belong to operators, which may create further
-# objects.
-_OWN_GROUPS = ("", "apps", "autoscaling", "batch", "extensions", "policy")
 
 Reader = TypeVar("Reader", bound=Callable[..., object])
 
@@ -322,11 +319,13 @@ class Release(Object):
 class Stack:
     """The objects that run together in one cluster. Of two with the same name, the last counts.
 
-    `name` tells the stacks of a repository apart, such as `clusters/staging`. `is_complete` is
-    False if operators may create further objects.
+    `name` tells the stacks of a repository apart, such as `clusters/staging`. `has_unseen_parts` is
+    True if some of its manifests could not be read, such as a remote base.
     """
 
-    def __init__(self, objects: Iterable[Object], name: str = "") -> None:
+    def __init__(
+        self, objects: Iterable[Object], name: str = "", *, has_unseen_parts: bool = False
+    ) -> None:
         self.name = name
         self.objects = list({resource.reference: resource for resource in objects}.values())
         self.workloads = [resource for resource in self.objects if isinstance(resource, Workload)]
@@ -337,9 +336,7 @@ class Stack:
             if isinstance(resource, Service)
         }
         self.namespaces = {resource.namespace for resource in self.objects}
-        self.is_complete = all(
-            _is_own(text(resource.manifest, "apiVersion")) for resource in self.objects
-        )
+        self.has_unseen_parts = has_unseen_parts
         self.cache: dict[object, Any] = {}
         self._named = {
             (resource.kind.lower(), resource.namespace, resource.name): resource
@@ -403,8 +400,3 @@ def classified(manifest: Json, namespace: str = "", source: str = "") -> Object:
 def as_selector(labels: Json) -> str:
     """Return labels as kubectl writes them: `app=shop,tier=web`."""
     return ",".join(f"{name}={value}" for name, value in labels.items())
-
-
-def _is_own(version: str) -> bool:
-    group = version.rpartition("/")[0]
-    return group in _OWN_GROUPS or group.endswith(".k8s.io")

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import shlex
-from functools import lru_cache
+from collections import defaultdict
 
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 
-from .objects import Stack, Workload
+from .objects import Stack, Workload, once_per_stack
 from .waits import waits
+
+MAX_TARGETS = 50
 
 
 def rbac_command(workload: Workload, target: Target, stack: Stack) -> str:
@@ -19,18 +21,19 @@ def rbac_command(workload: Workload, target: Target, stack: Stack) -> str:
     targets, too.
     """
     namespace, account = workload.namespace, workload.account
-    targets = dict.fromkeys((*_targets(stack, namespace, account), str(target)))
+    others = _targets(stack).get((namespace, account), {})
+    targets = others | {str(target): None} if len(others) <= MAX_TARGETS else ["TARGET..."]
     words = ("--namespace", namespace, "--service-account", account, *targets)
     return f"precheck rbac {' '.join(map(shlex.quote, words))}"
 
 
-@lru_cache
-def _targets(stack: Stack, namespace: str, account: str) -> tuple[str, ...]:
-    """Return the `kube:` targets of all gates that use a service account."""
-    users = (
-        workload
-        for workload in stack.workloads
-        if (workload.namespace, workload.account) == (namespace, account)
-    )
-    nodes = (wait.node for user in users for wait in waits(user, stack) if wait.is_gate)
-    return tuple(str(leaf) for node in nodes for leaf in leaves(node) if leaf.scheme.name == "kube")
+@once_per_stack
+def _targets(stack: Stack) -> dict[tuple[str, str], dict[str, None]]:
+    """Return the `kube:` targets of all gates, by their namespace and service account."""
+    index = defaultdict[tuple[str, str], dict[str, None]](dict)
+    for user in stack.workloads:
+        nodes = (wait.node for wait in waits(user, stack) if wait.is_gate)
+        index[user.namespace, user.account] |= dict.fromkeys(
+            str(leaf) for node in nodes for leaf in leaves(node) if leaf.scheme.name == "kube"
+        )
+    return index

@@ -7,6 +7,7 @@ reached. Stages that are never reached belong to a cycle, or need one.
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -21,6 +22,7 @@ from service_precheck.protocols.kube.options import Spec
 from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
 
+from .creators import may_appear
 from .names import place_of
 from .objects import Object, Release, Service, Stack, Workload
 from .orders import Order, health_checks, orders, release_of
@@ -241,7 +243,7 @@ class Startup:
         found = selected(kind.name, spec.selector, namespace, self.stack)
         if workload in found:
             found = [workload]
-        elif not self.stack.is_complete:
+        elif may_appear(kind.name, namespace, re.findall(r"=([^=,]+)", spec.selector), self.stack):
             return []
         if any(candidate.is_off for candidate in found):
             return []

@@ -19,7 +19,13 @@ from service_precheck.kubernetes.objects import Json, number, part, parts, text
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.shell.script import Command
 from service_precheck.stack.shell.suggestions import suggest
-from service_precheck.stack.shell.waits import Address, is_waiting, waits_in_variables, waits_of
+from service_precheck.stack.shell.waits import (
+    Address,
+    Wait,
+    is_waiting,
+    waits_in_variables,
+    waits_of,
+)
 from service_precheck.targets.command_line import (
     VERBS,
     misplaced_commands,
@@ -47,6 +53,7 @@ from .evidence import Evidence, Origin
 from .mentions import Mentions, targets_at
 from .names import LOCAL, place_of
 from .objects import INJECTION, Service, Stack, Workload, once_per_stack
+from .spelling import WORKLOAD, lookalikes
 
 GATES = ("precheck", "service-precheck")
 # The verbs of `precheck` that do not hold anything back.
@@ -83,6 +90,7 @@ class ContainerWait:
         names it.
     connects: True if that program connects to a host, although the target has no port.
     is_injected: True if the gate comes from the annotation.
+    check: what a known client or waiter does with the target.
     """
 
     node: Node
@@ -92,6 +100,7 @@ class ContainerWait:
     is_sure: bool = True
     connects: bool = False
     is_injected: bool = False
+    check: Wait | None = None
 
     @property
     def evidence(self) -> Evidence:
@@ -446,7 +455,7 @@ def _in_commands(
             is_sure = check is not None and check.is_certain and not check.is_inverted
             connects = target not in checks or checks[target].scheme != "dns"
             yield ContainerWait(
-                target, where, name, is_gate=False, is_sure=is_sure, connects=connects
+                target, where, name, is_gate=False, is_sure=is_sure, connects=connects, check=check
             )
 
 
@@ -497,17 +506,18 @@ def targets_of(node: Node) -> Iterator[Target]:
             yield from targets_of(member)
 
 
+@once_per_stack
 def meant_by(service: Service, stack: Stack) -> Workload | None:
     """Return the workload that a Service without pods is probably for, or None.
 
     Its clients do not count.
     """
-    others = {
-        workload.name: workload
-        for workload in stack.workloads
-        if workload.namespace == service.namespace
-    }
     for name in (service.name, *map(str, service.selector.values())):
+        others = {
+            other.name: other
+            for other in lookalikes(WORKLOAD, service.namespace, name, stack)
+            if isinstance(other, Workload)
+        }
         while near := similar(name, others):
             if not _is_client(found := others.pop(near[0]), service, stack):
                 return found

@@ -1,0 +1,139 @@
+"""Find hosts that are not the name of any Service, and the names that were probably meant."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import replace
+
+from service_precheck.core.errors import similar
+from service_precheck.kubernetes.objects import text
+from service_precheck.stack.model.creators import has_creator, may_appear
+from service_precheck.stack.model.names import Place, lacking_svc, place_of, set_of, stray_place
+from service_precheck.stack.model.objects import Object, Service, Stack, Workload, once_per_stack
+from service_precheck.stack.model.spelling import is_typo, lookalikes, namesakes
+
+from .findings import Finding, Level, Rule, missing
+from .services import check_service
+from .uses import Use
+
+
+def check_host(use: Use, stack: Stack) -> Finding | None:
+    """Return the first mistake on the way from a host name to the pods behind it, or None."""
+    client, short = use.client, lacking_svc(use.host)
+    place = place_of(short or use.host, client.namespace, stack) or stray_place(use.host, stack)
+    if place is None or place.service == "kubernetes" or _is_in_hosts_file(use.host, client):
+        return None
+    service = stack.services.get((place.namespace, place.service))
+    if place.namespace not in stack.namespaces:
+        return _in_other_namespace(use, place, stack)
+    if short and (service or use.blocks):
+        # Without such a Service, somebody may have added the name to the cluster's DNS server.
+        level = use.level if service else Level.WARNING
+        problem = f"it {use.action}, but the name lacks .svc"
+        return Finding(level, Rule.MISSING, client, problem, f"write {place.host}", use.host)
+    if service is None:
+        return _in_other_namespace(use, place, stack) or _no_service(use, place, stack)
+    return check_service(use, service, place.pod, stack) or _alias(use, service, stack)
+
+
+def _is_in_hosts_file(host: str, client: Workload) -> bool:
+    return host in client.aliases or host == text(client.pod, "hostname") or client.pods == (host,)
+
+
+def _alias(use: Use, service: Service, stack: Stack) -> Finding | None:
+    """Return the finding that a Service is another name for a Service that the manifests lack."""
+    host = service.external_name.removesuffix(".")
+    place = host.endswith(".svc.cluster.local") and place_of(host, service.namespace, stack)
+    if not place or place.namespace not in stack.namespaces or place.service == "kubernetes":
+        return None
+    if (place.namespace, place.service) in stack.services:
+        return None
+    return _no_service(replace(use, action=f"{use.action}, another name for {host}"), place, stack)
+
+
+def _in_other_namespace(use: Use, place: Place, stack: Stack) -> Finding | None:
+    """Return the finding that a Service with this name and port is in another namespace."""
+    twins = _services(namesakes("service", place.service, stack), use, place)
+    twins = [twin for twin in twins if _accepts(twin, use.port)]
+    if not twins or has_creator("service", place.namespace, [place.service], stack):
+        return None
+    twin = max(twins, key=lambda twin: twin.namespace == use.client.namespace)
+    is_known = place.namespace in stack.namespaces
+    are_apart = is_placed(twin) and ("." in use.host or is_placed(use.client))
+    if not are_apart and not (is_known and use.blocks):
+        return None
+    host = replace(place, namespace=twin.namespace).host
+    return missing(
+        use.client,
+        use.action,
+        f"service {place.service} in the namespace {place.namespace}",
+        [host if ".svc" in use.host else host.removesuffix(".svc")],
+        is_sure=use.blocks and is_known and are_apart and not stack.has_unseen_parts,
+    )
+
+
+def is_placed(resource: Object) -> bool:
+    """Return False if neither the manifest nor the user gives the namespace of an object."""
+    return resource.namespace != "default" or bool(text(resource.manifest, "metadata", "namespace"))
+
+
+def _no_service(use: Use, place: Place, stack: Stack) -> Finding | None:
+    """Return the finding that there is no such Service. Weak evidence needs a clear near miss."""
+    near, is_clear = _meant(use, place, stack)
+    if has_creator("service", place.namespace, [place.service], stack):
+        if not (use.blocks and is_clear):
+            return None
+    elif not (use.blocks or is_clear):
+        return None
+    is_absent = not may_appear("service", place.namespace, [place.service], stack)
+    is_sure = use.blocks and is_clear and is_absent
+    return missing(use.client, use.action, f"service {place.service}", near, is_sure=is_sure)
+
+
+def _meant(use: Use, place: Place, stack: Stack) -> tuple[list[str], bool]:
+    """Return the hosts that a workload probably means, and whether it clearly means one of them."""
+    name, namespace = place.service, place.namespace
+    owner = stack.named("statefulset", namespace, set_of(name))
+    if owner and (governing := text(owner.manifest, "spec", "serviceName")):
+        return [f"{name}.{governing}"], True
+    others = _services(lookalikes("service", namespace, name, stack), use, place)
+    fitting = [other.name for other in others if _accepts(other, use.port)]
+    with_port = [other.name for other in others if (use.port or use.default_port) in other.ports]
+    if near := similar(name, fitting):
+        return near, use.blocks or near[0] in with_port or is_typo(name, near[0])
+    own = _services(_by_workload(stack).get((namespace, name), []), use, place)
+    if near := [service.name for service in own if _accepts(service, use.port)]:
+        return near, True
+    # kustomize's namePrefix changes the names of objects, but not the hosts in their arguments.
+    prefixed = [other for other in with_port if other.endswith(f"-{name}")]
+    if near := [other for other in prefixed if use.client.name.startswith(other[: -len(name)])]:
+        return near, True
+    if len(prefixed) == 1:
+        return prefixed, False
+    return similar(name, (other.name for other in others if other.name not in fitting)), False
+
+
+def _services(candidates: list[Object], use: Use, place: Place) -> list[Service]:
+    """Return the Services that a client may mean. The exporter `db-metrics` needs another `db`."""
+    return [
+        service
+        for service in candidates
+        if isinstance(service, Service)
+        and not service.external_name.startswith(place.host)
+        and (service.is_external or place.pod or not service.selects(use.client))
+    ]
+
+
+@once_per_stack
+def _by_workload(stack: Stack) -> dict[tuple[str, str], list[Object]]:
+    """Return the Services of each workload, by its namespace and its name."""
+    index = defaultdict[tuple[str, str], list[Object]](list)
+    for service in stack.services.values():
+        for workload in stack.servers(service):
+            index[workload.namespace, workload.name].append(service)
+    return index
+
+
+def _accepts(service: Service, port: int | None) -> bool:
+    """Return True unless it is known that a Service does not have a port."""
+    return port is None or service.is_headless or not service.ports or port in service.ports
