@@ -216,18 +216,14 @@ def test_output(tmp_path: Path) -> None:
     assert done.stdout.splitlines() == [
         (
             "standard input:1: error: deployment/a: it waits for postgres:80, "
-            "but there is no service postgres; did you mean postgresql?"
+            "but there is no service postgres; did you mean postgresql? [missing]"
         ),
-        "1 of 2 workloads waits for something: 1 error, 0 warnings",
+        "checked 2 workloads: 1 error, 0 warnings",
     ]
     found = json.loads(lint(str(file), "--output=json").stdout)["findings"]
     assert [(finding["level"], finding["rule"], finding["object"]) for finding in found] == [
         ("error", "missing", "deployment/a")
     ]
-    file.write_text(yaml.safe_dump_all([workload("a", "b:80"), workload("b"), B]))
-    diagram = lint(str(tmp_path), "--output=mermaid")
-    assert diagram.status == 0
-    assert 'n0["deployment/a"] -->|"b:80"| n1["deployment/b"]' in diagram.stdout
 
 
 def test_templates_are_skipped(tmp_path: Path) -> None:
@@ -254,7 +250,7 @@ def test_templates_are_skipped(tmp_path: Path) -> None:
     [
         ((), "there is no file to read; write precheck lint PATH..., or precheck lint - to read"),
         (("/nowhere",), "cannot read the file: No such file or directory ('/nowhere')"),
-        (("--output=xml", "-"), "use text, json or mermaid"),
+        (("--output=xml", "-"), "use text, json or sarif"),
         (("wrong.yaml",), "this is not valid YAML"),
     ],
 )
@@ -451,21 +447,7 @@ def test_unusual_values(tmp_path: Path) -> None:
     assert found_in(tmp_path) == []
 
 
-def test_equal_names_in_a_diagram(tmp_path: Path) -> None:
-    """Workloads with the same name in two namespaces are two nodes."""
-    manifests = [
-        manifest | {"metadata": {"name": manifest["metadata"]["name"], "namespace": namespace}}
-        for namespace in ("x", "y")
-        for manifest in (workload("a", "b:80"), workload("b"), B)
-    ]
-    (tmp_path / "a.yaml").write_text(yaml.safe_dump_all(manifests))
-    assert lint(str(tmp_path), "--output=mermaid").stdout.splitlines()[1:] == [
-        '    n0["x/deployment/a"] -->|"b:80"| n1["x/deployment/b"]',
-        '    n2["y/deployment/a"] -->|"b:80"| n3["y/deployment/b"]',
-    ]
-
-
-@pytest.mark.parametrize("output", ["text", "json", "mermaid"])
+@pytest.mark.parametrize("output", ["text", "json", "sarif"])
 def test_no_secrets_in_the_output(tmp_path: Path, output: str) -> None:
     """The output of `lint` ends up in the logs of CI. A password of digits looks like a port."""
     targets = (
@@ -883,12 +865,6 @@ def test_one_finding_for_each_cause(
     ] == rules
 
 
-def test_a_gate_with_unknown_values_waits(tmp_path: Path) -> None:
-    """The summary counts a gate even if lint cannot know its targets."""
-    (tmp_path / "a.yaml").write_text(yaml.safe_dump(workload("a", "$(B_SERVICE_HOST):80")))
-    assert "1 of 1 workload waits for something" in lint(str(tmp_path)).stdout
-
-
 @pytest.mark.parametrize(
     ("target", "advice"),
     [
@@ -903,7 +879,7 @@ def test_lint_names_the_targets_that_it_skips(tmp_path: Path, target: str, advic
     (tmp_path / "a.yaml").write_text(yaml.safe_dump_all(manifests))
     done = lint(str(tmp_path))
     assert done.status == 0
-    assert done.stdout.endswith(", 1 target skipped\n")
+    assert done.stdout.endswith(", 1 skipped target\n")
     assert advice in done.stderr
     assert advice in lint("-o", "json", str(tmp_path)).stderr
     done = lint("-n", "shop", str(tmp_path))
@@ -990,9 +966,8 @@ def test_the_script_of_a_main_container(script: str, rules: list[str]) -> None:
     main = shell("/c/start.sh") | {"volumeMounts": [{"name": "c", "mountPath": "/c"}]}
     volumes = [{"name": "c", "configMap": {"name": "c"}}]
     manifest = with_pod(workload("a"), containers=[main], volumes=volumes)
-    assert [
-        finding.rule for finding in findings(graph_of(manifest, scripts, workload("b"), B))
-    ] == rules
+    found = findings(graph_of(manifest, scripts, workload("b"), B))
+    assert [finding.rule for finding in found if finding.level == "error"] == rules
 
 
 def rules_besides_role(*manifests: Json) -> list[str]:

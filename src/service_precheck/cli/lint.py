@@ -8,16 +8,17 @@ from service_precheck.core.errors import OperatorError
 from service_precheck.core.text import escaped
 from service_precheck.stack.lint import show
 from service_precheck.stack.lint.findings import Level
-from service_precheck.stack.lint.rules import findings
-from service_precheck.stack.model.startup import Startup
+from service_precheck.stack.lint.report import MAX_LINE_LENGTH, Report
+from service_precheck.stack.lint.sarif import sarif
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import choice
 
+from .gate import VERSION
 from .printing import print_error
 from .stacks import INPUT_OPTIONS, read_inputs
 from .syntax import Syntax
 
-FORMATS = {"text": show.text, "json": show.as_json}
+FORMATS = {"text": show.text, "json": show.as_json, "sarif": sarif}
 OPTIONS = (
     Option("output", choice(*FORMATS), "the format of the results", "text"),
     *INPUT_OPTIONS,
@@ -29,7 +30,7 @@ and wrong ports. Each PATH is a file or a folder. - means standard input:
   helm template . | precheck lint -
 
 The exit status is 0 without errors (there may be warnings), 1 with errors, and
-2 for wrong usage.
+2 for wrong usage or a broken manifest. For a diagram, use precheck graph.
 """
 SYNTAX = Syntax("precheck lint", "[OPTIONS] PATH...", DESCRIPTION, OPTIONS)
 
@@ -38,12 +39,8 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     """Print the mistakes in the manifests, and return the exit status."""
     parsed = SYNTAX.read(arguments)
     inputs = read_inputs(SYNTAX.program, parsed)
-    has_errors = False
-    for stack in inputs.stacks:
-        startup = Startup(stack)
-        found = sorted(findings(startup), key=lambda finding: finding.level != Level.ERROR)
-        for note in show.notes(startup):
-            print_error(f"precheck lint: {escaped(note, show.MAX_LINE_LENGTH)}\n")
-        print(*FORMATS[parsed.options["output"]](found, startup), sep="\n")
-        has_errors |= any(finding.level == Level.ERROR for finding in found)
-    return OperatorError.exit_status if inputs.broken else int(has_errors)
+    report = Report.of(inputs, VERSION)
+    for note in show.notes(inputs.stacks):
+        print_error(f"precheck lint: {escaped(note, MAX_LINE_LENGTH)}\n")
+    print(*FORMATS[parsed.options["output"]](report), sep="\n")
+    return OperatorError.exit_status if inputs.broken else int(report.count(Level.ERROR) > 0)

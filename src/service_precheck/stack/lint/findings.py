@@ -25,6 +25,7 @@ class Rule(StrEnum):
 
     ADDRESSES = "addresses"
     CYCLE = "cycle"
+    MANIFEST = "manifest"
     MISSING = "missing"
     NAME_ONLY = "name-only"
     OFF = "off"
@@ -41,6 +42,7 @@ class Rule(StrEnum):
 DESCRIPTIONS = {
     Rule.ADDRESSES: "A gate needs more addresses than a Service has.",
     Rule.CYCLE: "Workloads or releases wait for each other.",
+    Rule.MANIFEST: "A manifest cannot be read or rendered.",
     Rule.MISSING: "A dependency is not in the manifests.",
     Rule.NAME_ONLY: "A wait only looks up a name that always resolves.",
     Rule.OFF: "A dependency starts no pods.",

@@ -95,15 +95,16 @@ def _meant(use: Use, place: Place, stack: Stack) -> tuple[list[str], bool]:
     name, namespace = place.service, place.namespace
     owner = stack.named("statefulset", namespace, set_of(name))
     if owner and (governing := text(owner.manifest, "spec", "serviceName")):
-        return [f"{name}.{governing}"], True
+        # In a setting, the name of a pod without a port is often only its identity.
+        return [f"{name}.{governing}"], use.blocks or use.port is not None
+    own = _services(_by_workload(stack).get((namespace, name), []), use, place)
+    if near := [service.name for service in own if _accepts(service, use.port)]:
+        return near, True
     others = _services(lookalikes("service", namespace, name, stack), use, place)
     fitting = [other.name for other in others if _accepts(other, use.port)]
     with_port = [other.name for other in others if (use.port or use.default_port) in other.ports]
     if near := similar(name, fitting):
         return near, use.blocks or near[0] in with_port or is_typo(name, near[0])
-    own = _services(_by_workload(stack).get((namespace, name), []), use, place)
-    if near := [service.name for service in own if _accepts(service, use.port)]:
-        return near, True
     # kustomize's namePrefix changes the names of objects, but not the hosts in their arguments.
     prefixed = [other for other in with_port if other.endswith(f"-{name}")]
     if near := [other for other in prefixed if use.client.name.startswith(other[: -len(name)])]:

@@ -7,9 +7,11 @@ from collections.abc import Iterator
 from service_precheck.kubernetes.objects import text as text_of
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.model.names import LOCAL, lacking_svc, place_of
+from service_precheck.stack.model.objects import Stack
 from service_precheck.stack.model.startup import Startup
 from service_precheck.stack.model.waits import (
     targets_of,
+    waits,
 )
 
 from .cycles import check_cycles, check_local
@@ -18,7 +20,7 @@ from .gates import check_gates
 from .hosts import check_host
 from .objects import check_object, check_release
 from .sources import check_sources
-from .uses import uses
+from .uses import Use, uses
 
 # This annotation lists the rules that do not apply to an object.
 IGNORE = "service-precheck/ignore"
@@ -35,27 +37,29 @@ def findings(startup: Startup) -> Iterator[Finding]:
             yield finding
 
 
-def skipped(startup: Startup) -> Iterator[tuple[str, str]]:
+def skipped(stack: Stack) -> Iterator[tuple[str, str]]:
     """Yield each awaited host or object outside the files, and its namespace or ""."""
-    for workload, waits in startup.waits.items():
-        for target in (leaf for wait in waits if wait.is_sure for leaf in targets_of(wait.node)):
+    for workload in stack.workloads:
+        nodes = (wait.node for wait in waits(workload, stack) if wait.is_sure)
+        for target in (leaf for node in nodes for leaf in targets_of(node)):
             if target.scheme.name == "kube":
                 namespace = Spec.from_target(target).namespace or workload.namespace
             elif target.host and target.host not in LOCAL:
                 host = lacking_svc(target.host) or target.host
-                place = place_of(host, workload.namespace, startup.stack)
+                place = place_of(host, workload.namespace, stack)
                 namespace = place.namespace if place else ""
             else:
                 continue
-            if namespace not in startup.stack.namespaces:
+            use = Use(workload, target.host, target.port, "")
+            if namespace not in stack.namespaces and not (use.host and check_host(use, stack)):
                 yield target.where() or str(target), namespace
 
 
 def _all(startup: Startup) -> Iterator[Finding]:
     stack = startup.stack
-    for workload, waits in startup.waits.items():
+    for workload in stack.workloads:
         yield from check_gates(workload, startup)
-        for wait in (wait for wait in waits if wait.is_sure):
+        for wait in (wait for wait in waits(workload, stack) if wait.is_sure):
             for target in targets_of(wait.node):
                 if target.scheme.name == "kube":
                     yield from check_object(workload, target, wait, stack)

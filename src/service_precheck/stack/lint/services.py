@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 from service_precheck.kubernetes.objects import Json, number, part, parts, text
+from service_precheck.stack.model.containers import files, variables
 from service_precheck.stack.model.creators import has_creator, may_appear
 from service_precheck.stack.model.edges import wanted_targets
 from service_precheck.stack.model.names import Place, place_of
@@ -101,7 +102,7 @@ def _target_port(use: Use, service: Service, stack: Stack) -> Finding | None:
 
 
 def _other_ports(port: int, service: Service, stack: Stack) -> list[int]:
-    """Return the ports that a Service's pods declare, unless their spec mentions this port."""
+    """Return the ports that a Service's pods declare, unless their settings mention this port."""
     ports = {number(declared, "containerPort") for declared in _container_ports(service, stack)}
     if port in ports or 0 in ports or str(port) in _numbers(service, stack):
         return []
@@ -110,8 +111,13 @@ def _other_ports(port: int, service: Service, stack: Stack) -> list[int]:
 
 @once_per_stack
 def _numbers(service: Service, stack: Stack) -> set[str]:
-    """Return the numbers in the specs of a Service's pods. A container need not declare a port."""
-    return set(re.findall(r"\d+", str([server.pod for server in stack.servers(service)])))
+    """Return the numbers in the settings of a Service's pods, which need not declare a port."""
+    settings = [
+        (container, variables(container, server, stack), files(container, server, stack))
+        for server in stack.servers(service)
+        for container, _ in containers(server)
+    ]
+    return set(re.findall(r"\d+", str(settings)))
 
 
 @once_per_stack

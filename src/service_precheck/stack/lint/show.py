@@ -1,4 +1,4 @@
-"""Show the results of lint as text, as JSON or as a diagram."""
+"""Show the results of lint as text or as JSON."""
 
 from __future__ import annotations
 
@@ -6,20 +6,20 @@ import json
 from collections.abc import Iterator
 
 from service_precheck.core.text import escaped
-from service_precheck.stack.model.startup import Startup
+from service_precheck.stack.model.objects import Stack, Workload
 from service_precheck.stack.model.waits import containers, gate, is_gate
 
-from .findings import Finding, Level
+from .findings import Level
+from .report import Report, Result
 from .rules import skipped
 
 VERSION = 1
-MAX_LINE_LENGTH = 2000
 
 
-def notes(startup: Startup) -> Iterator[str]:
+def notes(stacks: list[Stack]) -> Iterator[str]:
     """Yield a sentence for each reason why lint could not check some waits."""
     outside: dict[str, set[str]] = {}
-    for name, namespace in skipped(startup):
+    for name, namespace in _skipped(stacks):
         outside.setdefault(namespace, set()).add(name)
     for namespace, names in sorted(outside.items()):
         reason = (
@@ -31,56 +31,72 @@ def notes(startup: Startup) -> Iterator[str]:
         yield f"skipped {', '.join(sorted(names))}: {reason}"
     unknown = {
         f"$({name})"
-        for workload in startup.waits
-        for container, _ in containers(workload)
-        if is_gate(container)
-        for name in gate(container, workload, startup.stack).unknown
+        for stack in stacks
+        for workload in stack.workloads
+        for name in _unknown(workload, stack)
     }
     if unknown:
         names_text = ", ".join(sorted(unknown))
         yield f"skipped parts of the targets with {names_text}: the values are unknown"
 
 
-def text(found: list[Finding], startup: Startup) -> Iterator[str]:
+def text(report: Report) -> Iterator[str]:
     """Yield a line for each finding, and a summary."""
-    for finding in found:
-        yield escaped(
-            f"{finding.subject.source}: {finding.level}: {finding.subject}: {finding.problem}; "
-            f"{finding.remedy}",
-            MAX_LINE_LENGTH,
-        )
-    # A gate also waits if the values in its targets are unknown here.
-    waiting = sum(
-        bool(waits)
-        or any(
-            is_gate(container) and gate(container, workload, startup.stack).unknown
-            for container, _ in containers(workload)
-        )
-        for workload, waits in startup.waits.items()
-    )
-    errors = sum(finding.level == Level.ERROR for finding in found)
-    counts = ((errors, "error"), (len(found) - errors, "warning"))
-    total = ", ".join(f"{count} {name}{'s' * (count != 1)}" for count, name in counts)
-    if count := len(set(skipped(startup))):
-        total += f", {count} target{'s' * (count != 1)} skipped"
-    workloads = f"{len(startup.waits)} workload{'s' * (len(startup.waits) != 1)}"
-    verb = "waits" if 1 in (waiting, len(startup.waits)) else "wait"
-    yield f"{waiting} of {workloads} {verb} for something: {total}"
+    for result in report.results:
+        finding = result.finding
+        source = escaped(finding.subject.source)
+        yield f"{source}: {finding.level}: {result.message} [{finding.rule}]"
+    stacks = report.inputs.stacks
+    sizes = {
+        "workload": sum(len(stack.workloads) for stack in stacks),
+        "Flux release": sum(len(stack.releases) for stack in stacks),
+    }
+    checked = " and ".join(_counted(size, noun) for noun, size in sizes.items() if size)
+    where = f" in {len(stacks)} stacks" if len(stacks) > 1 else ""
+    gaps = {
+        "broken file": len({broken.file for broken in report.inputs.broken}),
+        "unseen part": report.inputs.unseen.total(),
+        "skipped target": len(_skipped(stacks)),
+    }
+    counts = [_counted(report.count(level), level) for level in Level]
+    counts += (_counted(count, noun) for noun, count in gaps.items() if count)
+    yield f"checked {checked or '0 workloads'}{where}: {', '.join(counts)}"
 
 
-def as_json(found: list[Finding], _startup: Startup) -> Iterator[str]:
-    """Yield the findings as one JSON object."""
-    yield json.dumps({"v": VERSION, "findings": list(map(_fields, found))}, indent=2)
+def as_json(report: Report) -> Iterator[str]:
+    """Yield the report as one JSON object."""
+    broken = [
+        {"source": f"{file.file}:{file.line}", "wrong": file.problem, "right": file.remedy}
+        for file in report.inputs.broken
+    ]
+    found = list(map(_fields, report.results))
+    fields = {"v": VERSION, "findings": found, "broken": broken, "unseen": report.unseen}
+    yield json.dumps(fields, indent=2)
 
 
-def _fields(finding: Finding) -> dict[str, object]:
-    subject = finding.subject
+def _fields(result: Result) -> dict[str, object]:
+    finding, subject = result.finding, result.finding.subject
     return {
         "level": finding.level,
         "rule": finding.rule,
         "object": str(subject),
         "namespace": subject.namespace,
         "source": subject.source,
+        "stacks": list(filter(None, result.stacks)),
         "wrong": finding.problem,
         "right": finding.remedy,
     }
+
+
+def _counted(count: int, noun: str) -> str:
+    return f"{count} {noun}{'s' * (count != 1)}"
+
+
+def _skipped(stacks: list[Stack]) -> set[tuple[str, str]]:
+    return {target for stack in stacks for target in skipped(stack)}
+
+
+def _unknown(workload: Workload, stack: Stack) -> Iterator[str]:
+    for container, _ in containers(workload):
+        if is_gate(container):
+            yield from gate(container, workload, stack).unknown

@@ -45,11 +45,14 @@ def uses(workload: Workload, stack: Stack) -> Iterator[Use]:
     for wait in waits(workload, stack):
         yield from _in_wait(wait, workload)
     for edge in address_edges(workload, stack):
-        if edge.is_sure:
+        # A doubtful name counts only if it nearly matches a Service.
+        if edge.is_sure or not edge.service:
             # A password of digits may look like a port.
             has_port = edge.port and edge.evidence.origin is not Origin.SECRET
             address = f"{edge.address}:{edge.port}" if has_port else edge.address
-            default = None if edge.port else _default_port(edge.scheme)
+            # If a server has several ports, a program may add one to the URL for each purpose.
+            has_choice = edge.service and len(edge.service.ports) > 1
+            default = None if edge.port or has_choice else _default_port(edge.scheme)
             action = f"uses {address} ({edge.evidence})"
             yield Use(workload, edge.address, edge.port, action, default_port=default)
 

@@ -1,0 +1,74 @@
+"""Check all stacks of an input, and merge their findings."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from service_precheck.core.text import escaped
+from service_precheck.stack.inputs.repository import Inputs
+from service_precheck.stack.model.objects import Stack
+from service_precheck.stack.model.startup import Startup
+
+from .findings import Finding, Level
+from .rules import findings
+
+MAX_LINE_LENGTH = 2000
+
+
+@dataclass(frozen=True)
+class Result:
+    """A finding, and its stacks. `is_general` is False if others have the object, but not it."""
+
+    finding: Finding
+    stacks: list[str]
+    is_general: bool
+
+    @property
+    def message(self) -> str:
+        """The object, the problem and the remedy, in one printable line."""
+        finding = self.finding
+        where = "" if self.is_general else f" in {', '.join(self.stacks)}"
+        message = f"{finding.subject}{where}: {finding.problem}; {finding.remedy}"
+        return escaped(message, MAX_LINE_LENGTH)
+
+
+@dataclass(frozen=True)
+class Report:
+    """The results of one run, the errors first. `version` is that of the program."""
+
+    inputs: Inputs
+    results: list[Result]
+    version: str
+
+    @classmethod
+    def of(cls, inputs: Inputs, version: str) -> Report:
+        """Apply all rules to each stack."""
+        merged = _merged(inputs.stacks)
+        results = sorted(merged, key=lambda result: result.finding.level is not Level.ERROR)
+        return cls(inputs, results, version)
+
+    @property
+    def unseen(self) -> dict[str, int]:
+        """The number of parts of each kind that lint could not see."""
+        return {kind.name.lower(): count for kind, count in self.inputs.unseen.items()}
+
+    def count(self, level: Level) -> int:
+        """Return the number of findings with a level."""
+        return sum(result.finding.level is level for result in self.results)
+
+
+def _merged(stacks: list[Stack]) -> Iterator[Result]:
+    users = defaultdict[str, set[str]](set)
+    copies = defaultdict[tuple[str, ...], dict[str, Finding]](dict)
+    for stack in stacks:
+        for resource in stack.objects:
+            users[resource.source].add(stack.name)
+        for finding in findings(Startup(stack)):
+            # Overlays may put the same object into different namespaces.
+            subject = finding.subject
+            key = subject.source, str(subject), finding.level, finding.problem, finding.remedy
+            copies[key].setdefault(stack.name, finding)
+    for (source, *_), by_stack in copies.items():
+        yield Result(next(iter(by_stack.values())), list(by_stack), users[source] == set(by_stack))
