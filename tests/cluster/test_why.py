@@ -65,12 +65,15 @@ class User:
         return cls(namespace.cluster, STATE / name)
 
     def why(self, *words: str) -> Finished:
+        return self.precheck("why", *words)
+
+    def precheck(self, *words: str) -> Finished:
         env = {
             "PATH": f"{BIN}:/usr/bin:/bin",
             "KUBECONFIG": str(self.config),
             "KUBECACHEDIR": f"{STATE}/kubectl",
         }
-        return run("why", *words, command=self.cluster.inside(*TOOLBOX), env=env)
+        return run(*words, command=self.cluster.inside(*TOOLBOX), env=env)
 
 
 @dataclass

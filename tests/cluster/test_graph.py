@@ -1,0 +1,34 @@
+"""`precheck graph --cluster` needs only the role `view`."""
+
+from __future__ import annotations
+
+import json
+
+from tests.cluster.bed import Namespace, new, until
+from tests.cluster.test_why import User
+from tests.stack.builders import service, with_pod, workload
+
+
+def test_graph_of_a_namespace(namespace: Namespace) -> None:
+    """A Deployment stands for its pods. A ConfigMap is evidence, but a Secret stays unread."""
+    sources = [{"configMapRef": {"name": "web"}}, {"secretRef": {"name": "web"}}]
+    main = {"name": "main", "image": "x", "envFrom": sources}
+    for name, pod in {"web": {"containers": [main]}, "api": {}}.items():
+        deployment = workload(name, selector={"matchLabels": {"app": name}})
+        # No node has this label, so nothing pulls an image.
+        namespace.apply(with_pod(deployment, nodeSelector={"no": "node"}, **pod), service(name))
+    namespace.apply(
+        new("ConfigMap", "web", data={"API_URL": "http://api:80"}),
+        new("Secret", "web", stringData={"CACHE_URL": "redis://cache"}),
+    )
+    until(namespace.pods, namespace.problems)
+    user = User.viewer(namespace, everywhere=False)
+
+    graph = json.loads(user.precheck("graph", "--cluster", "-o", "json").stdout)
+    web, api = (f"{namespace.name}/deployment/{name}" for name in ("web", "api"))
+    assert [(edge["from"], edge["to"]) for edge in graph["edges"]] == [(web, [api])]
+    assert graph["stacks"][0]["order"] == [[api], [web]]
+
+    everywhere = user.precheck("graph", "-A")
+    assert everywhere.status == 2
+    assert "forbidden" in everywhere.stderr
