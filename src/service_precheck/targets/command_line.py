@@ -10,7 +10,7 @@ import argparse
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import partial
+from functools import cache, partial
 from typing import Any, NoReturn
 
 from service_precheck.core.errors import Masked, Mistake, MistakeKind, closest
@@ -174,6 +174,10 @@ class Parser(argparse.ArgumentParser):
             add(*spellings(option), metavar=option.kind.shape)
 
 
+# Lint reads the command lines of thousands of gates.
+_parser = cache(Parser)
+
+
 class _Word(str):  # noqa: SLOT000 it has an attribute
     """An argument that keeps its number while it passes through argparse."""
 
@@ -224,7 +228,7 @@ def read_arguments(
     parsed = Arguments(defaults, command=tuple(arguments[len(words) + 1 :]))
     given: dict[str, list[str] | None] = {}
     try:
-        namespace, rest = Parser(program, table).parse_known_args(words)
+        namespace, rest = _parser(program, tuple(table)).parse_known_args(words)
     except argparse.ArgumentError as error:
         parsed.mistakes.append(_malformed_option(error, program, table))
     else:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
+from functools import lru_cache
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.kubernetes.kinds import built_in
@@ -176,11 +177,15 @@ def targets_at(address: Address) -> list[Target]:
 
 def valid_targets(texts: Iterable[str]) -> Iterator[Node]:
     """Yield the texts that are valid targets or groups, each once."""
-    for text in dict.fromkeys(texts):
-        try:
-            yield parse(text)
-        except OperatorError:
-            continue
+    return filter(None, map(_parse, dict.fromkeys(texts)))
+
+
+@lru_cache
+def _parse(text: str) -> Node | None:
+    try:
+        return parse(text)
+    except OperatorError:
+        return None
 
 
 def _targets(texts: Iterable[str]) -> list[Target]:

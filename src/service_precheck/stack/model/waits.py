@@ -199,6 +199,8 @@ def _of_probe(
 ) -> Iterator[ContainerWait]:
     """Yield what a probe of a container needs besides the container itself."""
     name, probe = text(container, "name"), part(container, field)
+    if not probe:
+        return
     for action in (part(probe, "httpGet"), part(probe, "tcpSocket")):
         if text(action, "host"):
             address = Address("tcp", text(action, "host"), str(number(action, "port") or ""))
@@ -220,8 +222,8 @@ def is_gate(container: Json) -> bool:
         runs = program in GATES and (program != "precheck" or _NO_GATE.isdisjoint(words[1:2]))
     else:
         runs = has_gate_image(container)
-    if not runs:
-        return False
+    if not runs or not any(word.startswith("-") for word in command(container)):
+        return runs
     parsed = read_gate_arguments(_words(container), {})
     return not (parsed.wants_help or parsed.wants_version)
 
@@ -292,20 +294,13 @@ def read_arguments(
 
     unknown = unknown_in(VARIABLE)
     known = [entry for entry in texts if set(VARIABLE.findall(entry[0])).isdisjoint(unknown)]
-    targets: list[Node] = []
     partial: list[Node] = []
-    for entry in texts:
-        with suppress(OperatorError):
-            targets += parse_all([entry], values, probed=False).members
-        if entry not in known:
-            mistakes += _unknown_options(*entry)
-            secrets = secret_addresses(container, workload, stack)
-            partial += _with_secrets(*entry, values, unknown, secrets)
-    try:
-        # The mistakes of several texts may have one cause, such as a group that YAML has split.
-        parse_all(known, values, probed=False)
-    except OperatorError as error:
-        mistakes += error.mistakes
+    for entry in (entry for entry in texts if entry not in known):
+        mistakes += _unknown_options(*entry)
+        secrets = secret_addresses(container, workload, stack)
+        partial += _with_secrets(*entry, values, unknown, secrets)
+    targets, rejections = _parse_targets(known, values)
+    mistakes += rejections
     made_up = values | dict.fromkeys((*unknown, *unknown_in(_NAMED_VARIABLE)), "1")
     mistakes += [mistake for mistake in _unset_variables(texts, made_up) if mistake not in mistakes]
     for name in ports:
@@ -324,6 +319,21 @@ def read_arguments(
     if shown != mistakes:
         targets, partial = [], []
     return Gate(options, tuple(targets), tuple(shown), unknown, tuple(partial))
+
+
+def _parse_targets(
+    texts: list[tuple[str, str]], values: dict[str, str]
+) -> tuple[list[Node], tuple[Mistake, ...]]:
+    """Return the valid targets, and the mistakes in the others."""
+    try:
+        # The mistakes of several texts may have one cause, such as a group that YAML has split.
+        return list(parse_all(texts, values, probed=False).members), ()
+    except OperatorError as error:
+        targets: list[Node] = []
+        for entry in texts:
+            with suppress(OperatorError):
+                targets += parse_all([entry], values, probed=False).members
+        return targets, error.mistakes
 
 
 def _about_link(mistake: Mistake, name: str) -> Mistake:
@@ -367,7 +377,7 @@ def _unset_variables(texts: list[tuple[str, str]], values: dict[str, str]) -> li
     Others do not count, because some values are made up.
     """
     try:
-        parse_all(texts, values)
+        parse_all((entry for entry in texts if "$" in entry[0] or "#" in entry[0]), values)
     except OperatorError as error:
         return [mistake for mistake in error.mistakes if mistake.is_unset]
     return []
