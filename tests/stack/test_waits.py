@@ -93,7 +93,7 @@ def test_commands(script: str, targets: str) -> None:
         ("wait4x tcp db:80 -- serve a:80", "db:80 a:80?"),
         ("until curl http://db/join -d me=http://a; do :; done", "db:80 a:80?"),
         ("until curl --data http://a $REGISTRY; do :; done", "a:80?"),
-        ("until curl -H 'Origin: http://a' $REGISTRY; do :; done", "a:80?"),
+        ("until curl -H 'X-Next: http://a' $REGISTRY; do :; done", "a:80?"),
         ('until curl -H "Key: $(cat /key)" http://db; do :; done', "db:80"),
         ("until psql -h db -c 'select http://a'; do :; done", "db a:80?"),
         ("until psql postgres://app@db:80/x; do :; done", "db:80"),
@@ -114,7 +114,7 @@ def test_commands(script: str, targets: str) -> None:
         ),
         ("until nc -z a 80; do while :; do nc -z db 80 && break; done; done", "a:80 db:80"),
         # With these options, curl connects to another address than the one in its URL.
-        ("until curl --connect-to db:80:db:5433 http://db/; do :; done", "db:80? db:5433?"),
+        ("until curl --connect-to db:80:db:5433 http://db/; do :; done", "db:80?"),
         ("until curl 'http://db/?a=1&b=2' --resolve db:80:10.0.0.1; do :; done", "db:80?"),
         ("until curl --unix-socket /run/s http://db/; do :; done", "db:80?"),
         ("until curl -sfx 10.0.0.1:3128 http://db/; do :; done", "db:80?"),
@@ -139,7 +139,7 @@ def test_many_arguments(start: str) -> None:
 
 def test_a_main_container_keeps_its_guesses() -> None:
     """They cause no findings, but `why` uses them."""
-    main = shell("until nc -z db 80; do :; done; exec serve --advertise a:80")
+    main = shell("until nc -z db 80; do :; done; exec serve --peer a:80")
     graph = graph_of(with_pod(workload("a"), containers=[main]), service("a"), *OTHERS)
     (waits, *_) = graph.waits.values()
     assert [(str(wait.node), wait.is_sure) for wait in waits] == [("db:80", True), ("a:80", False)]

@@ -13,7 +13,7 @@ from service_precheck.targets.grammar import TARGETS_VARIABLE
 
 from .containers import as_started, command, environment, expanded, mounted
 from .evidence import Evidence, Origin
-from .names import place_of, service_at
+from .names import place_of, service_at, set_of
 from .objects import Stack, Workload, once_per_stack
 from .secrets import SecretValue
 from .settings import SERVER_SCHEME, Candidate, Meaning, candidates, in_variables
@@ -21,17 +21,12 @@ from .waits import containers, has_gate_image, is_gate
 
 MIN_USUAL_PORT = 80
 _SHELL_VARIABLE = re.compile(r"\$(?:(\w++)|\{(\w++)(?::?-[^${}]*+)?\})")
-_STORAGE_SCHEMES = ("file", "gs", "s3", "s3a", "sqlite", "unix")
 _NO_SERVER = re.compile(
     r"localhost(\..*)?|(127|0)\.[\d.]+|\d+\.\d+(\.\d+)?|kubernetes(\.default.*)?"
     r"|true|false|yes|no|on|off|none|null|nil|auto|default"
 )
 # `APP_HOST` is the application's own name.
 _OWN_STEMS = ("", "app", "base", "http", "server", "web")
-# Users, databases and drivers often have the name of a Service.
-_OTHER_NAME = re.compile(
-    r"name|database$|db$|id$|label|config|cluster|account|class", re.IGNORECASE
-)
 _DOCUMENTS = (".crt", ".html", ".md", ".pem", ".sql")
 
 
@@ -48,7 +43,7 @@ class Form(Enum):
 class Endpoint:
     """A server that a setting names.
 
-    port: None if the settings do not give one.
+    port: None if the settings do not give one, or if it is unknown.
     scheme: that of the URL, as written but without `jdbc:`, or "".
     is_sure: False if the host may be another word, or if the workload may not use the setting.
     form: that of the variable `evidence.name`. It is OTHER for arguments and files.
@@ -114,7 +109,7 @@ class _Reader:
         self, found: Candidate, origin: Origin, name: str, form: Form = Form.OTHER
     ) -> Iterator[Endpoint]:
         """Yield the endpoint for a candidate, unless it is probably another word."""
-        if found.scheme in _STORAGE_SCHEMES or _NO_SERVER.fullmatch(found.host):
+        if _NO_SERVER.fullmatch(found.host):
             return
         is_setting = bool(name) and found.key.name == name
         if service := service_at(found.host, self._workload.namespace, self._stack):
@@ -125,7 +120,7 @@ class _Reader:
                 or found.key.meaning is Meaning.HOST
             )
             is_distinct = not found.host.isalnum() or name.lower().endswith((found.host, "service"))
-            is_likely = is_setting and is_distinct and not _OTHER_NAME.search(name)
+            is_likely = is_setting and is_distinct and found.key.meaning is not Meaning.NAME
         else:
             is_likely = self._is_other_server(found, is_setting=is_setting)
             # Files often have sections for parts that are not installed.
@@ -133,12 +128,13 @@ class _Reader:
         if is_sure or is_likely:
             evidence = Evidence(origin, text(self._container, "name"), name)
             is_sure = is_sure and not found.is_default
-            yield Endpoint(found.host, found.port, evidence, found.scheme, is_sure, form)
+            yield Endpoint(found.host, found.port or None, evidence, found.scheme, is_sure, form)
 
     def _is_other_server(self, found: Candidate, *, is_setting: bool) -> bool:
         """Return True if a host is clearly a server, although the stack has no Service for it."""
         key = found.key
-        if found.host in _public_hosts(self._stack):
+        is_pod = self._stack.named("statefulset", self._workload.namespace, set_of(found.host))
+        if is_pod or found.host in _public_hosts(self._stack):
             return False
         if SERVER_SCHEME.search(found.scheme):
             return True

@@ -6,6 +6,7 @@ Values from objects that are not in the stack are unknown. Of a Secret, only add
 from __future__ import annotations
 
 import re
+from collections import ChainMap
 from collections.abc import Mapping
 
 from service_precheck.kubernetes.objects import Json, part, parts, text
@@ -115,9 +116,10 @@ def secret_addresses(container: Json, workload: Workload, stack: Stack) -> dict[
 def expanded(container: Json, workload: Workload, stack: Stack) -> dict[str, str]:
     """Return the variables and the addresses from Secrets, with each `$(NAME)` replaced."""
     values = secret_addresses(container, workload, stack)
+    known = ChainMap(values, links(container, workload, stack))
     for name, value in variables(container, workload, stack).items():
         if key_named(name).meaning is not Meaning.LOGIN:
-            values[name] = as_started(value, values)[:MAX_VARIABLE_LENGTH]
+            values[name] = as_started(value, known)[:MAX_VARIABLE_LENGTH]
     return values
 
 

@@ -25,23 +25,15 @@ from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
 
 from .containers import as_started
-from .names import place_of, stray_place
+from .names import place_of, service_at, stray_place
 from .objects import Stack, Workload
+from .settings import HOST_NAME, Candidate, Meaning, candidates, in_variables
 
 _DEFAULT_PORTS = {"http": "80", "https": "443"}
-_HOST_VARIABLE = re.compile(r"(\w*?)(?:HOST|HOSTNAME|SERVER|ADDR|ADDRESS)")
 # `db-${i}.db`, a pod of the Service `db`
 _SOME_POD = re.compile(r"[\w-]+-\$\{[\w?]+\}\.(([\w-]+).*)")
-_NAME = r"[a-z0-9][a-z0-9-]*+(?:\.[a-z0-9][a-z0-9-]*+)*"
-# A name in any text, with its scheme and its port.
-_HOST = re.compile(
-    rf"(?:\b(\w+)://|(?<![\w./$}})%*-]))({_NAME})\.?"
-    r"(?::(\d{2,5}|\$)(?![\w.:-])|(?![\w.$%{*=-])(?(1)|(?!/|:/)))"
-)
-# Logins and the owners of files look like a host and a port.
-_LOGIN = re.compile(r"(?<=://)\S*@|(?<!\S)(?:[^\s/]+@|(?:-u|--user|--pass\w*|--chown)[ =]\S+)")
 # `job/migrate`, also in the path of a request to the API server
-_OBJECT = re.compile(rf"(?:/namespaces/([\w-]+)/)?(?<![\w.-])([a-z]+)/(?=({_NAME})(?![\w$-]))")
+_OBJECT = re.compile(rf"(?:/namespaces/([\w-]+)/)?(?<![\w.-])([a-z]+)/(?=({HOST_NAME})(?![\w$-]))")
 _KINDS = ("daemonset", "deployment", "job", "pod", "service", "statefulset")
 # A pod may meet any other condition of `kubectl wait` long before it is ready.
 _READY = re.compile(r"(?:condition=(?:containers)?ready(?:=true)?)?", re.IGNORECASE)
@@ -72,22 +64,18 @@ class Mentions:
 
     def in_variables(self, variables: Mapping[str, str]) -> list[Target]:
         """Return the hosts in the values of variables. `DB_HOST` and `DB_PORT` belong together."""
-        targets: list[Target] = []
         public = {name: value for name, value in variables.items() if not SECRET_NAME.search(name)}
-        for name, given in public.items():
-            if "\n" in given or name in DEPENDENCY_KINDS:
-                continue
-            value = as_started(given, public)
-            if stem := _HOST_VARIABLE.fullmatch(name):
-                port = public.get(f"{stem[1]}PORT") or public.get(f"{stem[1]}PORT_NUMBER")
-                if port and value and ":" not in value:
-                    value = ",".join(f"{host}:{port}" for host in value.split(","))
-            if (self._workload.namespace, value) in self._stack.services:
-                # Users and databases often have the name of a Service.
-                if not re.search(r"USER|(?<!HOST)NAME|DATABASE$|DB$", name):
-                    targets += _targets([value])
-            elif " " not in value.replace(", ", ",") or "://" in value:
-                targets += self._likely_servers(_addresses_in_text(value))
+        values = {
+            name: as_started(value, public)
+            for name, value in public.items()
+            if "\n" not in value and name not in DEPENDENCY_KINDS
+        }
+        targets = []
+        for name, found in in_variables(values):
+            if not found.port and (self._workload.namespace, values[name]) in self._stack.services:
+                targets += [] if found.key.meaning is Meaning.NAME else _targets([found.host])
+            else:
+                targets += self._likely_servers([_address(found)])
         return targets
 
     def services_in(self, commands: Iterable[Command]) -> list[Target]:
@@ -114,8 +102,7 @@ class Mentions:
         targets = []
         for address in addresses:
             host, port = address.host, address.port
-            place = place_of(host, self._workload.namespace, self._stack)
-            service = place and self._stack.services.get((place.namespace, place.service))
+            service = service_at(host, self._workload.namespace, self._stack)
             is_service = service and ("." in host or port in map(str, service.ports))
             is_usual_port = port in _DEFAULT_PORTS.values() or len(port) > 3
             if address.scheme or ".svc" in host or is_service or is_usual_port:
@@ -163,14 +150,14 @@ def addresses_in(command: Command) -> list[Address]:
         if address := parse_address(arguments.last(Role.ADDRESS)):
             port = address.port or arguments.last(Role.PORT)
             addresses.append(replace(address, scheme=address.scheme or "tcp", port=port))
-    return addresses + _addresses_in_text(text)
+    return addresses + [_address(found) for found in candidates(text)]
 
 
 def targets_at(address: Address) -> list[Target]:
     """Return the target for a host and its port, or nothing if the host is unknown or invalid."""
     host, port = address.host.removesuffix("."), address.port
     port = port or _DEFAULT_PORTS.get(address.scheme, "")
-    if not re.fullmatch(_NAME, host) or host.isdecimal():
+    if not re.fullmatch(HOST_NAME, host) or host.isdecimal():
         return []
     return _targets([f"{host}:{port}" if port.isdecimal() else host])
 
@@ -198,5 +185,5 @@ def _text(command: Command) -> str:
     return "" if command.program in (*INERT, "chown") else " ".join(command.arguments)
 
 
-def _addresses_in_text(text: str) -> list[Address]:
-    return [Address(*parts) for parts in _HOST.findall(_LOGIN.sub("", text))]
+def _address(found: Candidate) -> Address:
+    return Address(found.scheme, found.host, "$" if found.port == 0 else str(found.port or ""))

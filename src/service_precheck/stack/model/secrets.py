@@ -18,10 +18,11 @@ from .names import service_at
 from .objects import Object, Stack
 from .settings import HOST_NAME, SERVER_SCHEME, Candidate, Meaning, candidates, key_named, port_in
 
+_SCHEME = rf"(?:http|{SERVER_SCHEME.pattern})[a-z\d+]*+"
 _SERVERS = rf"{HOST_NAME}(?::\d{{1,5}})?(?:, ?{HOST_NAME}(?::\d{{1,5}})?)*+"
 # The login ends at the last `@`, unless that may be part of a path or a parameter.
 _URL = re.compile(
-    rf"((?:jdbc:)?(?:http|{SERVER_SCHEME.pattern})[a-z\d+]*+://)"
+    rf"((?:jdbc:)?{_SCHEME}://)"
     rf"(?:[^\s?;/]*@|[^\s?;/:]*+:(?!\d++[/,])[^\s?;]*@)?({_SERVERS})(?:[/?;][^\s@]*+)?"
 )
 
@@ -44,18 +45,23 @@ class SecretValue:
         if not re.fullmatch(_SERVERS, value):
             return ""
         is_host = meaning is Meaning.HOST and (":" in value or "host" in name.lower())
-        return value if is_host or (namespace, value) in stack.services else ""
+        host, _, port = value.partition(":")
+        service = service_at(host, namespace, stack) if meaning is not Meaning.NAME else None
+        is_service = service and (not port or port_in(port) in service.ports)
+        return value if is_host or is_service else ""
 
     def services(self, name: str, namespace: str, stack: Stack) -> Iterator[Candidate]:
         """Yield the Services in a value of any form. `name` is that of the variable or file."""
-        # `postgres:1234` may be a user and the start of a password.
-        may_be_login = "@" in self._text
-        for found in candidates(self._text, name):
+        value = self.address(name, namespace, stack) or self._text
+        # `postgres:1234` may be part of a login, so a port that the Service lacks stays unknown.
+        may_be_login = "@" in value or SECRET_NAME.search(value)
+        for found in candidates(value, name):
             if service := service_at(found.host, namespace, stack):
                 is_known = found.port in service.ports
                 if is_known or found.scheme or found.key.meaning is Meaning.HOST:
                     port = found.port if is_known or not may_be_login else None
-                    yield Candidate(key_named("host"), found.host, port, found.scheme)
+                    scheme = found.scheme if re.fullmatch(_SCHEME, found.scheme) else ""
+                    yield Candidate(key_named("host"), found.host, port, scheme)
 
 
 def values_of(secret: Object) -> dict[str, SecretValue]:

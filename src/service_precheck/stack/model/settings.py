@@ -21,6 +21,7 @@ SERVER_SCHEME = re.compile(
     r"postgres|mysql|mariadb|sqlserver|mssql|mongodb|redis|valkey|memcache|amqp|nats|mqtt|kafka"
     r"|cassandra|clickhouse|bolt|neo4j|ldap|smtp|grpc|tcp"
 )
+_STORAGE_SCHEMES = ("file", "gs", "s3", "s3a", "sqlite", "unix")
 
 # These patterns apply to keys in snake case.
 _HOST_KEY = re.compile(
@@ -33,15 +34,22 @@ _LOGIN_KEY = re.compile(
     r"(?:pass(?:word|wd|phrase)?|pwd?|secret|token|key|salt|auth|credential|user(?:_?name)?|login"
     r"|^u|^chown)s?(?:_\d+)?$|passw(?!.*(?:host|port|url|addr))"
 )
+# Databases and clusters often have the name of a Service.
+_NAME_KEY = re.compile(r"name|database$|db$|id$|label|config|cluster|account|class")
 _UNUSED_KEY = re.compile(
     r"(?:^|_)(?:listen(?:ers?)?|bind|advertised?|announce|no_?proxy|non_proxy|allow(?:ed)?|trusted"
     r"|whitelist|cors|origins?|redirect|callback|public|runbook|documentation|xmlns|audiences?"
     r"|(?:ext|external|root|site|virtual|v)_?(?:url|host|hostname|endpoint)s?)(?:_|$)"
-    r"|(?:^|_)(?:image|description|summary|help|echo|server_name|header|sans?)$"
+    r"|(?:^|_)(?:image|description|summary|help|server_name|header|sans?)$"
 )
+# Unlike `PROXY_PASS`, these are not passwords.
+_PROXY_DIRECTIVES = ("ProxyPass", "fastcgi_pass", "grpc_pass", "proxy_pass", "uwsgi_pass")
 
 _BLOCK_COMMENT = re.compile(r"<!--.*?(?:-->|\Z)|/\*(?<!\S..)[\s*].*?(?:\*/|\Z)", re.DOTALL)
-_COMMENT = re.compile(r"\s(?:#|//)")
+# A message that a script only prints counts as a comment.
+_COMMENT = re.compile(
+    r"""(?<!\S)(?:(?:#|//).*|echo (?:"[^"]*+"|'[^']*+'|[^;|&>]{0,200}+)(?! *[>|]))"""
+)
 _XML_PROPERTY = re.compile(r"<name>([\w.-]++)</name>\s*+<value>")
 _DEFAULT = re.compile(r"\$\{(?!env:)[\w.]++:[-=]?([^${}]*+)\}")
 # Other lines contain no address, which saves most of the time on large files.
@@ -59,9 +67,10 @@ _TOKEN = re.compile(
 )
 # The hosts of a URL end here. In nginx, a variable may provide the path.
 _PATH = re.compile(r"""[/?#;"'`<>}\]]|\$(?:request_)?uri""")
+# `db:5432`, also in the notations of Go, SQL Server, Oracle, numbered lists and DNS discovery
 _SERVER = re.compile(
-    rf"(?:tcp[(:]|//|dns\w*\+)?(?:_[\w-]++\._tcp\.)?(?P<host>{HOST_NAME})\.?"
-    r"(?::(?:(?P<port>\d{1,5})(?![\w.-])|(?=\$)).*|[)/].*|\\?)"
+    rf"(?:tcp[(:]|//|\d++:|dns\w*\+)?(?:_[\w-]++\._tcp\.)?(?P<host>{HOST_NAME})\.?"
+    r"(?::(?:(?P<port>\d{1,5})(?![\w.-])|(?P<unknown>[${])).*|[)/].*|\\?)"
 )
 
 
@@ -72,6 +81,7 @@ class Meaning(Enum):
     PORT = auto()
     LOGIN = auto()
     UNUSED = auto()
+    NAME = auto()
     OTHER = auto()
 
 
@@ -86,7 +96,11 @@ class Key:
 
 @dataclass(frozen=True)
 class Candidate:
-    """A word that may be a host. `is_default` is True if a variable may override it."""
+    """A word that may be a host.
+
+    port: None if there is none, and 0 if it is an unknown variable.
+    is_default: True if a variable may override the address.
+    """
 
     key: Key
     host: str
@@ -104,12 +118,14 @@ def key_named(name: str) -> Key:
     snake = "_".join(words).lower()
     if _UNUSED_KEY.search(snake):
         return Key(name, Meaning.UNUSED)
-    if name in ("fastcgi_pass", "grpc_pass", "proxy_pass", "uwsgi_pass"):
+    if name in _PROXY_DIRECTIVES:
         return Key(name, Meaning.HOST, name)
     for meaning, pattern in ((Meaning.HOST, _HOST_KEY), (Meaning.PORT, _PORT_KEY)):
         if match := pattern.fullmatch(snake):
             return Key(name, meaning, match["stem"] + (match["number"] or ""))
-    return Key(name, Meaning.LOGIN if _LOGIN_KEY.search(snake) else Meaning.OTHER)
+    if _LOGIN_KEY.search(snake):
+        return Key(name, Meaning.LOGIN)
+    return Key(name, Meaning.NAME if _NAME_KEY.search(snake) else Meaning.OTHER)
 
 
 def port_in(text: str) -> int | None:
@@ -122,6 +138,7 @@ def candidates(text: str, name: str = "") -> tuple[Candidate, ...]:
     """Return the possible hosts in a file, in a command, or in the value of the variable `name`."""
     if key_named(name).meaning in (Meaning.LOGIN, Meaning.UNUSED):
         return ()
+    is_one_line = "\n" not in text
     hosts = defaultdict[object, list[Candidate]](list)
     ports = defaultdict[object, set[str]](set)
     for number, (block, parent, written) in enumerate(_lines(text, name)):
@@ -134,7 +151,11 @@ def candidates(text: str, name: str = "") -> tuple[Candidate, ...]:
                 hosts[scope if key.meaning is Meaning.HOST else None] += (
                     Candidate(key, host, port, scheme, is_default=line != written)
                     for scheme, host, port in _servers(value)
-                    if scheme or port or key.name or ".svc" in host
+                    if scheme
+                    or port
+                    or key.meaning is Meaning.HOST
+                    or is_one_line
+                    or ".svc" in host
                 )
     paired = (found for scope in hosts for found in _with_port(hosts[scope], ports[scope]))
     return tuple(dict.fromkeys(paired))
@@ -148,8 +169,8 @@ def in_variables(values: Mapping[str, str]) -> Iterator[tuple[str, Candidate]]:
             ports[key.stem].add(value)
     for name, value in values.items():
         for found in candidates(value, name):
-            for paired in _with_port([found], ports[found.key.stem]):
-                yield name, paired
+            own = ports.get(found.key.stem)
+            yield name, next(_with_port([found], own)) if own else found
 
 
 def _with_port(hosts: list[Candidate], ports: set[str]) -> Iterator[Candidate]:
@@ -158,7 +179,7 @@ def _with_port(hosts: list[Candidate], ports: set[str]) -> Iterator[Candidate]:
     for found in hosts:
         # After `--server db`, `--port` may be the port on which the program listens.
         is_pair = found.key.stem or "host" in found.key.name or not found.key.name.startswith("-")
-        if is_clear and is_pair and not (found.port or found.scheme):
+        if is_clear and is_pair and found.port is None and not found.scheme:
             yield replace(found, port=port_in(*ports))
         else:
             yield found
@@ -166,15 +187,15 @@ def _with_port(hosts: list[Candidate], ports: set[str]) -> Iterator[Candidate]:
 
 def _lines(text: str, name: str) -> Iterator[tuple[int, str, str]]:
     """Yield the block, the enclosing key and the text of each line that may name a server."""
-    if name and "\n" not in text:
-        yield 0, name, text
+    if "\n" not in text:
+        yield 0, name, _COMMENT.sub("", text)
         return
     text = _XML_PROPERTY.sub(r"\1=", _BLOCK_COMMENT.sub("", text)).replace("\\\n", " ")
     # The indentation, the number and the key of each enclosing line.
     parents = [(-1, -1, name)]
     for number, whole in enumerate(text.splitlines()):
         line = whole.strip()
-        if not line or line.startswith(("#", ";", "//", "-- ", "echo ")):
+        if not line or line.startswith(("#", ";", "//", "-- ")):
             continue
         is_item = line.startswith("- ")
         depth = len(whole) - len(whole.lstrip()) + is_item
@@ -187,8 +208,8 @@ def _lines(text: str, name: str) -> Iterator[tuple[int, str, str]]:
             parents[-1] = (parents[-1][0], number, parents[-1][2])
         _, block, parent = parents[-1]
         if is_item or parent.endswith("s") or _HINT.search(line.lower()):
-            yield block, parent, _COMMENT.split(line, 1)[0]
-        parents.append((depth, number, line.strip("\"':=[{|>- ") if line[-1] in ":[{|>-" else ""))
+            yield block, parent, _COMMENT.sub("", line)
+        parents.append((depth, number, line.strip("\"':=([{|>- ") if line[-1] in ":([{|>-" else ""))
 
 
 def _values(line: str, parent: str) -> Iterator[tuple[Key, str, int | None]]:
@@ -197,12 +218,15 @@ def _values(line: str, parent: str) -> Iterator[tuple[Key, str, int | None]]:
     if key.meaning is Meaning.UNUSED:
         return
     braces = commands = 0
+    listed = key if key.meaning is Meaning.HOST else None
     for token in _TOKEN.finditer(line):
         kind = token.lastgroup or ""
         word = token[kind]
         # `Host db`, as in the files of nginx and Fluent Bit
         is_directive = not token.start() and word.isidentifier() and line.startswith(f"{word} ")
-        if kind in ("key", "option", "tag") or (is_directive and key.meaning is not Meaning.HOST):
+        if kind in ("key", "option", "tag") or (
+            is_directive and (not listed or key_named(word).meaning is not Meaning.OTHER)
+        ):
             key = last = key_named(word)
         elif kind == "mark":
             key = last if word == "," else key_named("")
@@ -210,13 +234,15 @@ def _values(line: str, parent: str) -> Iterator[tuple[Key, str, int | None]]:
             commands += word != ","
         else:
             yield key, word, commands if key.name.startswith("-") else braces or None
-            if key.meaning is not Meaning.UNUSED:
+            if key.meaning is not Meaning.UNUSED and key != listed:
                 key = key_named("")
 
 
 def _servers(value: str) -> Iterator[tuple[str, str, int | None]]:
     """Yield the scheme, host and port of each server in a URL or a word, without the login."""
     scheme, is_url, rest = value.partition("://")
+    if scheme in _STORAGE_SCHEMES and is_url:
+        return
     if is_url:
         scheme = scheme.rpartition(":")[2]
         # A parameter may contain `@` too. gRPC writes `dns:///HOST`.
@@ -228,4 +254,4 @@ def _servers(value: str) -> Iterator[tuple[str, str, int | None]]:
             return  # an email address or a path
     for server in servers:
         if (match := _SERVER.fullmatch(server)) and not match["host"].isdecimal():
-            yield scheme, match["host"], port_in(match["port"] or "")
+            yield scheme, match["host"], 0 if match["unknown"] else port_in(match["port"] or "")

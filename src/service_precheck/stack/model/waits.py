@@ -352,8 +352,8 @@ def _with_secrets(
 ) -> tuple[Node, ...]:
     """Return the target with only those addresses from Secrets that its hosts and ports need."""
     hidden = tuple(name for name in unknown if name not in secrets)
-    for name in secrets:
-        if name in unknown and _with_known_hosts(target, place, values | secrets, (*hidden, name)):
+    for name in VARIABLE.findall(target):
+        if name in secrets and _with_known_hosts(target, place, values | secrets, (*hidden, name)):
             hidden += (name,)
     return _with_known_hosts(target, place, values | secrets, hidden)
 
