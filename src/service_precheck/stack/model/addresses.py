@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum, auto
 from pathlib import PurePosixPath
 
@@ -61,94 +62,115 @@ def endpoints(workload: Workload, stack: Stack) -> Iterator[Endpoint]:
     """Yield the servers that a workload's variables, arguments and files name, each once."""
     for container, _ in containers(workload):
         if not has_gate_image(container):
-            reader = _Reader(container, workload, stack)
-            yield from dict.fromkeys((*reader.variables(), *reader.arguments(), *reader.files()))
-
-
-class _Reader:
-    """Reads the settings of one container."""
-
-    def __init__(self, container: Json, workload: Workload, stack: Stack) -> None:
-        self._container, self._workload, self._stack = container, workload, stack
-        self._given = environment(container, workload, stack)
-        self._values = expanded(container, workload, stack)
-        self._values.pop(TARGETS_VARIABLE, None)
-
-    def variables(self) -> Iterator[Endpoint]:
-        for name, found in in_variables(self._values):
-            origin = Origin.VARIABLE if isinstance(self._given[name], str) else Origin.SECRET
-            yield from self._judged(found, origin, name, _form(self._values[name], found))
-        for name, value in self._given.items():
-            if isinstance(value, SecretValue) and name not in self._values:
-                for found in value.services(name, self._workload.namespace, self._stack):
-                    yield from self._judged(found, Origin.SECRET, name)
-
-    def arguments(self) -> Iterator[Endpoint]:
-        words, values = command(self._container), self._values
-        if words and is_gate(self._container):
-            words = words[words.index("--") + 1 :] if "--" in words else []
-        script = as_started(
-            " ".join(f"\n{word}\n" if "\n" in word else word for word in words), values
-        )
-        script = _SHELL_VARIABLE.sub(lambda use: values.get(use[1] or use[2], use[0]), script)
-        for found in candidates(script):
-            option = found.key.name if found.key.name.startswith("-") else ""
-            yield from self._judged(found, Origin.ARGUMENT, option)
-
-    def files(self) -> Iterator[Endpoint]:
-        for path, content in mounted(self._container, self._workload, self._stack).items():
-            if isinstance(content, SecretValue):
-                name = PurePosixPath(path).name
-                for found in content.services(name, self._workload.namespace, self._stack):
-                    yield from self._judged(found, Origin.SECRET, path)
-            elif not path.endswith(_DOCUMENTS):
-                for found in candidates(content):
-                    yield from self._judged(found, Origin.FILE, path)
-
-    def _judged(
-        self, found: Candidate, origin: Origin, name: str, form: Form = Form.OTHER
-    ) -> Iterator[Endpoint]:
-        """Yield the endpoint for a candidate, unless it is probably another word."""
-        if _NO_SERVER.fullmatch(found.host):
-            return
-        is_setting = bool(name) and found.key.name == name
-        if service := service_at(found.host, self._workload.namespace, self._stack):
-            # `redis:7` is an image.
-            has_port = found.port in service.ports or (found.port or 0) >= MIN_USUAL_PORT
-            is_sure = (
-                bool(found.scheme or has_port or ".svc" in found.host)
-                or found.key.meaning is Meaning.HOST
+            values = expanded(container, workload, stack)
+            values.pop(TARGETS_VARIABLE, None)
+            found = (
+                *_in_variables(values, container, workload, stack),
+                *_in_arguments(values, container, workload, stack),
+                *_in_files(container, workload, stack),
             )
-            is_distinct = not found.host.isalnum() or name.lower().endswith((found.host, "service"))
-            is_likely = is_setting and is_distinct and found.key.meaning is not Meaning.NAME
-        else:
-            is_likely = self._is_other_server(found, is_setting=is_setting)
-            # Files often have sections for parts that are not installed.
-            is_sure = is_likely and origin is not Origin.FILE
-        if is_sure or is_likely:
-            evidence = Evidence(origin, text(self._container, "name"), name)
-            is_sure = is_sure and not found.is_default
-            yield Endpoint(found.host, found.port or None, evidence, found.scheme, is_sure, form)
+            yield from dict.fromkeys(found)
 
-    def _is_other_server(self, found: Candidate, *, is_setting: bool) -> bool:
-        """Return True if a host is clearly a server, although the stack has no Service for it."""
-        key = found.key
-        is_pod = self._stack.named("statefulset", self._workload.namespace, set_of(found.host))
-        if is_pod or found.host in _public_hosts(self._stack):
-            return False
-        if SERVER_SCHEME.search(found.scheme):
-            return True
-        if key.meaning is not Meaning.HOST and not found.scheme:
-            return bool(found.port) and ".svc" in found.host
-        is_inside = place_of(found.host, self._workload.namespace, self._stack) is not None
-        if is_inside and (found.port or "." in found.host or (is_setting and found.scheme)):
-            return True
-        if not is_setting:
-            return bool(found.port) and not found.scheme
-        is_own = key.stem in _OWN_STEMS or key.stem in self._workload.name.split("-")[-1:]
-        return not is_own and bool(
-            found.port or key.name.lower().endswith(("host", "hosts", "endpoint"))
-        )
+
+def _in_variables(
+    values: dict[str, str], container: Json, workload: Workload, stack: Stack
+) -> Iterator[Endpoint]:
+    given, namespace = environment(container, workload, stack), workload.namespace
+    for name, found in in_variables(values):
+        if server := _as_server(found, namespace, stack, is_setting=found.key.name == name):
+            # In the workload `shop`, `SHOP_HOST` is its public name.
+            is_own = found.key.stem == workload.name.rpartition("-")[2]
+            if not is_own or place_of(found.host, namespace, stack):
+                origin = Origin.VARIABLE if isinstance(given[name], str) else Origin.SECRET
+                yield _endpoint(server, origin, container, name, _form(values[name], found))
+    for name, value in given.items():
+        if isinstance(value, SecretValue) and name not in values:
+            for server in value.services(name, namespace, stack):
+                yield _endpoint(server, Origin.SECRET, container, name)
+
+
+def _in_arguments(
+    values: dict[str, str], container: Json, workload: Workload, stack: Stack
+) -> Iterator[Endpoint]:
+    words = command(container)
+    if words and is_gate(container):
+        words = words[words.index("--") + 1 :] if "--" in words else []
+    script = as_started(" ".join(f"\n{word}\n" if "\n" in word else word for word in words), values)
+    script = _SHELL_VARIABLE.sub(lambda use: values.get(use[1] or use[2], use[0]), script)
+    for found in candidates(script):
+        # A short option, as in `nc -z db`, often has no value of its own.
+        option = found.key.name if re.match(r"--|-[\w.-]{4}", found.key.name) else ""
+        if server := _as_server(found, workload.namespace, stack, is_setting=bool(option)):
+            yield _endpoint(server, Origin.ARGUMENT, container, option)
+
+
+def _in_files(container: Json, workload: Workload, stack: Stack) -> Iterator[Endpoint]:
+    for path, content in mounted(container, workload, stack).items():
+        if isinstance(content, SecretValue):
+            for server in content.services(PurePosixPath(path).name, workload.namespace, stack):
+                yield _endpoint(server, Origin.SECRET, container, path)
+        elif not path.endswith(_DOCUMENTS):
+            # The cache compares identities.
+            for server in _in_file(content, sys.intern(workload.namespace), stack):
+                yield _endpoint(server, Origin.FILE, container, path)
+
+
+@once_per_stack
+def _in_file(content: str, namespace: str, stack: Stack) -> list[Candidate]:
+    # Files often have sections for parts that are not installed.
+    return [
+        server if service_at(server.host, namespace, stack) else replace(server, is_sure=False)
+        for found in candidates(content)
+        if (server := _as_server(found, namespace, stack, is_setting=False))
+    ]
+
+
+def _endpoint(
+    server: Candidate, origin: Origin, container: Json, name: str, form: Form = Form.OTHER
+) -> Endpoint:
+    evidence = Evidence(origin, text(container, "name"), name)
+    return Endpoint(server.host, server.port or None, evidence, server.scheme, server.is_sure, form)
+
+
+def _as_server(
+    found: Candidate, namespace: str, stack: Stack, *, is_setting: bool
+) -> Candidate | None:
+    """Return a candidate, or None if it is probably another word.
+
+    `is_setting` is True if its key is a variable or an option, not just a word in a longer text.
+    """
+    host, key = found.host, found.key
+    is_clear = found.scheme or ".svc" in host or key.meaning is Meaning.HOST
+    is_word = not is_clear and "." not in host and (namespace, host) not in stack.services
+    if is_word or _NO_SERVER.fullmatch(host):
+        return None
+    if not (service := service_at(host, namespace, stack)):
+        return found if _is_other_server(found, namespace, stack, is_setting=is_setting) else None
+    # `redis:7` is an image.
+    if is_clear or (found.port or 0) >= MIN_USUAL_PORT or found.port in service.ports:
+        return found
+    is_distinct = not host.isalnum() or key.name.lower().endswith((host, "service"))
+    is_likely = is_setting and is_distinct and key.meaning is not Meaning.NAME
+    return replace(found, is_sure=False) if is_likely else None
+
+
+def _is_other_server(found: Candidate, namespace: str, stack: Stack, *, is_setting: bool) -> bool:
+    """Return True if a host is clearly a server, although the stack has no Service for it."""
+    host, key, has_port = found.host, found.key, bool(found.port)
+    if host in _public_hosts(stack) or stack.named("statefulset", namespace, set_of(host)):
+        return False
+    if SERVER_SCHEME.search(found.scheme):
+        return True
+    if key.meaning is not Meaning.HOST and not found.scheme:
+        return has_port and ".svc" in host
+    # In a file, `http://pool` may be a name that the file defines.
+    is_complete = has_port or "." in host or (is_setting and found.scheme)
+    if is_complete and place_of(host, namespace, stack):
+        return True
+    if not is_setting:
+        return has_port and not found.scheme
+    is_named = key.name.lower().endswith(("host", "hosts", "endpoint"))
+    return key.stem not in _OWN_STEMS and (has_port or is_named)
 
 
 @once_per_stack

@@ -99,14 +99,14 @@ class Candidate:
     """A word that may be a host.
 
     port: None if there is none, and 0 if it is an unknown variable.
-    is_default: True if a variable may override the address.
+    is_sure: False if there is a doubt, for example because the address is only a default.
     """
 
     key: Key
     host: str
     port: int | None = None
     scheme: str = ""
-    is_default: bool = False
+    is_sure: bool = True
 
 
 @lru_cache(maxsize=8192)
@@ -149,7 +149,7 @@ def candidates(text: str, name: str = "") -> tuple[Candidate, ...]:
                 ports[scope].add(value)
             elif key.meaning not in (Meaning.LOGIN, Meaning.UNUSED):
                 hosts[scope if key.meaning is Meaning.HOST else None] += (
-                    Candidate(key, host, port, scheme, is_default=line != written)
+                    Candidate(key, host, port, scheme, is_sure=line == written)
                     for scheme, host, port in _servers(value)
                     if scheme
                     or port
