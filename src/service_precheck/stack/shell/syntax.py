@@ -42,7 +42,8 @@ def parse(script: str) -> Node:
     # It also needs a command between `!` and a redirection.
     script = re.sub(r"! *(?=[<>] */dev/tcp/)", "! : ", script)
     code = f"{script}\n".encode()
-    _check_parse_time(code)
+    if len(code) > _CHUNK_BYTES:
+        _check_parse_time(code)
     return Parser(_BASH).parse(code).root_node
 
 

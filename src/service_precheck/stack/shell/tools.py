@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import Enum, auto
+from functools import lru_cache
 
 
 class Role(Enum):
@@ -249,6 +250,7 @@ INERT = frozenset(
 ) | {"return", "set", "shift", "sleep", "true", "warn"}
 
 
+@lru_cache
 def tool_named(program: str) -> Tool | None:
     """Return the row for a program, or None."""
     return next(
