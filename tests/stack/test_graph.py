@@ -104,11 +104,11 @@ def test_diagrams() -> None:
         'n0["a"]',
         'n1[("default/deployment/b")]',
         'n2["x#34;]/deployment/b"]',
-        'n0 ==>|"80"| n1',
+        "n0 ==> n1",
     ]
     assert list(map(str.strip, show.dot(graphs)))[-3:-1] == [
         'n2 [label="x&#34;]/deployment/b", shape=box]',
-        'n0 -> n1 [label="80", penwidth=2.5]',
+        'n0 -> n1 [label="", penwidth=2.5]',
     ]
 
 
@@ -137,5 +137,5 @@ def test_mistakes(words: tuple[str, ...], message: str) -> None:
 def test_the_documented_output() -> None:
     """The page shows real output."""
     page = (ROOT / "docs/graph.md").read_text()
-    ((path, shown),) = re.findall(r"\$ precheck graph (\S+)\n([^`]*)", page)
-    assert run("graph", str(ROOT / path), command=TOOLBOX).stdout == shown
+    ((option, path, shown),) = re.findall(r"\$ precheck graph (\S+) (\S+)\n([^`]*)", page)
+    assert run("graph", option, str(ROOT / path), command=TOOLBOX).stdout == shown

@@ -135,16 +135,12 @@ def _diagram(graphs: list[Graph]) -> Diagram:
 
 
 def _arrows(dependency: Dependency, graph: Graph, suffix: str) -> Iterator[Arrow]:
-    edge, label, line = dependency.edge, str(dependency.port or ""), Line.PLAIN
-    if edge.waits:
-        line = Line.THICK
-    elif dependency.category is Category.TELEMETRY:
-        label, line = "", Line.DOTTED
-    elif not edge.is_sure:
-        label += "?"
-    for end in list(map(graph.label, dependency.backends)) or [edge.address]:
+    edge = dependency.edge
+    line = Line.DOTTED if dependency.category is Category.TELEMETRY else Line.PLAIN
+    start, label = Box(graph.label(edge.client) + suffix), "" if edge.is_sure else "?"
+    for end in list(map(graph.label, dependency.backends)) or [f"{edge.address} (outside)"]:
         yield Arrow(
-            Box(graph.label(edge.client) + suffix), label, Box(end + suffix, Shape.ROUND), line
+            start, label, Box(end + suffix, Shape.ROUND), Line.THICK if edge.waits else line
         )
 
 
