@@ -140,6 +140,18 @@ def test_large_file(piece: str) -> None:
     assert shown(found_in(MOUNT, settings("ConfigMap", data={"conf": content}))) == "db"
 
 
+@pytest.mark.parametrize(
+    ("names", "expected"), [(("cart", "user"), "mq shop-db"), (("cart",), "cart-db mq shop-db")]
+)
+def test_shared_file(names: tuple[str, ...], expected: str) -> None:
+    """If a file lists a store for each of at least three readers, each uses only its own."""
+    volumes = [{"name": "settings", "configMap": {"name": "settings"}}]
+    readers = [with_pod(workload(name), containers=[MOUNT], volumes=volumes) for name in names]
+    stores = [f"{name}-db" for name in ("shop", *names)]
+    shared = settings("ConfigMap", data={"conf": f"hosts: mq,{','.join(stores)}"})
+    assert shown(found_in(MOUNT, shared, *readers, *map(service, stores))) == expected
+
+
 def test_secrets() -> None:
     """Variables and files from a Secret name servers, unless they are encrypted."""
     data = {

@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import re
-import sys
+from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from enum import Enum, auto
+from itertools import chain
 from pathlib import PurePosixPath
 
 from service_precheck.kubernetes.objects import Json, text, values_at
 from service_precheck.targets.grammar import TARGETS_VARIABLE
 
-from .containers import as_started, command, environment, expanded, mounted
+from .containers import as_started, command, environment, expanded, files, mounted
 from .evidence import Evidence, Origin
 from .names import place_of, service_at, set_of
 from .objects import Stack, Workload, once_per_stack
@@ -20,6 +21,11 @@ from .secrets import SecretValue
 from .settings import SERVER_SCHEME, Candidate, Meaning, candidates, in_variables
 from .waits import containers, has_gate_image, is_gate
 
+# The servers that only one workload uses. Under None are those that all use.
+_ByUser = dict[Workload | None, list[Candidate]]
+
+# With fewer, a word in the names of both a workload and a Service may be a coincidence.
+MIN_OWNERS = 3
 MIN_USUAL_PORT = 80
 _SHELL_VARIABLE = re.compile(r"\$(?:(\w++)|\{(\w++)(?::?-[^${}]*+)?\})")
 _NO_SERVER = re.compile(
@@ -110,19 +116,43 @@ def _in_files(container: Json, workload: Workload, stack: Stack) -> Iterator[End
             for server in content.services(PurePosixPath(path).name, workload.namespace, stack):
                 yield _endpoint(server, Origin.SECRET, container, path)
         elif not path.endswith(_DOCUMENTS):
-            # The cache compares identities.
-            for server in _in_file(content, sys.intern(workload.namespace), stack):
+            users = _servers_in_files(stack)[workload.namespace, content]
+            for server in (*users.get(None, ()), *users.get(workload, ())):
                 yield _endpoint(server, Origin.FILE, container, path)
 
 
 @once_per_stack
-def _in_file(content: str, namespace: str, stack: Stack) -> list[Candidate]:
-    # Files often have sections for parts that are not installed.
-    return [
-        server if service_at(server.host, namespace, stack) else replace(server, is_sure=False)
-        for found in candidates(content)
-        if (server := _as_server(found, namespace, stack, is_setting=False))
-    ]
+def _servers_in_files(stack: Stack) -> dict[tuple[str, str], _ByUser]:
+    """Return the servers in each mounted file, by its namespace and its content."""
+    readers = defaultdict[tuple[str, str], set[Workload]](set)
+    for workload in stack.workloads:
+        for container, _ in containers(workload):
+            for path, content in files(container, workload, stack).items():
+                if not path.endswith(_DOCUMENTS):
+                    readers[workload.namespace, content].add(workload)
+    return {file: _in_file(*file, workloads, stack) for file, workloads in readers.items()}
+
+
+def _in_file(namespace: str, content: str, readers: set[Workload], stack: Stack) -> _ByUser:
+    """Return the servers in a file.
+
+    A shared file may list a store for each of its readers: `cart-db`, `user-db` and so on. Each
+    then belongs only to the workload after which it is named.
+    """
+    named: dict[str, Workload | None] = {}
+    for reader in readers:
+        named |= {word: None if word in named else reader for word in reader.name.split("-")}
+    users: _ByUser = defaultdict(list)
+    for found in candidates(content):
+        if not (server := _as_server(found, namespace, stack, is_setting=False)):
+            continue
+        if service := service_at(server.host, namespace, stack):
+            owner = next(filter(None, map(named.get, service.name.split("-"))), None)
+            users[owner if readers.isdisjoint(stack.behind(service)) else None].append(server)
+        else:
+            # Files often have sections for parts that are not installed.
+            users[None].append(replace(server, is_sure=False))
+    return users if len(users.keys() - {None}) >= MIN_OWNERS else {None: [*chain(*users.values())]}
 
 
 def _endpoint(
