@@ -16,6 +16,9 @@ from .findings import Finding, Level, Rule, missing
 from .services import check_service
 from .uses import Use
 
+# Unrelated servers share these ports.
+_WEB_PORTS = (80, 443, 8080)
+
 
 def check_host(use: Use, stack: Stack) -> Finding | None:
     """Return the first mistake on the way from a host name to the pods behind it, or None."""
@@ -97,14 +100,16 @@ def _meant(use: Use, place: Place, stack: Stack) -> tuple[list[str], bool]:
     if owner and (governing := text(owner.manifest, "spec", "serviceName")):
         # In a setting, the name of a pod without a port is often only its identity.
         return [f"{name}.{governing}"], use.blocks or use.port is not None
-    own = _services(_by_workload(stack).get((namespace, name), []), use, place)
+    own = _services(_by_workload(stack).get((namespace, set_of(place.pod) or name), []), use, place)
     if near := [service.name for service in own if _accepts(service, use.port)]:
-        return near, True
+        return similar(name, near) or near, True
     others = _services(lookalikes("service", namespace, name, stack), use, place)
     fitting = [other.name for other in others if _accepts(other, use.port)]
     with_port = [other.name for other in others if (use.port or use.default_port) in other.ports]
     if near := similar(name, fitting):
-        return near, use.blocks or near[0] in with_port or is_typo(name, near[0])
+        is_variant = near[0] in with_port and (name in near[0] or near[0] in name)
+        is_same_server = is_variant and (use.port or use.default_port) not in _WEB_PORTS
+        return near, use.blocks or is_same_server or is_typo(name, near[0])
     # kustomize's namePrefix changes the names of objects, but not the hosts in their arguments.
     prefixed = [other for other in with_port if other.endswith(f"-{name}")]
     if near := [other for other in prefixed if use.client.name.startswith(other[: -len(name)])]:

@@ -1,0 +1,221 @@
+"""The rules of lint apply to each kind of evidence. Only certain evidence causes an error."""
+
+from __future__ import annotations
+
+import cProfile
+
+import pytest
+
+from service_precheck.stack.lint.rules import findings
+from service_precheck.stack.model.objects import Stack, classified
+from service_precheck.stack.model.startup import Startup
+from tests.stack.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
+
+STORE = service("store", ports=[{"port": 6432}]), workload("store")
+KUSTOMIZATION = "kustomize.toolkit.fluxcd.io/v1 Kustomization"
+CHART = "helm.toolkit.fluxcd.io/v2 HelmRelease"
+
+
+def verdict(*manifests: Json) -> str:
+    found = findings(graph_of(*manifests))
+    return "; ".join(f"{finding.level} {finding.rule}: {finding.remedy}" for finding in found)
+
+
+def assert_verdict(expected: str, *manifests: Json) -> None:
+    """Assert that there is one finding that starts with a text, or none for ""."""
+    found = verdict(*manifests)
+    assert found[: len(expected) or None] == expected
+    assert "; " not in found
+
+
+def resource(typed: str, name: str, **fields: object) -> Json:
+    version, kind = typed.split()
+    return {"apiVersion": version, "kind": kind, "metadata": {"name": name}, **fields}
+
+
+def placed(namespace: str, manifest: Json) -> Json:
+    return manifest | {"metadata": manifest["metadata"] | {"namespace": namespace}}
+
+
+def looping(check: str) -> Json:
+    return with_pod(workload("web"), initContainers=[shell(f"until {check}; do sleep 1; done")])
+
+
+def configured(**variables: str) -> Json:
+    return with_pod(workload("web"), containers=[shell("serve", **variables)])
+
+
+@pytest.mark.parametrize(
+    ("client", "expected"),
+    [
+        (looping("nslookup store"), "warning name-only: wait for store:6432"),
+        (looping("nslookup store && nc -z store 6432"), ""),
+        (with_pod(workload("web"), initContainers=[shell("getent hosts store > /ip")]), ""),
+        (looping("pg_isready -h store"), "warning port: use 6432"),
+        (looping("pg_isready -h store -p $UNKNOWN"), ""),
+        (looping("! nc -z store 1234"), ""),
+        (looping("./check store:5432"), "warning port: use 6432"),
+        (looping("./check --host store --port 5432"), "warning port: use 6432"),
+        (looping("./check -h store -p 5432"), "warning port: use 6432"),
+        (looping("./check store 5432"), "warning port: use 6432"),
+        (looping("""python -c 'connect(("store", 5432))'"""), "warning port: use 6432"),
+        (looping("""python -c 'connect(host="store", port=5432)'"""), "warning port: use 6432"),
+        (looping("./check store 30"), ""),
+        (looping("./check store:6432"), ""),
+        (looping("./check stroe:6432"), "warning missing: did you mean store?"),
+        (looping("nc -z store 5432 && ./check store:5432"), "error port: use 6432"),
+        (workload("web", "any(store:5432, example.com:80)"), "warning port: use 6432"),
+        (configured(DB_HOST="store", DB_PORT="5432"), "warning port: use 6432"),
+        (configured(DB_URL="postgres://store/shop"), "warning port: use 6432"),
+        (configured(DB_URL="postgres://store:$(UNKNOWN)/shop"), ""),
+        (configured(DB_URL="postgres://store:6432/shop"), ""),
+        (configured(DB_HOST="stor"), "warning missing: did you mean store?"),
+        (configured(BACKING="stor:6432"), "warning missing: did you mean store?"),
+        (configured(DB_HOST="store2"), ""),
+        (configured(MAIL_HOST="relay:25"), ""),
+    ],
+)
+def test_kinds_of_evidence(client: Json, expected: str) -> None:
+    """Lookups, default ports, unknown clients and settings get warnings, each mistake once."""
+    assert_verdict(expected, client, *STORE)
+
+
+def test_the_service_behind_a_setting() -> None:
+    """A workload in the files is the evidence that its Service is wrong."""
+    client, server = configured(DB_HOST="store"), workload("store")
+    assert_verdict("warning missing: did you mean data?", client, server, service("data", "store"))
+    assert_verdict("warning selector", client, server, service("store", "x"))
+    assert_verdict("", client, service("store", "x"))
+    assert_verdict("", configured(LEADER_HOSTS="zk-0"), three(), headless("zk"))
+
+
+@pytest.mark.parametrize(
+    ("spec", "args", "expected"),
+    [
+        ({"ports": [{"port": 80, "targetPort": 8000}]}, [], ""),
+        ({}, [], "warning port: set targetPort to 8000"),
+        ({}, ["--listen=:80"], ""),
+        ({"clusterIP": "None", "ports": [{"port": 80, "targetPort": 8000}]}, [], "warning port"),
+    ],
+)
+def test_the_ports_of_the_pods(spec: Json, args: list[str], expected: str) -> None:
+    """A container need not declare its ports. A headless Service does not translate ports."""
+    server = with_pod(
+        workload("b"), containers=[{"ports": [{"containerPort": 8000}], "args": args}]
+    )
+    assert_verdict(expected, workload("a", "b:80"), server, service("b", **spec))
+
+
+@pytest.mark.parametrize(
+    ("other", "level"),
+    [
+        (resource("x.io/v1 Cluster", "main"), "warning"),
+        (resource("x.io/v1 Store", "x"), "warning"),
+        (resource("x.io/v1 Cluster", "queue"), "error"),
+        (resource("x.io/v1 PodMonitor", "main"), "error"),
+        (placed("far", resource("x.io/v1 Cluster", "main")), "error"),
+        (resource(CHART, "queue"), "error"),
+        (resource(CHART, "x", spec={"values": {"db": {"fullnameOverride": "main"}}}), "warning"),
+        (placed("far", resource(CHART, "main", spec={"targetNamespace": "default"})), "warning"),
+        (resource(KUSTOMIZATION, "main"), "error"),
+    ],
+)
+def test_only_a_likely_creator_softens_an_error(other: Json, level: str) -> None:
+    """Operators and charts name their Services and pods after themselves."""
+    stack = workload("web", "main-store:80"), workload("main-stores"), other
+    assert_verdict(f"{level} missing", *stack, service("main-stores"))
+    assert_verdict(f"{level} selector", *stack, service("main-store"))
+
+
+def test_the_service_of_an_operator() -> None:
+    """Without a near miss, nothing suggests a mistake."""
+    assert_verdict("", workload("web", "db-rw:5432"), resource("x.io/v1 Cluster", "db"))
+
+
+def test_unseen_parts_soften_an_error() -> None:
+    """A remote base may contain any Service."""
+    objects = (classified(manifest, "default") for manifest in (looping("nc stor 6432"), *STORE))
+    (finding,) = findings(Startup(Stack(objects, has_unseen_parts=True)))
+    assert finding.level == "warning"
+
+
+@pytest.mark.parametrize(
+    ("host", "expected"),
+    [
+        ("store.test.svc", "warning missing: did you mean store.shop.svc?"),
+        ("store.staging", "warning missing: did you mean store.shop?"),
+        ("store.tools", "error missing: did you mean store.shop?"),
+        ("store.com", ""),
+        ("queue.test.svc", ""),
+    ],
+)
+def test_a_wrong_namespace(host: str, expected: str) -> None:
+    """Lint can be sure only about namespaces that the files describe."""
+    shop = (placed("shop", manifest) for manifest in (looping(f"nc -z {host} 6432"), *STORE))
+    assert_verdict(expected, *shop, placed("tools", workload("x")))
+
+
+@pytest.mark.parametrize("typed", [KUSTOMIZATION, CHART])
+@pytest.mark.parametrize(
+    ("entry", "expected"),
+    [
+        ({"name": "store", "namespace": "data"}, ""),
+        ({"name": "stor", "namespace": "data"}, "error missing: did you mean store?"),
+        ({"name": "store"}, "error missing: did you mean the one in data?"),
+        ({"name": "store", "namespace": "date"}, "warning missing: did you mean the one in data?"),
+        ({"name": "queue"}, "warning missing: create it"),
+        ({"name": "${BASE}"}, ""),
+    ],
+)
+def test_depends_on(typed: str, entry: Json, expected: str) -> None:
+    """Flux looks in the release's own namespace, unless the entry names another."""
+    release = placed("shop", resource(typed, "web", spec={"dependsOn": [entry]}))
+    assert_verdict(expected, release, placed("data", resource(typed, "store")))
+
+
+@pytest.mark.parametrize(("kind", "field"), [("ConfigMap", "configMap"), ("Secret", "secret")])
+@pytest.mark.parametrize(
+    ("name", "key", "expected"),
+    [
+        ("web-gate", "PRECHECK_TARGETS", ""),
+        ("gate", "PRECHECK_TARGETS", "warning missing: did you mean web-gate?"),
+        ("web-gate", "PRECHECK_TARGET", "error missing: did you mean PRECHECK_TARGETS?"),
+    ],
+)
+def test_the_source_of_the_targets(
+    kind: str, field: str, name: str, key: str, expected: str
+) -> None:
+    """The targets may come from one variable, from all variables of an object, or from a file."""
+    data = {"stringData" if kind == "Secret" else "data": {"PRECHECK_TARGETS": "example.com:80"}}
+    source = resource(f"v1 {kind}", "web-gate", **data)
+    volume = {"name": "v", field: {"secretName" if kind == "Secret" else "name": name}}
+    reference = {f"{field}KeyRef": {"name": name, "key": key}}
+    ways: list[Json] = [
+        {"env": [{"name": "PRECHECK_TARGETS", "valueFrom": reference}]},
+        {"args": [f"--from=/v/{key}"], "volumeMounts": [{"name": "v", "mountPath": "/v"}]},
+    ]
+    if key == "PRECHECK_TARGETS":
+        ways.append({"envFrom": [{f"{field}Ref": {"name": name}}]})
+    for way in ways:
+        gate = {"name": "gate", "image": "service-precheck", **way}
+        client = with_pod(workload("web"), initContainers=[gate], volumes=[volume])
+        assert_verdict(expected, client, source)
+        if name == "gate":
+            assert_verdict("", client, resource("x.io/v1 ExternalSecret", name))
+
+
+def test_the_cost_of_mistakes_is_linear() -> None:
+    """Each client has a wrong name, a wrong selector and no role. The cost is a count of calls."""
+
+    def calls(size: int) -> int:
+        manifests = []
+        for at in range(100, 100 + size):
+            client = workload(f"web{at}", f"stor{at}:80", f"store{at}:80", f"kube://job/j{at}")
+            manifests += [client, service(f"store{at}")]
+        startup = graph_of(*manifests)
+        with cProfile.Profile() as profile:
+            found = list(findings(startup))
+        assert found[0].remedy == "did you mean store100?"
+        return sum(entry.callcount for entry in profile.getstats())
+
+    assert calls(200) < 2.3 * calls(100)
