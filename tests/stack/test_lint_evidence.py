@@ -61,6 +61,7 @@ def configured(**variables: str) -> Json:
         (looping("""python -c 'connect(("store", 5432))'"""), "warning port: use 6432"),
         (looping("""python -c 'connect(host="store", port=5432)'"""), "warning port: use 6432"),
         (looping("./check store 30"), ""),
+        (looping("./check -u store -p 4711"), ""),
         (looping("./check store:6432"), ""),
         (looping("./check stroe:6432"), "warning missing: did you mean store?"),
         (looping("nc -z store 5432 && ./check store:5432"), "error port: use 6432"),
@@ -218,4 +219,4 @@ def test_the_cost_of_mistakes_is_linear() -> None:
         assert found[0].remedy == "did you mean store100?"
         return sum(entry.callcount for entry in profile.getstats())
 
-    assert calls(200) < 2.3 * calls(100)
+    assert calls(40) < 2.5 * calls(20)

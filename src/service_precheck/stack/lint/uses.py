@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from service_precheck.stack.model.edges import address_edges, wanted_targets
+from service_precheck.stack.model.containers import variables
+from service_precheck.stack.model.edges import Edge, address_edges, wanted_targets
 from service_precheck.stack.model.evidence import Origin
 from service_precheck.stack.model.objects import Stack, Workload
-from service_precheck.stack.model.waits import ContainerWait, targets_of, waits
+from service_precheck.stack.model.waits import ContainerWait, containers, targets_of, waits
 from service_precheck.stack.shell.waits import Address
 from service_precheck.targets.schemes import built_in
 from service_precheck.targets.target import Target
@@ -50,9 +51,7 @@ def uses(workload: Workload, stack: Stack) -> Iterator[Use]:
             # A password of digits may look like a port.
             has_port = edge.port and edge.evidence.origin is not Origin.SECRET
             address = f"{edge.address}:{edge.port}" if has_port else edge.address
-            # If a server has several ports, a program may add one to the URL for each purpose.
-            has_choice = edge.service and len(edge.service.ports) > 1
-            default = None if edge.port or has_choice else _default_port(edge.scheme)
+            default = _default_port(edge.scheme) if _omits_port(edge, workload, stack) else None
             action = f"uses {address} ({edge.evidence})"
             yield Use(workload, edge.address, edge.port, action, default_port=default)
 
@@ -84,3 +83,12 @@ def _in_wait(wait: ContainerWait, workload: Workload) -> Iterator[Use]:
 def _default_port(name: str) -> int | None:
     scheme = built_in(name)
     return scheme.port if scheme else None
+
+
+def _omits_port(edge: Edge, workload: Workload, stack: Stack) -> bool:
+    """Return True if a variable has no port, and nothing suggests that the program adds one."""
+    ports = edge.service.ports if edge.service else ()
+    if edge.port or edge.evidence.origin is not Origin.VARIABLE or len(ports) != 1:
+        return False
+    values = str([variables(container, workload, stack) for container, _ in containers(workload)])
+    return f"{edge.address}:" not in values and str(ports[0]) not in values

@@ -34,6 +34,10 @@ _DEFAULT_PORTS = {"http": "80", "https": "443"}
 _SOME_POD = re.compile(r"[\w-]+-\$\{[\w?]+\}\.(([\w-]+).*)")
 # `job/migrate`, also in the path of a request to the API server
 _OBJECT = re.compile(rf"(?:/namespaces/([\w-]+)/)?(?<![\w.-])([a-z]+)/(?=({HOST_NAME})(?![\w$-]))")
+# `db 5432`, `("db", 5432)` or `-h db -p 5432`. After another word, `-p` may give a password.
+_HOST_THEN_PORT = re.compile(
+    rf"""(-h )?(?<![\w./$-])({HOST_NAME})["', ]++(?(1)-[pP] |(?:port=)?)(\d{{4,5}})(?![\w.])"""
+)
 _KINDS = ("daemonset", "deployment", "job", "pod", "service", "statefulset")
 # A pod may meet any other condition of `kubectl wait` long before it is ready.
 _READY = re.compile(r"(?:condition=(?:containers)?ready(?:=true)?)?", re.IGNORECASE)
@@ -60,7 +64,14 @@ class Mentions:
         """Return all that looks like a host or an object in the arguments of any program."""
         is_request = command.program in ("kubectl", "oc")
         objects = [] if is_request else self._named_objects(_text(command))
-        return objects + self._likely_servers(addresses_in(command))
+        addresses = addresses_in(command)
+        if command.context.is_retried and not waits_of(command):
+            addresses += (
+                Address("", host, port)
+                for _, host, port in _HOST_THEN_PORT.findall(_text(command))
+                if service_at(host, self._workload.namespace, self._stack)
+            )
+        return objects + self._likely_servers(addresses)
 
     def in_variables(self, variables: Mapping[str, str]) -> list[Target]:
         """Return the hosts in the values of variables. `DB_HOST` and `DB_PORT` belong together."""
