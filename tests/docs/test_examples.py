@@ -288,7 +288,7 @@ def test_ci_examples(name: str) -> None:
     assert [str(leaf.port) for leaf in leaves(command.root)] == ["3306"]
 
 
-@pytest.mark.parametrize("name", ["github-lint.yml", "gitlab-lint.yml"])
+@pytest.mark.parametrize("name", ["github-lint.yml", "github-code-scanning.yml", "gitlab-lint.yml"])
 @pytest.mark.parametrize(
     ("stack", "status"), [("48-all-is-up", 0), ("33-two-wait-for-each-other", 1)]
 )

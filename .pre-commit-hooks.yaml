@@ -1,0 +1,9 @@
+- id: precheck-lint
+  name: precheck lint
+  description: Find deadlocks, wrong names and wrong ports in Kubernetes manifests.
+  language: python
+  entry: precheck lint
+  # A change in one file can break another, so the hook checks whole folders.
+  args: [.]
+  pass_filenames: false
+  types_or: [yaml, json]

@@ -1,0 +1,76 @@
+"""The reports of lint: several stacks, JSON, SARIF and the hook for pre-commit."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from pathlib import Path
+
+import pytest
+import yaml
+
+from service_precheck.cli import lint
+from service_precheck.stack.inputs.repository import BrokenFile, Inputs, Unseen
+from service_precheck.stack.lint import show
+from service_precheck.stack.lint.findings import Rule
+from service_precheck.stack.lint.report import Report
+from service_precheck.stack.lint.sarif import sarif
+from service_precheck.stack.model.objects import Stack, classified
+from tests.stack.builders import service, workload
+
+ROOT = Path(__file__).parents[2]
+
+
+@pytest.fixture
+def report() -> Report:
+    """Return the report on two overlays. Both lack a Service, and one has a wrong port."""
+    stacks = []
+    for name, port in (("test", 80), ("live", 81)):
+        client = classified(workload("a", "gone:80", "b:80"), name, f"{Path.cwd()}/my app/a.yaml:7")
+        server = classified(service("b", selector={}, ports=[{"port": port}]), name, "b.yaml:1")
+        stacks.append(Stack([client, server], name))
+    broken = [BrokenFile("c.yaml", 3, "this is not valid YAML")]
+    return Report.of(Inputs(stacks, broken, Counter({Unseen.TEMPLATE: 2})), "1.0")
+
+
+def test_text_names_a_stack_only_if_others_differ(report: Report) -> None:
+    """A mistake in a base appears once."""
+    error, warning, summary = show.text(report)
+    assert ": error: deployment/a in live: " in error
+    assert ": warning: deployment/a: " in warning
+    assert summary.endswith("in 2 stacks: 1 error, 1 warning, 1 broken file, 2 unseen parts")
+
+
+def test_json(report: Report) -> None:
+    """A program can tell that the check was incomplete."""
+    fields = json.loads(*show.as_json(report))
+    assert [finding["stacks"] for finding in fields["findings"]] == [["live"], ["test", "live"]]
+    assert [file["source"] for file in fields["broken"]] == ["c.yaml:3"]
+    assert fields["unseen"] == {"template": 2}
+
+
+def test_sarif(report: Report) -> None:
+    """GitHub needs a known rule, a relative URI and a line for each result."""
+    (run,) = json.loads(*sarif(report))["runs"]
+    assert [rule["id"] for rule in run["tool"]["driver"]["rules"]] == list(Rule)
+    assert [result["ruleId"] for result in run["results"]] == ["manifest", "port", "missing"]
+    assert run["results"][1]["locations"][0]["physicalLocation"] == {
+        "artifactLocation": {"uri": "my%20app/a.yaml"},
+        "region": {"startLine": 7},
+    }
+    (note,) = run["invocations"][0]["toolExecutionNotifications"]
+    assert "2" in note["message"]["text"]
+
+
+def test_the_hook_checks_the_whole_folder(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The changed files alone are not a stack."""
+    (hook,) = yaml.safe_load((ROOT / ".pre-commit-hooks.yaml").read_text())
+    assert (hook["entry"], hook["pass_filenames"]) == (lint.SYNTAX.program, False)
+    monkeypatch.chdir(ROOT / "tests/stack/stacks/33-two-wait-for-each-other")
+    assert lint.run(hook["args"], {}) == 1
+
+
+def test_each_rule_is_documented() -> None:
+    """Users look up the name at the end of a finding."""
+    page = (ROOT / "docs/lint.md").read_text()
+    assert [rule for rule in Rule if f"\n| `{rule}` |" not in page] == []
