@@ -22,10 +22,14 @@ from tests.cluster.bed import (
     Namespace,
     Object,
     gate_result,
+    new,
     ready_since,
     until,
 )
 from tests.cluster.test_describe import wait_for_documented
+from tests.cluster.test_kube import workload
+from tests.cluster.test_why import User
+from tests.cluster.test_why_not_up import server, why
 from tools.cluster.flux import Flux, missing
 
 pytestmark = [pytest.mark.timeout(600)]
@@ -264,3 +268,49 @@ def test_flux_waits_for_the_gate_job(shop: Shop) -> None:
     revision = shop.push(2, {"gate.yaml": job.replace('"cache"', '"cache", "localhost"')})
     until(lambda: shop.applied(revision), shop.problems)
     assert "both dependencies are ready" in log()
+
+
+def test_why_follows_flux(shop: Shop) -> None:
+    """`why` finds the first failure of each revision, from the namespace of the application."""
+    central, home = shop.namespace, Namespace(shop.namespace.cluster, "flux-app")
+
+    def wait_for(question: str, *phrases: str) -> None:
+        def answer() -> str:
+            return why(home, *question.split())
+
+        until(lambda: all(map(answer().__contains__, phrases)), answer)
+        print(answer())
+
+    shop.create(targetNamespace=home.name, path="./base", timeout="30s")
+    spec = central.get("kustomization", "shop")["spec"] | {"dependsOn": [{"name": "shop"}]}
+    central.apply(
+        new(
+            "Kustomization",
+            "apps",
+            "kustomize.toolkit.fluxcd.io/v1",
+            spec=spec | {"path": "./apps"},
+        )
+    )
+    try:
+        wait_for("", "waits for gitrepository/shop")
+        shop.push(1, {"other/cache.yaml": yaml.safe_dump(CACHE)})
+        wait_for("ks/apps", "waits for kustomization/shop", "path not found")
+        shop.push(2, {"base/kustomization.yaml": "resources: [absent.yaml]"})
+        wait_for("cache", "cannot be built", "absent.yaml")
+
+        home.create()
+        teller = WAITING.replace("shop", "teller").replace(".namespace.svc", "")
+        home.apply(yaml.safe_load(teller.replace("service-precheck", IMAGES["service-precheck"])))
+        shop.push(3, {"base/widget.yaml": yaml.safe_dump(new("Widget", "one", "a.test/v1"))})
+        wait_for("teller", "there is no service cache", 'no matches for kind "Widget"')
+        viewer = User.viewer(home, everywhere=False)
+        assert "You may not read kustomizations" in viewer.why().stdout
+
+        cache = workload("Deployment", "cache", server(image="absent", imagePullPolicy="Never"))
+        shop.push(4, {"base/cache.yaml": yaml.safe_dump(cache)})
+        wait_for("ks/apps", "waits for deployment/cache", "the image absent cannot be pulled")
+        # This ends the health check, which would delay the deletion.
+        home.kubectl("scale", "deployment/cache", "--replicas=0")
+    finally:
+        central.kubectl("delete", "kustomization", "--all", "--timeout=60s", check=False)
+        home.delete()

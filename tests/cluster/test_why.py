@@ -248,6 +248,8 @@ def test_it_only_reads(cluster: Cluster, stacks: dict[str, Running]) -> None:
         for event in cluster.audit()
         if re.search(r":(viewer|why)-[\w-]+:viewer$", event["user"].get("username", ""))
         and "objectRef" in event
+        # Whether kubectl knows Flux's kinds depends on the tests before this one.
+        and not event["objectRef"].get("apiGroup", "").endswith(".fluxcd.io")
     }
     assert requests == {
         ("get", "pods"),

@@ -113,6 +113,7 @@ class Snapshot:
             )
         kinds = {word.partition(".")[0] for word in words[1].split(",")}
         kinds |= {kind.name for word in kinds if (kind := built_in(word))}
+        kinds |= {f"{word[:-3]}y" for word in kinds if word.endswith("ies")}
         items = [
             resource
             for resource in self.objects

@@ -12,6 +12,7 @@ from service_precheck.stack.inputs.kubectl import Kubectl
 from service_precheck.stack.why import show
 from service_precheck.stack.why.answer import Status
 from service_precheck.stack.why.cluster import Cluster
+from service_precheck.stack.why.question import RELEASE_KINDS
 from service_precheck.stack.why.search import why
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG, PATH, TEXT, Kind, Wrong, choice
@@ -69,7 +70,7 @@ def _question(operands: list[tuple[str, str]]) -> str:
     names = [name for name, _ in operands]
     if names in ([], ["."]):
         return ""
-    if len(names) == 2 and built_in(names[0]):
+    if len(names) == 2 and (built_in(names[0]) or names[0] in RELEASE_KINDS):
         names = ["/".join(names)]
     if len(names) > 1:
         advice = "write one, or none for the whole namespace"

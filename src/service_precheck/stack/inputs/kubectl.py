@@ -33,7 +33,9 @@ class Reply:
     @property
     def lacks_kind(self) -> bool:
         """True if the cluster does not have the requested kind."""
-        return "doesn't have a resource type" in self.error
+        # kubectl prints the second phrase if its cache still has the kind.
+        phrases = "doesn't have a resource type", "could not find the requested resource"
+        return any(phrase in self.error for phrase in phrases)
 
     @cached_property
     def items(self) -> list[Json]:

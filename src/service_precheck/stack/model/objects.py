@@ -110,6 +110,11 @@ class Object:
                 return Reference(group, kind.lower(), text(labels, f"{group}/namespace"), name)
         return None
 
+    def condition(self, name: str) -> Json:
+        """Return one of the conditions in the object's status, or an empty object."""
+        conditions = parts(self.manifest, "status", "conditions")
+        return next((condition for condition in conditions if text(condition, "type") == name), {})
+
     @property
     def verdict(self) -> Verdict:
         """The verdict of a `kube:` target on the object. Only one in a cluster can be ready."""
@@ -194,11 +199,6 @@ class Workload(Object):
             return ()
         first = number(self.manifest, "spec", "ordinals", "start")
         return tuple(f"{self.name}-{first + place}" for place in range(self.replicas))
-
-    def condition(self, name: str) -> Json:
-        """Return one of the conditions in the workload's status, or an empty object."""
-        conditions = parts(self.manifest, "status", "conditions")
-        return next((condition for condition in conditions if text(condition, "type") == name), {})
 
     def labels_for(self, service: Service) -> str:
         """Return the pods' labels that a Service's selector names, or else all of them."""

@@ -15,6 +15,9 @@ something to fix.
 | `services`, `kube_targets` | what the objects of the cluster show to be in the way of a target |
 | `routes` | why traffic cannot pass a Service or an Ingress |
 | `operators` | whether an operator's object is ready, and which workloads it owns |
+| `flux` | why Flux has not applied a release, or still waits for it |
+| `releases` | which releases and sources Flux has, and where their objects go |
+| `calls` | which broken Services an application's own addresses lead to |
 | `client_errors` | what is in the way if the objects show nothing |
 | `pending_pods` | why a pod's containers cannot start, from the messages of Kubernetes |
 | `started_pods` | why containers that have started crash, or are not ready |

@@ -14,6 +14,7 @@ from service_precheck.stack.model.objects import Object, Workload
 
 # A sentence lists at most this many names.
 MAX_NAMES = 4
+MAX_QUOTE_LENGTH = 300
 
 
 class Status(StrEnum):
@@ -48,6 +49,7 @@ class Kind(StrEnum):
     CYCLE = "cycle"
     BACK_OFF = "back-off"
     DEPENDENCY = "dependency"
+    FLUX = "flux"
     OUTSIDE = "outside"
     UNKNOWN = "unknown"
     STARTING = "starting"
@@ -78,7 +80,7 @@ KINDS = {
         "A Job or one of its attempts has failed, or it keeps running after one of its containers "
         "has finished"
     ),
-    Kind.OFF: "The workload is scaled to zero, suspended or paused",
+    Kind.OFF: "A workload is scaled to zero, suspended or paused, or a release is suspended",
     Kind.SELECTOR: "A selector matches no pod",
     Kind.PORT: "The Service does not have the port, or nothing listens behind it",
     Kind.LOOKUP: (
@@ -88,7 +90,7 @@ KINDS = {
     Kind.POLICY: "A network policy or the Service's internalTrafficPolicy is probably in the way",
     Kind.PERMISSION: "The gate may not read the object that it waits for",
     Kind.TARGET: "The gate rejects its arguments",
-    Kind.CYCLE: "Workloads wait for each other, or one waits for itself",
+    Kind.CYCLE: "Workloads or releases wait for each other, or one waits for itself",
     Kind.BACK_OFF: (
         "The dependency is ready now, but the kubelet has not restarted the container yet"
     ),
@@ -96,6 +98,7 @@ KINDS = {
         "The pods are ready, but the gate or the monitor cannot use them, for example because a "
         "login fails; or an operator's object is not ready"
     ),
+    Kind.FLUX: "Flux cannot fetch a source, or cannot build, apply or install a release",
     Kind.OUTSIDE: "The host is outside the cluster, or in a namespace that you may not read",
     Kind.UNKNOWN: "A pod is stuck, and neither its log nor the cluster shows why",
     Kind.STARTING: "Nothing is broken, it only takes time",
@@ -159,6 +162,7 @@ class Diagnosis:
     evidence: what shows that two workloads fail for the same thing, although their sentences name
         each of them.
     quotes: the log or the status of an object that has no step of its own, without secrets.
+    missing_in: the namespace that lacks an object, if creating one would help. Otherwise "".
     """
 
     kind: Kind
@@ -168,6 +172,7 @@ class Diagnosis:
     advice: Advice = field(default="", compare=False)
     evidence: tuple[str, ...] = field(default=(), compare=False)
     quotes: tuple[str, ...] = field(default=(), compare=False)
+    missing_in: str = field(default="", compare=False)
 
 
 @dataclass(frozen=True)
@@ -180,6 +185,7 @@ class Step:
         Otherwise "".
     target: the host or object that the subject waits for, or "".
     caption: the words that introduce the quotes, such as "its last words", or "".
+    waits: False if the subject can start all the same, so that the step is not part of a deadlock.
     """
 
     subject: Subject
@@ -189,6 +195,7 @@ class Step:
     choice: str = ""
     target: str = ""
     caption: str = ""
+    waits: bool = True
 
     def __post_init__(self) -> None:
         # Even Kubernetes repeats secrets, such as the options of a mount.
@@ -228,6 +235,7 @@ class Answer:
     findings: the causes, the one with the most workloads first.
     notes: sentences about what the search could not see, and about other causes that may matter.
     checked: what the search has examined, such as "the selectors of 2 services".
+    exists: False if the question is about an object that Flux may have failed to create.
     """
 
     namespace: str
@@ -238,6 +246,7 @@ class Answer:
     findings: tuple[Finding, ...]
     notes: tuple[str, ...]
     checked: tuple[str, ...]
+    exists: bool = True
 
     @property
     def verdict(self) -> Status:

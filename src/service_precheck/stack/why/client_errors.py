@@ -481,7 +481,9 @@ class ClientErrors:
                 "correct a binding that names the wrong account, or else apply the output of "
                 f"{role} ({ASK_AGAIN})"
             )
-            return Diagnosis(Kind.PERMISSION, sentence, (self._waiter,), command, advice)
+            return Diagnosis(
+                Kind.PERMISSION, sentence, (self._waiter,), command, advice, missing_in=namespace
+            )
         if cause in _OF_OBJECTS and kube_targets.has_recovered(
             cluster, spec, self._waiter, self._last_attempt()
         ):
@@ -494,11 +496,20 @@ class ClientErrors:
         if cause == Cause.MISSING_OBJECT and spec.keys:
             # The search reads no Secrets or ConfigMaps. The gate's quoted line shows which it is.
             sentence = f"{name} is missing, or has no key {listed(spec.keys, 'or')}"
-            return Diagnosis(Kind.MISSING, sentence, (resource,), command, "then add it")
+            return Diagnosis(
+                Kind.MISSING, sentence, (resource,), command, "then add it", missing_in=namespace
+            )
         if cause == Cause.MISSING_OBJECT and cluster.requests.lacks_kind(spec.kind, namespace):
             command = cluster.command("", "get crd")
             sentence = f"the cluster does not have the kind {spec.kind}"
-            return Diagnosis(Kind.MISSING, sentence, (), command, "then install its operator")
+            return Diagnosis(
+                Kind.MISSING,
+                sentence,
+                (),
+                command,
+                "then install its operator",
+                missing_in=namespace,
+            )
         if is_on_gates_side(target, cause):
             sentence = f"{cluster.called(self._waiter)} cannot read {name} from the API server"
             return Diagnosis(Kind.DEPENDENCY, sentence, (self._waiter,), f"precheck causes {cause}")
@@ -507,7 +518,14 @@ class ClientErrors:
         if cause == Cause.MISSING_OBJECT:
             command = cluster.command(namespace, f"get {spec.kind} --show-labels")
             advice = Edit("then create it, or correct the selector", self._waiter)
-            return Diagnosis(Kind.SELECTOR, f"there is no {name}", (self._waiter,), command, advice)
+            return Diagnosis(
+                Kind.SELECTOR,
+                f"there is no {name}",
+                (self._waiter,),
+                command,
+                advice,
+                missing_in=namespace,
+            )
         sentence = (
             f"{name} {'still exists' if spec.absent else _MEANINGS.get(cause, 'is not ready')}"
         )

@@ -22,6 +22,7 @@ from service_precheck.stack.model.waits import ContainerWait, meant_by, waits
 
 from .answer import Diagnosis, Subject, duration
 from .pods import Container, Event, Pod, controller_of
+from .releases import Releases
 from .requests import Requests
 
 # A host name that ends with one of these labels is not in a namespace.
@@ -45,6 +46,7 @@ class Cluster:
         self._index()
 
     def _index(self) -> None:
+        self.releases = Releases(self.requests)
         manifests = self.requests.objects()
         self.pods = [Pod(resource) for resource in manifests if text(resource, "kind") == "Pod"]
         others = [classified(resource) for resource in manifests if text(resource, "kind") != "Pod"]

@@ -12,12 +12,14 @@ from .answer import (
     listed,
 )
 from .cluster import Cluster
+from .releases import is_release
 
 MAX_NAMES = 5
 
 
 def cycles(cluster: Cluster, known: dict[Subject, list[Step]]) -> dict[Diagnosis, list[Step]]:
     """Return a cause for each cycle, with the steps that form it."""
+    known = {subject: [step for step in own if step.waits] for subject, own in known.items()}
     stuck = set(known)
 
     def is_free(subject: Subject) -> bool:
@@ -69,6 +71,9 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
     command = cluster.command(first.namespace, f"get {first} -o yaml")
     if len(names) > MAX_NAMES:
         names[MAX_NAMES - 1 :] = [f"{len(names) - MAX_NAMES + 1} others"]
+    if all(map(is_release, workloads)):
+        sentence = f"Flux's order has a cycle through {listed(names)}"
+        return Diagnosis(Kind.CYCLE, sentence, workloads, command, "then correct dependsOn")
     if len(names) > 1:
         sentence = f"{listed(names)} wait for each other{' in a cycle' * (len(names) > 2)}"
         return Diagnosis(Kind.CYCLE, sentence, workloads, command, "then remove one of these waits")

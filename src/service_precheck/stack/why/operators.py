@@ -19,6 +19,7 @@ from service_precheck.stack.model.objects import Object, Reference, Workload
 from .answer import Diagnosis, Kind, Step, Subject
 from .cluster import Cluster
 from .pods import should_be_up
+from .releases import is_ready, is_release
 
 # For example, a Kafka owns a node pool, which owns a pod set, which owns a pod.
 MAX_OWNER_DEPTH = 4
@@ -83,6 +84,8 @@ def has_enough(spec: Spec, verdicts: dict[Object, Verdict]) -> bool:
 def _blockers(cluster: Cluster, resource: Object, verdict: Verdict) -> list[Subject | Diagnosis]:
     if verdict.ready:
         return []
+    if is_release(resource) and not is_ready(resource):
+        return [Subject.of(resource)]
     sentence = f"the {resource.kind} {cluster.called(resource)} does not report that it is ready"
     command = cluster.command(
         resource.namespace, f"describe {resource.reference.full_kind} {resource.name}"

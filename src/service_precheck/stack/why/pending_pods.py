@@ -55,7 +55,8 @@ def missing(cluster: Cluster, resource: Object, user: Workload) -> Diagnosis:
     command = cluster.command(resource.namespace, f"get {known.plural if known else kind}")
     advice = Edit("then create it, or correct its name", user)
     sentence = f"there is no {_WORDS.get(kind, kind)} {cluster.called(resource)}"
-    return Diagnosis(Kind.MISSING, sentence, (resource,), command, advice)
+    namespace = resource.namespace or user.namespace
+    return Diagnosis(Kind.MISSING, sentence, (resource,), command, advice, missing_in=namespace)
 
 
 def _missing_in(cluster: Cluster, message: str, user: Workload) -> Diagnosis | None:
@@ -73,6 +74,7 @@ def _missing_in(cluster: Cluster, message: str, user: Workload) -> Diagnosis | N
             (resource,),
             command,
             Edit("then add the key, or correct it", user),
+            missing_in=user.namespace,
         )
     return None
 
@@ -182,7 +184,12 @@ def unbound(
         command = cluster.command("", "get storageclass")
         advice: Advice = _edit_claim(cluster, claim, "then create it, or correct storageClassName")
         return Diagnosis(
-            Kind.STORAGE, f'there is no storage class "{found[1]}"', (claim,), command, advice
+            Kind.STORAGE,
+            f'there is no storage class "{found[1]}"',
+            (claim,),
+            command,
+            advice,
+            missing_in=claim.namespace,
         ), quotes
     if found := re.search(r'volume "([\w.-]+)" already bound to a different claim', message):
         sentence = f"the volume {found[1]} is reserved for another claim, which may no longer exist"
@@ -210,7 +217,10 @@ def unbound(
             "otherwise create a matching volume or a default storage class"
         )
     sentence = f"the claim {cluster.called(claim)} has no volume"
-    return Diagnosis(Kind.STORAGE, sentence, (claim,), command, advice), quotes
+    namespace = claim.namespace if advice else ""
+    return Diagnosis(
+        Kind.STORAGE, sentence, (claim,), command, advice, missing_in=namespace
+    ), quotes
 
 
 def _edit_claim(cluster: Cluster, claim: Object, action: str) -> Edit:

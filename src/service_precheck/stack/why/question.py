@@ -5,25 +5,41 @@ from __future__ import annotations
 from service_precheck.core.errors import Mistake, OperatorError, closest
 from service_precheck.kubernetes.discovery import split_kind
 from service_precheck.kubernetes.kinds import built_in
-from service_precheck.stack.model.objects import Object, Reference, Workload
+from service_precheck.stack.model.objects import Object, Reference, Release, Workload
 
-from . import operators
+from . import operators, releases
 from .cluster import Cluster
+from .flux import Flux
 from .pods import controller_of, should_be_up
+from .requests import FLUX_KINDS
 
-# Several workloads or pods; or one Service, Ingress or object of an operator.
+# Several workloads or pods; or one Service, Ingress, release or object of an operator.
 Topic = list[Workload] | Object
 _KINDS = ("", "daemonset", "deployment", "ingress", "job", "pod", "service", "statefulset")
+# The spellings of kubectl and of Flux's own command.
+RELEASE_KINDS = {
+    **dict.fromkeys(("ks", "kustomization", "kustomizations"), "Kustomization"),
+    **dict.fromkeys(("hr", "helmrelease", "helmreleases"), "HelmRelease"),
+}
+
+
+class Absent(Object):
+    """An object that does not exist, or an empty namespace, while Flux fails to apply."""
 
 
 def active(cluster: Cluster) -> list[Workload]:
     """Return the workloads of the namespace that should be up, if any."""
-    return list(filter(should_be_up, cluster.stack.workloads))
+    return list(filter(should_be_up, _at_home(cluster)))
 
 
-def empty_namespace(cluster: Cluster) -> OperatorError:
-    """Return the error for a namespace in which there is nothing to explain."""
-    return _none(cluster, "there are no active workloads", "choose another with -n NAMESPACE")
+def _at_home(cluster: Cluster) -> list[Workload]:
+    return [item for item in cluster.stack.workloads if item.namespace == cluster.home]
+
+
+def empty_namespace(cluster: Cluster) -> Absent:
+    """Return a namespace without workloads if Flux may explain it. Raises OperatorError if not."""
+    problem, remedy = "there are no active workloads", "choose another with -n NAMESPACE"
+    return _absent(cluster, "Namespace", cluster.home, problem, remedy)
 
 
 def asked(cluster: Cluster, question: str) -> Topic:
@@ -31,6 +47,10 @@ def asked(cluster: Cluster, question: str) -> Topic:
     word, _, name = question.rpartition("/")
     known = built_in(word)
     kind = known.name if known else word.lower().partition(".")[0]
+    if kind in RELEASE_KINDS:
+        kind, remedy = RELEASE_KINDS[kind], "choose its namespace with -n NAMESPACE"
+        problem = f"kubectl finds no {kind} {name}"
+        return _release(cluster, kind, name) or _absent(cluster, kind, name, problem, remedy)
     if word and not known and (topic := _custom(cluster, word.lower(), name)):
         return topic
     workloads = cluster.stack.workloads
@@ -58,6 +78,11 @@ def asked(cluster: Cluster, question: str) -> Topic:
     for ingress in cluster.ingresses:
         if fits("Ingress", ingress.name):
             return ingress
+    return (None if word else _release(cluster, "", name)) or _not_found(cluster, kind, question)
+
+
+def _not_found(cluster: Cluster, kind: str, question: str) -> Absent:
+    name, workloads = question.rpartition("/")[2], _at_home(cluster)
     meant = {candidate.name: candidate for candidate in workloads}.get(
         closest(name, (candidate.name for candidate in workloads))
     )
@@ -68,8 +93,28 @@ def asked(cluster: Cluster, question: str) -> Topic:
     if kind in _KINDS:
         problem = f"there is no {kind or 'workload'} {name}"
     if kind == "ingress" and cluster.requests.find("ingresses", cluster.home) is None:
-        problem, remedy = "kubectl cannot list the ingresses", "check that you have the role view"
-    raise _none(cluster, problem, remedy)
+        raise _none(
+            cluster, "kubectl cannot list the ingresses", "check that you have the role view"
+        )
+    return _absent(cluster, kind or "workload", name, problem, remedy)
+
+
+def _absent(cluster: Cluster, kind: str, name: str, problem: str, remedy: str) -> Absent:
+    """Return an object that Flux may have failed to create. Otherwise, raise OperatorError."""
+    absent = Absent({"kind": kind, "metadata": {"name": name}}, cluster.home)
+    if cluster.settled(lambda: Flux(cluster).absent_steps(absent)):
+        return absent
+    unseen = (note for note in cluster.requests.notes() if any(kind in note for kind in FLUX_KINDS))
+    raise _none(cluster, problem, ". ".join(part.rstrip(".") for part in (remedy, *unseen)))
+
+
+def _release(cluster: Cluster, kind: str, name: str) -> Release | None:
+    """Return the release with a name in or for the namespace. With a kind, look everywhere."""
+    known = cluster.settled(lambda: cluster.releases.all)
+    same = [release for release in known if release.name == name and kind in ("", release.kind)]
+    near = [release for release in same if release.namespace == cluster.home]
+    near += [release for release in same if cluster.home in releases.destinations(release)]
+    return next(iter(near), same[0] if kind and len(same) == 1 else None)
 
 
 def _custom(cluster: Cluster, word: str, name: str) -> Topic:

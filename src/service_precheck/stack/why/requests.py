@@ -11,7 +11,7 @@ those for ingress classes and for some custom kinds.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
 
@@ -20,12 +20,14 @@ from service_precheck.kubernetes.kinds import built_in, is_namespace
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.kubernetes.objects import Json, text
 from service_precheck.stack.inputs.kubectl import Kubectl, Reply
+from service_precheck.stack.model.objects import RELEASES
 
 from .pods import Container
 
 # kubectl spends most of its time on printing objects, and half of that on pods. So two of them
 # share the work.
 KINDS = ("pods", "deployments,statefulsets,daemonsets,jobs,services,persistentvolumeclaims")
+FLUX_KINDS = tuple(f"{kind.lower()}s.{group}" for kind, group in RELEASES.items())
 AT_ONCE = 8
 # Each log costs a run of kubectl. The search reads logs that it can do without only if at most this
 # many have the same purpose.
@@ -54,16 +56,19 @@ class Requests:
         self._alike: dict[str, Request] = {}
         self._optional: dict[str, None] = {}
         first = (*KINDS, "ingresses")
-        replies = self._run([_get(kinds, namespace) for kinds in first])
+        flux = [_get_all(kind) for kind in FLUX_KINDS]
+        replies = self._run([*(_get(kinds, namespace) for kinds in first), *flux])
         if error := next((reply.error for reply in replies[: len(KINDS)] if reply.error), ""):
             remedy = "check that kubectl get pods works, and that you have the role view"
             raise OperatorError((Mistake("", f"kubectl failed: {without_values(error)}", remedy),))
-        names = (
-            text(resource, "metadata", "namespace") for reply in replies for resource in reply.items
-        )
-        self.home = namespace or next(names, "")
+        items = [resource for reply in replies[: len(first)] for resource in reply.items]
+        if not namespace and not items:
+            # Even an empty namespace has an account, which shows its name.
+            items = kubectl.run(_get("serviceaccounts", "")).items
+        self.home = namespace or next((text(item, "metadata", "namespace") for item in items), "")
         self._namespaces = {self.home: [_get(kinds, self.home) for kinds in KINDS]}
-        self._replies = dict(zip((_get(kinds, self.home) for kinds in first), replies, strict=True))
+        requests = [*(_get(kinds, self.home) for kinds in first), *flux]
+        self._replies = dict(zip(requests, replies, strict=True))
 
     def fetch(self) -> bool:
         """Make the requests that the search has noted. Return False if there are none."""
@@ -122,6 +127,13 @@ class Requests:
         reply = self._ask(_get(kind, namespace, *options))
         return None if reply.error else reply.items
 
+    def everywhere(self, kind: str, fallback: Iterable[str]) -> list[Json]:
+        """Return the objects of a kind in all namespaces, or else in the `fallback` namespaces."""
+        reply = self._ask(_get_all(kind))
+        if not reply.error or reply.lacks_kind:
+            return reply.items
+        return [item for name in dict.fromkeys(fallback) for item in self.find(kind, name) or ()]
+
     def lacks_kind(self, kind: str, namespace: str) -> bool:
         """Return True if kubectl reports that the cluster does not have a custom kind."""
         if built_in(kind) or not _KIND.fullmatch(kind):
@@ -164,10 +176,16 @@ class Requests:
         for word in ("logs", "events", *self._optional):
             replies = [reply for request, reply in self._replies.items() if word in request[:2]]
             if any(reply.is_forbidden for reply in replies):
-                yield f"You may not read {word}, so this answer may be incomplete."
+                at_home = self._replies.get(_get(word, self.home), _LATER)
+                where = "" if at_home.error else " in other namespaces"
+                yield f"You may not read {word}{where}, so this answer may be incomplete."
             # The kubelet rejects a request for the log of a container that is just being replaced.
             elif any(reply.error and "BadRequest" not in reply.error for reply in replies):
                 yield f"kubectl could not get all {word}, so this answer may be incomplete."
+
+
+def _get_all(kind: str) -> Request:
+    return _get(kind, "", "--all-namespaces")
 
 
 def _get(kinds: str, namespace: str, *options: str) -> Request:

@@ -115,7 +115,12 @@ def _missing_class(cluster: Cluster, ingress: Ingress) -> Diagnosis | None:
     sentence += f", only {listed(names)}" if names else ""
     advice = Edit("then install its controller, or correct ingressClassName", ingress)
     return Diagnosis(
-        Kind.MISSING, sentence, (ingress,), cluster.command("", "get ingressclass"), advice
+        Kind.MISSING,
+        sentence,
+        (ingress,),
+        cluster.command("", "get ingressclass"),
+        advice,
+        missing_in=ingress.namespace,
     )
 
 
@@ -130,7 +135,11 @@ def _backend_blockers(
             sentence += f", but there is {similar}"
         command = cluster.command(ingress.namespace, "get services")
         advice = Edit("then create it, or correct the backend", ingress)
-        return [Diagnosis(Kind.MISSING, sentence, (ingress,), command, advice)]
+        return [
+            Diagnosis(
+                Kind.MISSING, sentence, (ingress,), command, advice, missing_in=place.namespace
+            )
+        ]
     if service.external_name:
         alias = services.broken_alias(cluster, service)
         return [alias] if alias else []

@@ -7,9 +7,9 @@ from contextlib import suppress
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
 
-from service_precheck.stack.model.objects import Ingress, Object, Service, Workload
+from service_precheck.stack.model.objects import Ingress, Object, Release, Service, Workload
 
-from . import operators, routes
+from . import calls, operators, releases, routes
 from .answer import (
     Answer,
     Diagnosis,
@@ -21,9 +21,10 @@ from .answer import (
 )
 from .cluster import Cluster
 from .cycles import cycles
+from .flux import Flux
 from .merging import merged
 from .pods import STABLE_SECONDS, Pod
-from .question import Topic, active, asked, empty_namespace
+from .question import Absent, Topic, active, asked, empty_namespace
 from .workloads import steps
 
 Steps = dict[Subject, list[Step]]
@@ -34,6 +35,7 @@ _CHECKS = {
     Workload: ("workload", "workloads", "status, restarts"),
     Service: ("service", "services", "selector"),
     Ingress: ("ingress", "ingresses", "backends"),
+    Release: ("Flux release", "Flux releases", "status, source"),
     Object: ("custom resource", "custom resources", "status"),
 }
 
@@ -43,17 +45,20 @@ def why(cluster: Cluster, question: str) -> Answer:
     found = asked(cluster, question) if question else active(cluster)
     name = question.rpartition("/")[2]
     known = _search(cluster, found, name) if question else _search_namespace(cluster)
+    if not found and not known:
+        known = _search(cluster, empty_namespace(cluster))
     if isinstance(found, list):
         workloads = found
         down = [workload for workload in found if not cluster.is_up(workload, name)]
     else:
         workloads = [Subject.of(found).workload]
         down = workloads if known else []
-    if not workloads and not known:
-        raise empty_namespace(cluster)
     pods = ([] if workload.kind == "Job" else cluster.pods_of(workload) for workload in down)
     ready = tuple(sum(pod.is_ready(cluster.now) for pod in own) for own in pods)
-    findings = _findings(cluster, known) if known or not question else _of_clients(cluster, found)
+    findings = _findings(cluster, known)
+    if question and not down:
+        causes = {finding.cause for finding in findings}
+        findings += [other for other in _of_clients(cluster, found) if other.cause not in causes]
     # If something is broken, leave out what is only slow.
     findings = [finding for finding in findings if finding.cause.kind != Kind.STARTING] or findings
     notes = tuple(cluster.requests.notes())
@@ -64,8 +69,12 @@ def why(cluster: Cluster, question: str) -> Answer:
         notes = (*_switched_off(cluster, findings), *notes)
     examined: list[Object] = [*found] if isinstance(found, list) else [found]
     examined += _fronts(cluster, workloads) if question else cluster.home_services
-    examined += [] if question else cluster.ingresses
+    examined += [] if question else [*cluster.ingresses, *Flux(cluster).of_namespace(cluster.home)]
+    examined += [release for item in workloads for release in cluster.releases.appliers(item)]
+    if not question or any(finding.cause.missing_in for finding in findings):
+        notes = (*_unplaced_causes(cluster, findings), *notes)
     if not findings:
+        notes = (*_suspended(cluster, examined), *notes)
         ingresses = [resource for resource in examined if isinstance(resource, Ingress)]
         notes = (*_recent_restarts(cluster, workloads), *routes.notes(cluster, ingresses), *notes)
     return Answer(
@@ -77,6 +86,7 @@ def why(cluster: Cluster, question: str) -> Answer:
         findings=tuple(findings),
         notes=notes,
         checked=_checked(examined),
+        exists=not isinstance(found, Absent),
     )
 
 
@@ -120,6 +130,30 @@ def _other_causes(cluster: Cluster, findings: list[Finding]) -> list[str]:
     return _note(f"{'Also broken' if findings else 'Broken'} in this namespace", sentences)
 
 
+def _unplaced_causes(cluster: Cluster, findings: list[Finding]) -> list[str]:
+    """Return a sentence about Flux's failures in releases whose namespace is unknown."""
+
+    def search() -> Steps:
+        flux = Flux(cluster)
+        first = [step for release in flux.blocked_in(None) for step in flux.steps(release)]
+        return _walk(cluster, flux, first)
+
+    shown = {finding.cause for finding in findings}
+    causes = (finding.cause for finding in _findings(cluster, cluster.settled(search)))
+    others = [item.sentence for item in causes if item not in shown and item.kind != Kind.STARTING]
+    return _note("Flux has failures that may not concern this namespace", others)
+
+
+def _suspended(cluster: Cluster, examined: list[Object]) -> list[str]:
+    """Return a sentence about the suspended releases among these objects, and their sources."""
+    own = {resource for resource in examined if isinstance(resource, Release)}
+    sources = {
+        cluster.releases.get(source) for item in own for source in cluster.releases.sources(item)
+    }
+    names = (str(item) for item in own | sources if item and releases.is_suspended(item))
+    return _note("Flux applies no changes while these are suspended", sorted(names))
+
+
 def _switched_off(cluster: Cluster, findings: list[Finding]) -> list[str]:
     """Return a sentence about any workloads that are switched off and not in the answer."""
     explained = {workload for finding in findings for workload in finding.workloads}
@@ -144,19 +178,29 @@ def _note(title: str, sentences: list[str]) -> list[str]:
 
 def _search(cluster: Cluster, found: Topic, name: str = "") -> Steps:
     """Return all steps from the subjects in question."""
-    return cluster.settled(lambda: _walk(cluster, _first_steps(cluster, found, name)))
+
+    def search() -> Steps:
+        flux = Flux(cluster)
+        return _walk(cluster, flux, _first_steps(cluster, flux, found, name))
+
+    return cluster.settled(search)
 
 
 def _search_namespace(cluster: Cluster) -> Steps:
-    """Return the steps from all workloads, and from the Services and Ingresses with mistakes."""
-    known = _search(cluster, active(cluster))
-    causes = {step.to for own in known.values() for step in own}
-    for step in cluster.settled(lambda: routes.faults(cluster)):
-        # A Service needs no step of its own if one of its clients leads to the same cause.
-        if step.subject.workload.kind == "Ingress" or step.to not in causes:
-            known.setdefault(step.subject, []).append(step)
-            causes.add(step.to)
-    return known
+    """Return the steps from all workloads and releases, and from routes with mistakes."""
+
+    def search() -> Steps:
+        flux = Flux(cluster)
+        first = _first_steps(cluster, flux, active(cluster), "") + flux.namespace_steps()
+        causes = {step.to for step in first}
+        for step in routes.faults(cluster):
+            # A Service needs no step of its own if one of its clients leads to the same cause.
+            if step.subject.workload.kind == "Ingress" or step.to not in causes:
+                first.append(step)
+                causes.add(step.to)
+        return _walk(cluster, flux, first)
+
+    return cluster.settled(search)
 
 
 def _of_clients(cluster: Cluster, found: Topic) -> list[Finding]:
@@ -210,23 +254,35 @@ def _fronts(cluster: Cluster, workloads: list[Workload]) -> list[Service]:
     ]
 
 
-def _first_steps(cluster: Cluster, found: Topic, name: str) -> Steps:
-    """Return the steps of the subjects in question that are not up."""
+def _first_steps(cluster: Cluster, flux: Flux, found: Topic, name: str) -> list[Step]:
+    """Return the steps of the subjects in question."""
     if not isinstance(found, list):
-        own = _resource_steps(cluster, found)
-        return {Subject.of(found): own} if own else {}
-    first: Steps = {}
-    for workload in (finding for finding in found if not cluster.is_up(finding, name)):
+        return _resource_steps(cluster, flux, found)
+    first: list[Step] = []
+    for workload in found:
+        if cluster.is_up(workload, name):
+            first += flux.update_steps(Subject(workload))
+            if cluster.current_pods(workload):
+                first += calls.steps(cluster, Subject(workload), is_asked=bool(name))
+            continue
         subjects = cluster.subjects(workload)
         if isinstance(workload, Pod) and subjects[0].workload != workload:
             # The question is about this pod, and not about the others of its workload.
             subjects = [Subject(subjects[0].workload, workload.name)]
-        first |= {subject: _steps(cluster, subject) for subject in subjects}
+        first += [step for subject in subjects for step in _steps(cluster, flux, subject)]
     return first
 
 
-def _resource_steps(cluster: Cluster, resource: Object) -> list[Step]:
+def _resource_steps(cluster: Cluster, flux: Flux, resource: Object) -> list[Step]:
     match resource:
+        case Absent():
+            return flux.absent_steps(resource)
+        case Release():
+            # Without health checks, a release is ready even if its workloads are down.
+            members = releases.inventory(resource)
+            found = flux.steps(resource) or flux.member_steps(resource, members)
+            is_chart = resource.kind == "HelmRelease"
+            return found + (flux.update_steps(Subject.of(resource)) if is_chart else [])
         case Service():
             return routes.service_steps(cluster, resource)
         case Ingress():
@@ -235,22 +291,28 @@ def _resource_steps(cluster: Cluster, resource: Object) -> list[Step]:
             return operators.steps(cluster, resource)
 
 
-def _steps(cluster: Cluster, subject: Subject) -> list[Step]:
-    found = (
+def _steps(cluster: Cluster, flux: Flux, subject: Subject) -> list[Step]:
+    if releases.is_release(subject.workload):
+        return flux.steps(Release(subject.workload.manifest))
+    found = [
         step if step.subject == subject else replace(step, subject=subject)
         for step in steps(cluster, subject)
-    )
-    return list(dict.fromkeys(found))
+    ]
+    if all(isinstance(step.to, Diagnosis) and _is_unexplained(step.to) for step in found):
+        found = calls.steps(cluster, subject, is_asked=False) + found
+    return found + flux.update_steps(subject)
 
 
-def _walk(cluster: Cluster, known: Steps) -> Steps:
-    """Add the steps of all subjects that the known steps lead to."""
-    queue = [step for own in known.values() for step in own]
-    for step in queue:
-        if isinstance(step.to, Subject) and step.to not in known:
-            known[step.to] = _steps(cluster, step.to)
-            queue += known[step.to]
-    return known
+def _walk(cluster: Cluster, flux: Flux, first: list[Step]) -> Steps:
+    """Return the first steps, and those of all subjects that they lead to."""
+    known: Steps = {}
+    queue, seen = list(first), {step.subject for step in first if step.waits}
+    for step in (better for found in queue for better in flux.redirected(found)):
+        known.setdefault(step.subject, []).append(step)
+        if isinstance(step.to, Subject) and step.to not in seen:
+            seen.add(step.to)
+            queue += _steps(cluster, flux, step.to)
+    return {subject: list(dict.fromkeys(own)) for subject, own in known.items()}
 
 
 def _findings(cluster: Cluster, known: Steps) -> list[Finding]:

@@ -89,7 +89,7 @@ def no_object(
     `kind` is in lower case.
     """
     sentence = f"there is no {kind} {cluster.called(named(kind, namespace, name))}"
-    advice = _edit_name(cluster, waiter, name, "then create it, or correct the wait")
+    advice = _edit_name(cluster, waiter, name, "then create it, or correct the name")
     if near := similar_names(cluster, kind, namespace, name):
         sentence += f", but there is {near}"
         advice = _edit_name(cluster, waiter, name, "then correct the name")
@@ -102,7 +102,12 @@ def no_object(
     elif kind == "job":
         advice = "then create it; if it has run already, remove its ttlSecondsAfterFinished"
     return Diagnosis(
-        Kind.MISSING, sentence, (waiter,), cluster.command(namespace, f"get {kind}s"), advice
+        Kind.MISSING,
+        sentence,
+        (waiter,),
+        cluster.command(namespace, f"get {kind}s"),
+        advice,
+        missing_in=namespace,
     )
 
 
@@ -125,7 +130,9 @@ def no_service(cluster: Cluster, place: Place, waiter: Workload) -> Diagnosis:
         governing = text(candidate.manifest, "spec", "serviceName")
         if candidate.namespace == namespace and governing and name in candidate.pods:
             advice = _edit_name(cluster, waiter, name, f"then write {name}.{governing}")
-            return replace(cause, sentence=f"{name} is a pod, not a service", advice=advice)
+            return replace(
+                cause, sentence=f"{name} is a pod, not a service", advice=advice, missing_in=""
+            )
     if similar_names(cluster, "service", namespace, name):
         return cause
     for candidate in cluster.stack.workloads:
@@ -135,7 +142,7 @@ def no_service(cluster: Cluster, place: Place, waiter: Workload) -> Diagnosis:
                 f"then create a Service for {candidate}",
             )
             objects = (named("Service", namespace, name),)
-            return Diagnosis(Kind.MISSING, sentence, objects, cause.command, advice)
+            return replace(cause, sentence=sentence, objects=objects, advice=advice)
     known = (*cluster.stack.objects, *cluster.pods)
     if not any(candidate.namespace == namespace for candidate in known):
         sentence = f"{cause.sentence}, which has no workloads or does not exist"
@@ -213,7 +220,9 @@ def broken_alias(cluster: Cluster, service: Service) -> Diagnosis | None:
     if not any(service.namespace == place.namespace for service in cluster.stack.services.values()):
         # That list would be empty, and the Service may have moved.
         command = cluster.command("", "get services -A")
-    return Diagnosis(Kind.MISSING, sentence, (service,), command, advice)
+    return Diagnosis(
+        Kind.MISSING, sentence, (service,), command, advice, missing_in=place.namespace
+    )
 
 
 def _no_port(cluster: Cluster, service: Service, port: int, waiter: Workload) -> Diagnosis:
@@ -231,7 +240,8 @@ def _no_pods(cluster: Cluster, service: Service) -> Diagnosis:
         sentence += f" (the pods of {near.name} have {near.labels_for(service)})"
         advice = "then correct the selector"
     command = cluster.command(service.namespace, "get pods --show-labels")
-    return Diagnosis(Kind.SELECTOR, sentence, (service,), command, advice)
+    missing_in = "" if near else service.namespace
+    return Diagnosis(Kind.SELECTOR, sentence, (service,), command, advice, missing_in=missing_in)
 
 
 def wrong_port(cluster: Cluster, service: Service, port: int, waiter: Workload) -> Diagnosis:

@@ -13,16 +13,27 @@ from textwrap import wrap
 
 from service_precheck.core.text import escaped
 from service_precheck.stack.diagram import Arrow, Box, Diagram
-from service_precheck.stack.model.objects import Object
+from service_precheck.stack.model.objects import RELEASES, Object
 
-from .answer import Answer, Diagnosis, Finding, Kind, Status, Step, Subject, listed
+from .answer import (
+    MAX_QUOTE_LENGTH,
+    Answer,
+    Diagnosis,
+    Finding,
+    Kind,
+    Status,
+    Step,
+    Subject,
+    first_few,
+    listed,
+)
+from .releases import is_release
 
 VERSION = 1
 # The first line contains at most this many causes, or names.
 MAX_CAUSES, MAX_NAMES = 3, 5
 # If more workloads than this wait for a cause, the text only lists their names.
 MAX_ROWS = 12
-MAX_QUOTE_LENGTH = 300
 WIDTH = 90
 _ROUTES = ("Ingress", "Service")
 _NUMBERS = ("one", "two", "three", "four", "five", "six", "seven", "eight", "nine")
@@ -41,7 +52,7 @@ def headline(answer: Answer) -> str:
     reasons = f"{number} reason{'s' * (len(causes) > 1)}"
     if len(causes) > MAX_CAUSES:
         sentences += f"; and {len(causes) - MAX_CAUSES} more below"
-    if not answer.name and (len(answer.workloads) > 1 or _broken_routes(answer)):
+    if not answer.name and (len(answer.workloads) > 1 or not answer.down or _broken_routes(answer)):
         return f"{_namespace_state(answer)}, for {reasons}: {sentences}."
     # A step with a quote rests on a log, which may mislead.
     cycles = (finding for finding in answer.findings if finding.cause.kind == Kind.CYCLE)
@@ -49,8 +60,10 @@ def headline(answer: Answer) -> str:
     state = "will never be up" if is_final else "is not up"
     if count := sum(answer.ready_pods):
         state = f"is only partly up ({_ready(count)})"
+    elif not answer.exists:
+        state = "does not exist, and Flux is blocked"
     elif not answer.down:
-        state = "is ready, but others cannot use it"
+        state = _ready_state(answer)
     name = answer.name or answer.workloads[0].name
     if len(causes) > 1:
         return f"{name} {state}, for {reasons}: {sentences}."
@@ -58,11 +71,26 @@ def headline(answer: Answer) -> str:
     return f"{name} {state}: {re.sub(rf'^{re.escape(name)} (?!and |in )', 'it ', sentences)}."
 
 
+def _ready_state(answer: Answer) -> str:
+    """Return what is wrong with the workloads in question, although their pods are ready."""
+    steps = (step for finding in answer.findings for step in finding.steps)
+    own = [step for step in steps if not step.waits and step.subject.workload in answer.workloads]
+    if targets := dict.fromkeys(step.target for step in own if step.target):
+        return f"is ready, but cannot reach {first_few(list(targets))}"
+    return "still runs, but Flux cannot update it" if own else "is ready, but others cannot use it"
+
+
 def _namespace_state(answer: Answer) -> str:
     """Return the start of the headline about a whole namespace that is broken."""
     routes = _broken_routes(answer)
     names = listed(routes) if len(routes) <= MAX_CAUSES else f"{len(routes)} services or ingresses"
     count = len(answer.down) - len(_only_slow(answer))
+    if not count and not routes:
+        steps = [step for finding in answer.findings for step in finding.steps]
+        if any(is_release(step.subject.workload) for step in steps):
+            return f"Flux cannot bring {answer.namespace} up to date"
+        names = first_few(sorted({step.target for step in steps if not step.waits}))
+        return f"Traffic cannot reach {names}"
     if not count:
         return f"Traffic cannot pass {names}"
     state = f"{count} of {len(answer.workloads)} workloads {'is' if count == 1 else 'are'} not up"
@@ -137,6 +165,8 @@ def _rows(answer: Answer, finding: Finding) -> Iterator[str]:
     last = [step for step in steps if isinstance(step.to, Diagnosis)] or steps[-MAX_ROWS:]
     at_fault = {step.subject.workload for step in last}
     waiters = [workload for workload in finding.workloads if workload not in at_fault]
+    # Nobody knows whether the revision that Flux has yet to apply is enough for the waiters.
+    is_enough = finding.cause.kind != Kind.CYCLE and not any(map(is_release, finding.workloads))
     shown = steps if len(finding.workloads) <= MAX_ROWS else last[:MAX_NAMES]
     width = max(len(_name(answer, step.subject)) for step in shown)
     before = ""
@@ -159,7 +189,7 @@ def _rows(answer: Answer, finding: Finding) -> Iterator[str]:
         yield ""
         lines = wrap(escaped(words, len(words)), WIDTH, break_on_hyphens=False)
         yield from (f"  {line}" for line in lines)
-    elif not answer.name and len(waiters) > 2 and finding.cause.kind != Kind.CYCLE:
+    elif not answer.name and len(waiters) > 2 and is_enough:
         yield ""
         yield f"  {len(waiters)} workloads only wait, and need no change."
 
@@ -170,8 +200,12 @@ def _called(answer: Answer, resource: Object, name: str = "") -> str:
 
 
 def _name(answer: Answer, subject: Subject) -> str:
-    # A Service or an Ingress often has the name of the workload in the next row.
-    name = str(subject) if subject.workload.kind in _ROUTES else subject.name
+    # A route or a release often has the name of the workload in the next row.
+    name = (
+        str(subject)
+        if subject.workload.kind in (*_ROUTES, *RELEASES, "Namespace")
+        else subject.name
+    )
     return _called(answer, subject.workload, name)
 
 

@@ -1,0 +1,52 @@
+"""Follow an application's own addresses to Services that are broken. These are not waits."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from service_precheck.stack.model.edges import address_edges
+from service_precheck.stack.model.servers import Category, server_of
+
+from . import programs, services
+from .answer import Step, Subject
+from .cluster import Cluster
+
+
+def steps(cluster: Cluster, subject: Subject, *, is_asked: bool) -> list[Step]:
+    """Return what is in the way of the Services that a workload calls.
+
+    The address of a Service that is missing or switched off may be unused. It counts only if the
+    question names the workload, or if its log complains.
+    """
+    workload, found, needs_log = subject.workload, list[Step](), is_asked
+    for edge in address_edges(workload, cluster.stack):
+        if server_of(edge, cluster.stack).category is Category.TELEMETRY:
+            continue
+        place = cluster.place(workload.aliases.get(edge.address, edge.address), workload.namespace)
+        if not place or not cluster.requests.can_read(place.namespace):
+            continue
+        service = cluster.service(place)
+        if service and not service.is_external and service.selects(workload):
+            continue
+        target = f"{edge.address}:{edge.port}" if edge.port else edge.address
+        words = f"cannot reach {target} ({edge.evidence})"
+        for blocker in services.blockers(cluster, place, edge.port or services.ANY_PORT, workload):
+            may_be_unused = not service or (
+                isinstance(blocker, Subject) and blocker.workload.is_off
+            )
+            needs_log = True
+            if edge.is_sure and (is_asked or not may_be_unused):
+                found.append(Step(subject, words, blocker, target=target, waits=False))
+    return found or (_in_log(cluster, subject) if needs_log else [])
+
+
+def _in_log(cluster: Cluster, subject: Subject) -> list[Step]:
+    """Return the steps from a ready pod's log, which also shows addresses from ConfigMaps."""
+    pods = [pod for pod in cluster.current_pods(subject.workload) if pod.is_ready(cluster.now)]
+    return [
+        replace(step, subject=subject, text=f"cannot reach {step.target}", waits=False)
+        for container in (pods[0].main if pods else ())
+        for step in programs.in_log(
+            cluster, container, cluster.requests.log(container, spare="calls")
+        )
+    ]

@@ -1,0 +1,42 @@
+"""`why` follows the addresses of an application, even if its pods are ready."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.stack.snapshot import Snapshot
+from tests.stack.why.test_flux import causes
+
+
+def calling(name: str, value: str) -> Snapshot:
+    """Return a stack that is up, with a variable in shop."""
+    snapshot = Snapshot.of("48")
+    (container,) = snapshot.manifest("Deployment", "shop")["spec"]["template"]["spec"]["containers"]
+    container["env"] = [{"name": name, "value": value}]
+    return snapshot
+
+
+@pytest.mark.parametrize("question", ["", "shop", "orders"])
+def test_a_broken_service(question: str) -> None:
+    """The answers about the client and the server both name the client."""
+    snapshot = calling("ORDERS_URL", "http://me:hunter2@orders:80")
+    assert causes(snapshot, question) == []
+    snapshot.manifest("Service", "orders")["spec"]["selector"] = {"app": "order"}
+    assert causes(snapshot, question) == ["selector service/orders"]
+    assert "shop  cannot reach orders:80 (variable ORDERS_URL)" in snapshot.text(question)
+    assert "hunter2" not in snapshot.text(question)
+
+
+def test_an_address_that_may_be_unused() -> None:
+    """For a whole namespace, a missing Service counts only if the log complains."""
+    snapshot = calling("MAIL_URL", "http://mail:80")
+    assert causes(snapshot, "shop") == ["missing deployment/shop"]
+    assert causes(snapshot) == []
+    pod = snapshot.manifest("Pod", "shop")["metadata"]["name"]
+    snapshot.logs[f"shop/{pod}/shop"] = "wget: bad address 'mail:80'\n"
+    assert causes(snapshot) == ["missing deployment/shop"]
+
+
+def test_telemetry() -> None:
+    """An application works without its collector."""
+    assert causes(calling("OTEL_EXPORTER_OTLP_ENDPOINT", "http://collector:4317"), "shop") == []

@@ -1,0 +1,265 @@
+"""`why` follows Flux. The reasons and messages are those in the controllers' source code.
+
+In snapshot 48, everything in the namespace shop is up.
+"""
+
+from __future__ import annotations
+
+import pytest
+
+from service_precheck.core.errors import OperatorError
+from service_precheck.stack.model.objects import RELEASES
+from service_precheck.stack.why.requests import FLUX_KINDS
+from tests.stack.snapshot import Json, Snapshot
+from tests.stack.why.test_situations import ago
+from tests.stack.why.test_stacks import ROOT
+
+REJECTED = 'Widget/one dry-run failed: no matches for kind "Widget" in version "a.test/v1"'
+UPGRADE = "Helm upgrade failed for release shop/api with chart api@2.0.0: context deadline exceeded"
+GIT = {"kind": "GitRepository", "name": "fleet"}
+
+
+def report(resource: Json, reason: str, message: str = "", name: str = "Ready") -> Json:
+    """Set a condition. Its reason decides its status."""
+    status = {"Succeeded": "True", "Progressing": "Unknown"}.get(reason, "False")
+    status = "True" if name in ("Remediated", "Stalled") else status
+    new = {"type": name, "status": status, "reason": reason, "message": message}
+    others = [item for item in resource["status"].get("conditions", ()) if item["type"] != name]
+    resource["status"]["conditions"] = [*others, new | {"observedGeneration": 1}]
+    return resource
+
+
+def add(snapshot: Snapshot, kind: str, name: str, /, **spec: object) -> Json:
+    """Add a ready object of Flux to the namespace flux-system."""
+    version = f"{RELEASES.get(kind, 'source.toolkit.fluxcd.io')}/v1"
+    metadata = {"name": name, "namespace": "flux-system", "generation": 1}
+    metadata["creationTimestamp"] = ago(snapshot, 600)
+    status = {} if kind in RELEASES else {"artifact": {"revision": "new"}}
+    spec = {"targetNamespace": "shop", **spec} if kind in RELEASES else spec
+    snapshot.objects.append(
+        {"apiVersion": version, "kind": kind, "metadata": metadata, "spec": spec, "status": status}
+    )
+    return report(snapshot.objects[-1], "Succeeded")
+
+
+def kustomization(snapshot: Snapshot, name: str, after: str = "", **spec: object) -> Json:
+    """Add a Kustomization that is ready, or waits for the one named `after`."""
+    if not any(resource["kind"] == "GitRepository" for resource in snapshot.objects):
+        add(snapshot, "GitRepository", "fleet")
+    spec = {"sourceRef": GIT, "wait": True, "dependsOn": [{"name": after}] * bool(after), **spec}
+    release = add(snapshot, "Kustomization", name, **spec)
+    message = f"dependency 'flux-system/{after}' is not ready"
+    return report(release, "DependencyNotReady", message) if after else release
+
+
+def apply(release: Json, resource: Json) -> Json:
+    """Record that a release has applied an object, and return the release."""
+    group, metadata = RELEASES[release["kind"]], resource["metadata"]
+    metadata["labels"] = {
+        f"{group}/{key}": release["metadata"][key] for key in ("name", "namespace")
+    }
+    api = resource["apiVersion"].rpartition("/")[0]
+    entry = {"id": f"{metadata['namespace']}_{metadata['name']}_{api}_{resource['kind']}"}
+    release["status"].setdefault("inventory", {"entries": []})["entries"].append(entry)
+    return release
+
+
+def chain(snapshot: Snapshot, target: str = "shop") -> Json:
+    """Add apps, which waits for base, which fails. Return apps."""
+    report(
+        kustomization(snapshot, "base", targetNamespace="infra"), "ReconciliationFailed", REJECTED
+    )
+    return kustomization(snapshot, "apps", "base", targetNamespace=target)
+
+
+def causes(snapshot: Snapshot, question: str = "") -> list[str]:
+    """Return the kind and the objects of each cause."""
+    found = (finding.cause for finding in snapshot.answer(question).findings)
+    return [" ".join((cause.kind, *sorted(map(str, cause.objects)))) for cause in found]
+
+
+@pytest.mark.parametrize("question", ["", "orders", "ks/apps", "kustomization/apps", "apps", "new"])
+def test_the_first_failure(question: str) -> None:
+    """Each question leads to it, although the old revision runs."""
+    snapshot = Snapshot.of("48")
+    apply(chain(snapshot, target=""), snapshot.manifest("Deployment", "orders"))
+    assert causes(snapshot, question) == ["flux kustomization/base"]
+    assert REJECTED in snapshot.text(question)
+    assert snapshot.text("orders") in (ROOT / "docs/flux.md").read_text()
+    assert not any("secret" in request for request in snapshot.requests)
+
+
+@pytest.mark.parametrize("target", ["shop", ""])
+def test_an_empty_namespace(target: str) -> None:
+    """Flux explains it, even if only the manifests in Git name the namespace."""
+    account = {"kind": "ServiceAccount", "metadata": {"name": "default", "namespace": "shop"}}
+    snapshot = Snapshot(1e9, [account], {})
+    chain(snapshot, target)
+    assert causes(snapshot) == ["flux kustomization/base"]
+
+
+@pytest.mark.parametrize("target", ["other", ""])
+def test_the_failure_of_another_team(target: str) -> None:
+    """It is not a cause. If its namespace is unknown, it gets a note."""
+    snapshot = Snapshot.of("48")
+    chain(snapshot, target)
+    assert causes(snapshot) == causes(snapshot, "orders") == []
+    assert ("base" in snapshot.text()) == (not target)
+
+
+@pytest.mark.parametrize("target", ["shop", ""])
+@pytest.mark.parametrize("stack", ["01", "04", "45", "96"])
+def test_no_advice_to_create(stack: str, target: str) -> None:
+    """A missing object may be in the revision that Flux cannot apply."""
+    snapshot = Snapshot.of(stack)
+    assert "then create" in snapshot.text()
+    chain(snapshot, target)
+    assert ("flux kustomization/base" in causes(snapshot)) == bool(target)
+    assert "then create" not in snapshot.text()
+    assert "Kustomization base" in snapshot.text()
+
+
+@pytest.mark.parametrize("kind", ["GitRepository", "OCIRepository", "Bucket"])
+def test_a_source(kind: str) -> None:
+    """A source fails, although its old artifact keeps the release ready. Or it is missing."""
+    snapshot = Snapshot.of("48")
+    kustomization(snapshot, "apps", sourceRef={"kind": kind, "name": "own"})
+    assert causes(snapshot) == ["missing kustomization/apps"]
+    source = add(snapshot, kind, "own")
+    assert causes(snapshot) == []
+    report(source, "AuthenticationFailed", "unable to clone 'https://me:hunter2@git.test/a'")
+    assert causes(snapshot) == [f"flux {kind.lower()}/own"]
+    assert "https://***@git.test" in snapshot.text()
+
+
+@pytest.mark.parametrize("has_reference", [False, True])
+def test_the_sources_of_a_chart(has_reference: bool) -> None:
+    """The search passes the HelmChart. A repository of the type oci needs no status."""
+    snapshot, reference = Snapshot.of("48"), {"kind": "HelmRepository", "name": "charts"}
+    release = report(add(snapshot, "HelmRelease", "api"), "SourceNotReady")
+    if has_reference:
+        release["spec"]["chartRef"] = {"kind": "HelmChart", "name": "api"}
+    else:
+        release["spec"]["chart"] = {"spec": {"sourceRef": reference}}
+        release["status"]["helmChart"] = "flux-system/api"
+    report(add(snapshot, "HelmChart", "api", sourceRef=reference), "InvalidChartReference")
+    repository = report(add(snapshot, "HelmRepository", "charts"), "Failed")
+    assert causes(snapshot, "hr/api") == ["flux helmrepository/charts"]
+    repository.update(spec={"type": "oci"}, status={})
+    assert causes(snapshot, "helmrelease/api") == ["flux helmchart/api"]
+
+
+def test_a_rollback() -> None:
+    """The answer quotes the failed upgrade, and not only the successful rollback."""
+    snapshot = Snapshot.of("48")
+    release = apply(add(snapshot, "HelmRelease", "api"), snapshot.manifest("Deployment", "orders"))
+    report(release, "UpgradeFailed", UPGRADE, "Released")
+    for name in ("Ready", "Remediated"):
+        message = "Helm rollback to previous release shop/api.v1 with chart api@1.0.0 succeeded"
+        report(release, "RollbackSucceeded", message, name)
+    report(release, "RetriesExceeded", "Failed to upgrade after 2 attempt(s)", "Stalled")
+    assert causes(snapshot, "orders") == ["flux helmrelease/api"]
+    assert UPGRADE in snapshot.text()
+    assert "--reset" in snapshot.text()
+
+
+@pytest.mark.parametrize(
+    ("kind", "reason"),
+    [
+        ("Kustomization", "HealthCheckFailed"),
+        ("Kustomization", "Progressing"),
+        ("HelmRelease", "InstallFailed"),
+    ],
+)
+def test_a_health_check(kind: str, reason: str) -> None:
+    """It leads through a parent to the workload's cause. The waiting release is not a suspect."""
+    snapshot = Snapshot.of("04")
+    child = report(add(snapshot, kind, "api", wait=True), reason)
+    apply(child, snapshot.manifest("Deployment", "api"))
+    apply(report(kustomization(snapshot, "parent"), "Progressing"), child)
+    kustomization(snapshot, "apps", "parent")
+    assert causes(snapshot, "ks/apps") == causes(snapshot) == ["missing secret/api-database"]
+
+
+def test_a_parent_with_the_values() -> None:
+    """A ready HelmRelease is out of date if its Kustomization fails."""
+    snapshot = Snapshot.of("48")
+    release = apply(add(snapshot, "HelmRelease", "api"), snapshot.manifest("Deployment", "orders"))
+    apply(report(kustomization(snapshot, "root", targetNamespace=""), "BuildFailed"), release)
+    for question in ("orders", "hr/api"):
+        assert causes(snapshot, question) == ["flux kustomization/root"]
+
+
+def test_dependencies() -> None:
+    """A dependency is missing, has just become ready, or is in a cycle."""
+    snapshot = Snapshot.of("48")
+    kustomization(snapshot, "apps", "base")
+    assert causes(snapshot) == ["missing kustomization/apps"]
+    base = kustomization(snapshot, "base")
+    assert causes(snapshot) == ["starting"]
+    report(base, "DependencyNotReady")["spec"]["dependsOn"] = [{"name": "apps"}]
+    assert causes(snapshot) == ["cycle kustomization/apps kustomization/base"]
+    base["spec"]["dependsOn"] = [{"name": "base"}]
+    assert causes(snapshot) == ["cycle kustomization/base"]
+
+
+@pytest.mark.parametrize(
+    ("section", "change"),
+    [
+        ("metadata", {"generation": 2}),
+        ("status", {"conditions": [], "observedGeneration": -1}),
+        ("status", {"lastAppliedRevision": "old"}),
+    ],
+)
+def test_a_change_that_flux_has_not_applied(section: str, change: Json) -> None:
+    """An old Ready is not evidence. A suspension is a cause only if it holds back a change."""
+    snapshot = Snapshot.of("48")
+    release = kustomization(snapshot, "apps", suspend=True)
+    assert causes(snapshot) == []
+    assert "suspended" in snapshot.text()
+    release[section].update(change)
+    assert causes(snapshot) == ["off kustomization/apps"]
+    release["spec"]["suspend"] = False
+    assert causes(snapshot) == ["flux kustomization/apps"]
+
+
+def test_a_retry() -> None:
+    """Work in progress is a failure if the same revision has failed before."""
+    snapshot = Snapshot.of("48")
+    status = report(kustomization(snapshot, "apps"), "Progressing")["status"]
+    status["history"] = [
+        {"lastReconciledStatus": "HealthCheckFailed", "metadata": {"revision": "a"}}
+    ]
+    assert causes(snapshot) == ["starting"]
+    status["lastAttemptedRevision"] = "a"
+    assert causes(snapshot) == ["flux kustomization/apps"]
+
+
+def test_permissions() -> None:
+    """The answer names the kinds that the user may not read, and uses the others."""
+    snapshot = Snapshot.of("48")
+    chain(snapshot)
+    snapshot.forbidden = {"--all-namespaces", "gitrepositories.source.toolkit.fluxcd.io"}
+    assert causes(snapshot) == ["flux kustomization/base"]
+    assert "You may not read gitrepositories" in snapshot.text()
+    snapshot.forbidden.add("--namespace=flux-system")
+    assert f"{FLUX_KINDS[0]} in other namespaces" in snapshot.text()
+    with pytest.raises(OperatorError, match="You may not read kustomizations"):
+        snapshot.answer("ks/apps")
+
+
+@pytest.mark.parametrize(
+    "message",
+    [
+        'Secret/shop/db dry-run failed: data[url]: Invalid value: "hunter2"',
+        "missing metadata.name in object map[kind:Secret stringData:map[url:hunter2]]",
+        'cannot patch "db": {"data":{"url":"hunter2"}}',
+        "values error: password hunter2",
+    ],
+)
+def test_secrets_in_errors(message: str) -> None:
+    """Errors may repeat the content of a manifest."""
+    snapshot = Snapshot.of("48")
+    report(kustomization(snapshot, "apps"), "BuildFailed", message)
+    assert "***" in snapshot.text()
+    assert "hunter2" not in str(snapshot.document())
