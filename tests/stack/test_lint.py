@@ -48,26 +48,18 @@ def test_broken_stacks(folder: Path) -> None:
             assert any(text in answer for text in line.lower().split("|"))
 
 
-def test_the_examples_are_healthy() -> None:
-    """Some of the examples have quorums, StatefulSets that wait for their peers' names, and
-    ConfigMaps."""
-    done = lint(str(EXAMPLES))
-    assert done.status == 0
-    assert [
-        line for line in done.stdout.splitlines() if "warning: " in line or "error: " in line
-    ] == [
-        (
-            f"{EXAMPLES}/first.yaml:9: warning: pod/first: it waits for the name cache, "
-            "which resolves even if no pod of service/cache runs; wait for cache:80"
-        )
-    ]
+def test_the_examples_in_single_files() -> None:
+    """They wait for Services of the reader, which is not an error."""
+    assert lint(*map(str, EXAMPLES.glob("*.yaml"))).status == 0
 
 
 @pytest.mark.parametrize(
     "folder",
-    # Only Helm can render the templates of a chart.
+    # These two need kustomize and Helm.
     sorted(
-        example for example in EXAMPLES.iterdir() if example.is_dir() and example.name != "helm"
+        example
+        for example in EXAMPLES.iterdir()
+        if example.is_dir() and example.name not in ("component", "helm")
     ),
     ids=lambda folder: folder.name,
 )
@@ -239,10 +231,7 @@ def test_templates_are_skipped(tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text(yaml.safe_dump(workload("a")))
     done = lint(str(tmp_path))
     assert done.status == 0
-    assert (
-        "1 template of a Helm chart; to check it, run helm template . | precheck lint -"
-        in done.stderr
-    )
+    assert "1 template; run helm template . | precheck lint -" in done.stderr
 
 
 @pytest.mark.parametrize(
@@ -251,13 +240,11 @@ def test_templates_are_skipped(tmp_path: Path) -> None:
         ((), "there is no file to read; write precheck lint PATH..., or precheck lint - to read"),
         (("/nowhere",), "cannot read the file: No such file or directory ('/nowhere')"),
         (("--output=xml", "-"), "use text, json or sarif"),
-        (("wrong.yaml",), "this is not valid YAML"),
     ],
 )
-def test_mistakes(tmp_path: Path, words: tuple[str, ...], message: str) -> None:
+def test_mistakes(words: tuple[str, ...], message: str) -> None:
     """For a mistake in its usage, `lint` exits with status 2."""
-    (tmp_path / "wrong.yaml").write_text("a: [")
-    done = lint(*(word.replace("wrong", f"{tmp_path}/wrong") for word in words))
+    done = lint(*words)
     assert (done.status, done.stdout) == (2, "")
     assert message in done.stderr
 
@@ -440,13 +427,6 @@ def test_no_objects(tmp_path: Path) -> None:
             assert "there are no Kubernetes objects" in done.stderr
 
 
-def test_unusual_values(tmp_path: Path) -> None:
-    """Public charts contain values that kubectl accepts, but that PyYAML rejects by default."""
-    more = "data: {a: !!string x, b: =, c: 2024-13-45, d: !reference [x]}"
-    (tmp_path / "a.yaml").write_text(f"apiVersion: v1\nkind: ConfigMap\n{more}")
-    assert found_in(tmp_path) == []
-
-
 @pytest.mark.parametrize("output", ["text", "json", "sarif"])
 def test_no_secrets_in_the_output(tmp_path: Path, output: str) -> None:
     """The output of `lint` ends up in the logs of CI. A password of digits looks like a port."""
@@ -584,48 +564,6 @@ def test_the_advice_for_a_role(tmp_path: Path) -> None:
     done = run(*shlex.split(first.remedy.partition("precheck ")[2]), command=TOOLBOX)
     (tmp_path / "role.yaml").write_text(done.stdout)
     assert found_in(tmp_path) == []
-
-
-def chain(first: str, link: str, count: int) -> str:
-    """Return YAML in which each anchor uses the one before it, in the place of each `*`."""
-    links = (f"a{at + 1}: &a{at + 1} {link.replace('*', f'*a{at}')}" for at in range(count))
-    return "\n".join((f"a0: &a0 {first}", *links))
-
-
-@pytest.mark.parametrize(
-    ("text", "message"),
-    [
-        ("&a {apiVersion: v1, kind: List, items: [*a]}", "an alias is inside its own anchor"),
-        (chain("{kind: List}", "{kind: List, items: [*, *, *]}", 30), "repeat too much text"),
-        (chain("{a: b}", "{<<: [*, *, *]}", 30), "repeat too much text"),
-        (chain("x" * 10_000, f"[{'*, ' * 1000}]", 1), "repeat too much text"),
-        (chain("x", "[*]", 1000), "more than 200 levels"),
-        ("[" * 100_000, "more than 200 levels"),
-        ("a: !!bool x", "this is not valid YAML"),
-    ],
-    ids=["endless", "lists", "merges", "texts", "deep aliases", "deep", "tag"],
-)
-def test_hostile_yaml(tmp_path: Path, text: str, message: str) -> None:
-    """A small file can neither crash `lint` nor keep it busy."""
-    (tmp_path / "a.yaml").write_text(text)
-    with pytest.raises(OperatorError) as error:
-        found_in(tmp_path)
-    assert message in str(error.value.mistakes[0])
-
-
-def test_ordinary_aliases(tmp_path: Path) -> None:
-    """An object may repeat a part of itself."""
-    text = "{apiVersion: v1, kind: Service, metadata: {labels: &a {x: y}}, spec: {selector: *a}}"
-    (tmp_path / "a.yaml").write_text(text)
-    assert found_in(tmp_path) == []
-
-
-def test_an_emoji_in_json(tmp_path: Path) -> None:
-    """JSON escapes such a character as a surrogate pair, which libyaml rejects."""
-    manifest = annotated(workload("a"), "note", "\U0001f504 \\ud83d\\udd04")
-    (tmp_path / "a.json").write_text(json.dumps(manifest))
-    (found,) = read_stacks([str(tmp_path)]).stacks[0].objects
-    assert found.manifest == manifest
 
 
 def test_the_lines_of_a_list(tmp_path: Path) -> None:

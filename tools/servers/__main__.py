@@ -14,6 +14,7 @@ from . import chroot, conda, debian, golang, maven
 
 def base() -> None:
     debian.install(debian.BASE)
+    conda.install(conda.BASE)
     golang.coredns()
 
 
@@ -34,7 +35,7 @@ def cluster() -> None:
     debian.install(debian.BASE + debian.CLUSTER)
     golang.coredns()
     golang.etcd()
-    conda.install(conda.CLUSTER)
+    conda.install(conda.BASE | conda.CLUSTER)
     golang.flux()
     cluster_services.install()
     maven.install("hadoop")

@@ -3,35 +3,69 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Iterator
+from dataclasses import replace
 
-from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.errors import Masked, Mistake, OperatorError
+from service_precheck.core.text import escaped
+from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.repository import Inputs, read_stacks
+from service_precheck.stack.model.objects import Stack
 from service_precheck.targets.command_line import Arguments
+from service_precheck.targets.masking import mask
 from service_precheck.targets.target import Option
-from service_precheck.targets.values import TEXT
+from service_precheck.targets.values import FLAG, TEXT
 
 from .printing import print_error
 
-INPUT_OPTIONS = (Option("namespace", TEXT, "the namespace of objects that do not name one"),)
+INPUT_OPTIONS = (
+    Option("namespace", TEXT, "the namespace of objects that do not name one"),
+    Option("download", FLAG, "let kustomize download remote resources", False),
+)
+MAX_PLACES = 3
+# The places follow a note that ends with a colon.
+_NOTES = {
+    Unseen.TEMPLATE: "skipped {n} template{s}; run helm template . | {program} -",
+    Unseen.CHART: "skipped the content of {n} Helm chart{s}",
+    Unseen.REMOTE: "skipped {n} remote resource{s}; --download allows downloads",
+    Unseen.SOURCE: "skipped {n} Flux path{s} outside this repository or cluster:",
+    Unseen.PLUGIN: "skipped {n} kustomize plugin{s}",
+    Unseen.ENCRYPTED: "skipped the values of {n} encrypted Secret{s}",
+    Unseen.ABSENT: "skipped {n} file{s} that the repository lacks, named in:",
+    Unseen.UNLISTED: "skipped {n} manifest{s} that no kustomization lists:",
+    Unseen.UNBUILT: "cannot fully render {n} folder{s}; kustomize build shows why:",
+}
 
 
 def read_inputs(program: str, parsed: Arguments) -> Inputs:
     """Read the operands, and report broken files and unseen parts on standard error.
 
-    Raises OperatorError if there is no stack.
+    Raises OperatorError if there are neither objects nor broken files.
     """
     if not parsed.operands:
         advice = f"write {program} PATH..., or {program} - to read standard input"
         raise OperatorError((Mistake("", "there is no file to read", advice),))
     # The gates run elsewhere. So the check of a `kube:` target must not see the pod of a CI job.
     os.environ.pop("KUBERNETES_SERVICE_HOST", None)
-    inputs = read_stacks(
-        [path for path, _ in parsed.operands], parsed.options["namespace"] or "default"
-    )
-    if count := inputs.unseen.total():
-        templates, them = ("1 template", "it") if count == 1 else (f"{count} templates", "them")
-        print_error(
-            f"{program}: skipped {templates} of a Helm chart; to check {them}, run "
-            f"helm template . | {program} -\n"
-        )
-    return inputs
+    paths, options = [path for path, _ in parsed.operands], parsed.options
+    inputs = read_stacks(paths, options["namespace"] or "default", may_download=options["download"])
+    for line in _notes(program, inputs):
+        print_error(f"{escaped(line)}\n")
+    if not inputs.stacks and not inputs.broken:
+        problem = "there are no Kubernetes objects in the input"
+        advice = "check the path, or the command that renders the manifests"
+        raise OperatorError((Mistake(Masked(" ".join(map(mask, paths))), problem, advice),))
+    return inputs if inputs.stacks else replace(inputs, stacks=[Stack([])])
+
+
+def _notes(program: str, inputs: Inputs) -> Iterator[str]:
+    for kind, places in inputs.unseen.items():
+        note = _NOTES[kind].format(n=len(places), s="s" * (len(places) > 1), program=program)
+        yield f"{program}: {note}"
+        if note.endswith(":"):
+            distinct = list(dict.fromkeys(places))
+            yield from (f"  {place}" for place in distinct[:MAX_PLACES])
+            if more := distinct[MAX_PLACES:]:
+                yield f"  and {len(more)} more"
+    for broken in inputs.broken:
+        yield f"{broken.file}:{broken.line}: error: {broken.problem}; {broken.remedy}"

@@ -1,1 +1,11 @@
-"""Read the objects of a stack from files or from a cluster."""
+"""Read the objects of a stack from files or from a cluster.
+
+| module | what it knows |
+|---|---|
+| `repository`, `environments` | which files and folders form a stack |
+| `flux`, `variables` | what Flux applies for a Kustomization |
+| `layers`, `kustomize` | what a kustomize folder refers to, and how to render it safely |
+| `manifests`, `documents` | which objects a file contains |
+| `gaps` | what could not be read |
+| `kubectl` | how to ask a cluster |
+"""

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from enum import Enum
+from dataclasses import dataclass, field
+from enum import Enum, auto
 
 
 @dataclass(frozen=True, order=True)
@@ -17,6 +17,23 @@ class BrokenFile:
 
 
 class Unseen(Enum):
-    """The kinds of input whose objects or values are unknown, although nothing is wrong."""
+    """The kinds of input whose objects or values are unknown, although nothing need be wrong."""
 
-    TEMPLATE = "template"
+    TEMPLATE = auto()
+    CHART = auto()
+    REMOTE = auto()
+    SOURCE = auto()
+    PLUGIN = auto()
+    ENCRYPTED = auto()
+    ABSENT = auto()
+    UNLISTED = auto()
+    UNBUILT = auto()
+
+
+@dataclass(frozen=True)
+class Gap:
+    """One unseen part. `place` is a path. `key` tells parts apart, and may contain a secret."""
+
+    kind: Unseen
+    place: str
+    key: str = field(default="", repr=False)

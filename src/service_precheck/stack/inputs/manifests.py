@@ -1,101 +1,167 @@
-"""Read Kubernetes objects from files, folders and standard input."""
+"""Read Kubernetes objects from files and standard input."""
 
 from __future__ import annotations
 
-import json
+import codecs
+import os
 import re
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field
 from pathlib import Path
 
-import yaml
+from service_precheck.kubernetes.objects import part, text
+from service_precheck.stack.model.objects import Object, classified
 
-from service_precheck.core.errors import Masked, Mistake, OperatorError
-from service_precheck.stack.model.objects import Object, Stack, classified
-from service_precheck.targets.masking import mask
+from .documents import InvalidYaml, load
+from .gaps import BrokenFile, Gap, Unseen
 
-from .sizes import check_size
-
+STDIN = Path("-")
 SUFFIXES = (".yaml", ".yml", ".json")
-# JSON writes an emoji as two escapes, which libyaml rejects.
-_SURROGATE_PAIR = re.compile(r"\\u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}", re.ASCII)
+KUSTOMIZATIONS = ("kustomization.yaml", "kustomization.yml", "Kustomization")
+_SKIPPED_FOLDERS = {".git", ".terraform", ".venv", "node_modules"}
+_MANIFEST = re.compile(r'^(apiVersion|kind):|^ {0,4}(\{ *"?|\t?")apiVersion"? *:', re.MULTILINE)
+# The markup of Go templates, Jinja, ERB and envsubst.
+_MARKUP = re.compile(r"\{[{%#]|<%|%\{|^ *\$", re.MULTILINE)
+# How a value from SOPS starts, as text and in base64.
+_CIPHERTEXT = ("ENC[AES256_GCM,", "RU5DW0FFUzI1Nl9HQ00s")
 
 
-# libyaml is about ten times as fast, but not every PyYAML has it.
-class _Loader(getattr(yaml, "CSafeLoader", yaml.SafeLoader)):  # type: ignore[misc]
-    """Reads values with unknown tags, dates and a bare `=` as text, as kubectl does."""
+@dataclass
+class Content:
+    """Objects, the files and folders that they come from, and the parts that are missing."""
 
-    def construct_text(self, node: yaml.Node) -> object:
-        """Return the text of a scalar, or None for a collection."""
-        return node.value if isinstance(node, yaml.ScalarNode) else None
+    objects: list[Object] = field(default_factory=list)
+    paths: set[Path] = field(default_factory=set)
+    gaps: set[Gap | BrokenFile] = field(default_factory=set)
+
+    def add(self, *others: Content) -> Content:
+        """Add other contents to this one, and return it."""
+        for other in others:
+            self.objects += other.objects
+            self.paths |= other.paths
+            self.gaps |= other.gaps
+        return self
 
 
-_Loader.add_constructor(None, _Loader.construct_text)
-_Loader.add_constructor("tag:yaml.org,2002:timestamp", _Loader.construct_text)
+class Files:
+    """Reads each file once. `namespace` is for objects that do not name one."""
 
+    def __init__(self, namespace: str, *, has_relative_names: bool) -> None:
+        self.namespace = namespace
+        self._has_relative_names = has_relative_names
+        self._parsed: dict[Path, tuple[Content, bool]] = {}
 
-class Manifests:
-    """The objects in files, and the names of the files that are Helm templates."""
+    def name(self, path: Path) -> str:
+        """Return a path as messages show it."""
+        if path == STDIN:
+            return "standard input"
+        return os.path.relpath(path) if self._has_relative_names else str(path)
 
-    def __init__(self, paths: list[str], namespace: str) -> None:
-        """Read files and folders. `-` is standard input. Raises OperatorError."""
-        self.templates: list[str] = []
-        self._namespace = namespace
-        found = [resource for path in paths for resource in self._read(path)]
-        if not found:
-            problem = "there are no Kubernetes objects in the input"
-            remedy = "check the path, or the command that renders the manifests"
-            if self.templates:
-                problem += ", only the templates of a Helm chart"
-                remedy = "run helm template . | precheck lint -"
-            raise OperatorError((Mistake(Masked(" ".join(map(mask, paths))), problem, remedy),))
-        self.stack = Stack(found)
+    def read(self, path: Path, *, is_manifest: bool = False) -> Content:
+        """Return a file's objects. It can be broken only if it `is_manifest`, or looks like one."""
+        if path not in self._parsed:
+            content = Content(paths={path})
+            try:
+                source = read_text(path)
+                self._parse(source, path, content)
+                is_likely = content.objects or _is_chart(path, source) or _MANIFEST.search(source)
+                self._parsed[path] = content, bool(is_likely)
+            except OSError as error:
+                content.gaps.add(self.broken(path, error))
+                self._parsed[path] = content, True
+        content, seems_manifest = self._parsed[path]
+        return content if is_manifest or seems_manifest else Content()
 
-    def _read(self, path: str) -> Iterator[Object]:
-        try:
-            if path == "-":
-                yield from self._objects(sys.stdin.buffer.read().decode(), "standard input")
-                return
-            files = [Path(path)]
-            if files[0].is_dir():
-                files = sorted(
-                    f for f in files[0].rglob("*") if f.suffix in SUFFIXES and f.is_file()
-                )
-            for file in files:
-                text = file.read_text("utf-8")
-                # `helm template --output-dir` writes rendered files to a folder with the same name.
-                is_rendered = text.startswith("---\n# Source:")
-                if "{{" in text and "templates" in file.absolute().parts and not is_rendered:
-                    self.templates.append(str(file))
-                else:
-                    yield from self._objects(text, str(file))
-        except (OSError, UnicodeDecodeError) as error:
-            why = getattr(error, "strerror", None) or "it is not UTF-8 text"
-            raise OperatorError((Mistake(mask(path), f"cannot read the file: {why}"),)) from error
+    def broken(
+        self, path: Path, error: OSError | InvalidYaml, source: str = ""
+    ) -> Gap | BrokenFile:
+        """Return the gap for an error. With markup next to the error, the file is a template."""
+        name = self.name(path)
+        if isinstance(error, OSError):
+            return BrokenFile(name, 1, f"cannot read the file: {error.strerror}", "check its mode")
+        nearby = source.split("\n")[max(error.line - 2, 0) : error.line]
+        if path != STDIN and any(map(_MARKUP.search, nearby)):
+            return Gap(Unseen.TEMPLATE, name)
+        return BrokenFile(name, error.line, str(error))
 
-    def _objects(self, text: str, source: str) -> Iterator[Object]:
-        text = _SURROGATE_PAIR.sub(lambda pair: json.loads(f'"{pair[0]}"'), text)
-        try:
-            check_size(yaml.parse(text, _Loader), source, len(text))
-            loader = _Loader(text)
-            while loader.check_node():
-                node = loader.get_node()
-                yield from self._objects_in(loader.construct_document(node), node, source)
-        except (yaml.YAMLError, ValueError, LookupError) as error:
-            mark = getattr(error, "problem_mark", None)
-            place = f"{source}:{mark.line + 1}" if mark else source
-            problem = (
-                f"this is not valid YAML: {getattr(error, 'problem', 'it has an invalid value')}"
-            )
-            raise OperatorError((Mistake("", problem, "correct it", place),)) from error
-
-    def _objects_in(self, manifest: object, node: yaml.Node, source: str) -> Iterator[Object]:
-        """Yield the objects in a value. `node` is the value's YAML, which has the line numbers."""
-        if not isinstance(manifest, dict):
+    def _parse(self, source: str, path: Path, content: Content) -> None:
+        name = self.name(path)
+        if _is_chart(path, source):
+            content.gaps.add(Gap(Unseen.TEMPLATE, name))
             return
-        if manifest.get("kind") == "List" and isinstance(manifest.get("items"), list):
-            nodes = [value for key, value in node.value if key.value == "items"][-1].value
-            for item, own in zip(manifest["items"], nodes, strict=True):
-                yield from self._objects_in(item, own, source)
-        elif "apiVersion" in manifest and manifest.get("kind", "List") != "List":
-            yield classified(manifest, self._namespace, f"{source}:{node.start_mark.line + 1}")
+        try:
+            for manifest, line in load(source):
+                resource = classified(manifest, self.namespace, f"{name}:{line}")
+                if resource.kind.startswith(_CIPHERTEXT):
+                    content.gaps.add(Gap(Unseen.ENCRYPTED, resource.source))
+                elif "{{" in resource.name + resource.namespace:
+                    content.gaps.add(Gap(Unseen.TEMPLATE, name))
+                elif resource.kind and text(manifest, "apiVersion"):
+                    content.objects.append(resource)
+                elif manifest.keys() >= {"apiVersion", "metadata", "spec"}:
+                    problem = "the object lacks its kind or apiVersion"
+                    content.gaps.add(BrokenFile(name, line, problem, "add it"))
+        except InvalidYaml as error:
+            content.gaps.add(self.broken(path, error, source))
+
+
+def _is_chart(path: Path, source: str) -> bool:
+    # `helm template --output-dir` writes rendered files to a folder with the same name.
+    return "templates" in path.parts and "{{" in source and not source.startswith("---\n# Source:")
+
+
+def read_text(path: Path) -> str:
+    """Return the text of a file. Windows PowerShell writes UTF-16. Raises OSError."""
+    data = sys.stdin.buffer.read() if path == STDIN else path.read_bytes()
+    encoding = "utf-16" if data.startswith(codecs.BOM_UTF16) else "utf-8-sig"
+    return data.decode(encoding, "replace").replace("\r\n", "\n")
+
+
+def real(path: Path) -> Path:
+    """Return a path without links. Unlike `Path.resolve`, this accepts a loop of links."""
+    return Path(os.path.realpath(str(path).replace("\0", "?")))
+
+
+def git_root(path: Path) -> Path | None:
+    """Return the top folder of the Git repository that contains a path."""
+    return next((top for top in (path, *path.parents) if os.path.exists(top / ".git")), None)
+
+
+def kustomization_in(folder: Path) -> Path | None:
+    """Return the kustomization file of a folder."""
+    return next(filter(os.path.isfile, (folder / name for name in KUSTOMIZATIONS)), None)
+
+
+def walk(top: Path, *, enters_kustomizations: bool) -> Iterator[Path]:
+    """Yield the kustomize folders in a folder, and the files that may be manifests."""
+    for folder, folders, names in os.walk(top):
+        folders[:] = sorted(set(folders) - _SKIPPED_FOLDERS)
+        if kustomization_in(Path(folder)):
+            yield Path(folder)
+            if not enters_kustomizations:
+                folders.clear()
+                continue
+        files = (Path(folder, name) for name in sorted(names) if name not in KUSTOMIZATIONS)
+        yield from (real(f) for f in files if f.suffix in SUFFIXES and os.path.isfile(f))
+
+
+def without_ciphertext(resource: Object) -> Object:
+    """Return an object with None for each value that SOPS has encrypted, or else itself."""
+    manifest = resource.manifest
+    for name in ("data", "stringData"):
+        values = part(manifest, name)
+        if keys := [key for key in values if text(values, key).startswith(_CIPHERTEXT)]:
+            manifest = manifest | {name: values | dict.fromkeys(keys)}
+    if manifest is resource.manifest:
+        return resource
+    return classified(manifest, resource.namespace, resource.source)
+
+
+def opaque(objects: Iterable[Object]) -> Iterator[Gap]:
+    """Yield a gap for each object whose content only the cluster can see."""
+    for resource in objects:
+        if resource.kind == "HelmRelease":
+            yield Gap(Unseen.CHART, resource.source)
+        elif resource.kind == "SealedSecret" or without_ciphertext(resource) is not resource:
+            yield Gap(Unseen.ENCRYPTED, resource.source, resource.name)

@@ -52,7 +52,7 @@ class Report:
     @property
     def unseen(self) -> dict[str, int]:
         """The number of parts of each kind that lint could not see."""
-        return {kind.name.lower(): count for kind, count in self.inputs.unseen.items()}
+        return {kind.name.lower(): len(places) for kind, places in self.inputs.unseen.items()}
 
     def count(self, level: Level) -> int:
         """Return the number of findings with a level."""

@@ -55,7 +55,7 @@ def text(report: Report) -> Iterator[str]:
     where = f" in {len(stacks)} stacks" if len(stacks) > 1 else ""
     gaps = {
         "broken file": len({broken.file for broken in report.inputs.broken}),
-        "unseen part": report.inputs.unseen.total(),
+        "unseen part": sum(report.unseen.values()),
         "skipped target": len(_skipped(stacks)),
     }
     counts = [_counted(report.count(level), level) for level in Level]

@@ -1,0 +1,66 @@
+"""Tell environments apart: two files that define the same object cannot run together."""
+
+from __future__ import annotations
+
+import os
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from service_precheck.stack.model.objects import Object, Release, Service, Workload
+
+from .manifests import STDIN, Content
+
+
+@dataclass(frozen=True)
+class Environment:
+    """Paths that run together. `top` is their first variant, or else their common folder.
+
+    `is_partial` is True if it has no version of an object that has several.
+    """
+
+    paths: list[Path]
+    top: Path
+    is_partial: bool
+
+
+def environments(contents: Mapping[Path, Content]) -> Iterator[Environment]:
+    """Yield the environments among some files and folders.
+
+    If `db/dev/a.yaml` and `db/prod/a.yaml` define the same object, `db/dev` and `db/prod` are
+    variants. Variants with the same name belong together, and all environments share the rest.
+    """
+    variants: set[Path] = set()
+    contested: set[Object] = set()
+    for resource, first, second in _conflicts(contents):
+        contested.add(resource)
+        for path, other in ((first, second), (second, first)):
+            own = [folder for folder in (path, *path.parents) if not other.is_relative_to(folder)]
+            variants.update(own[-1:])
+    groups = defaultdict[tuple[str, ...], list[Path]](list)
+    for path in contents:
+        names = (step.name for step in (*reversed(path.parents), path) if step in variants)
+        groups[tuple(names)].append(path)
+    shared = {key[:length] for key in groups for length in range(len(key))}
+    for key in sorted(groups.keys() - shared):
+        paths = [path for length in range(len(key) + 1) for path in groups.get(key[:length], [])]
+        present = {resource for path in paths for resource in contents[path].objects}
+        first = min(groups[key])
+        common = Path(os.path.commonpath([path for path in paths if path != STDIN] or paths))
+        top = next((step for step in (first, *first.parents) if step in variants), common)
+        yield Environment(paths, top, not contested <= present)
+
+
+def _conflicts(contents: Mapping[Path, Content]) -> Iterator[tuple[Object, Path, Path]]:
+    last: dict[Object, tuple[Path, Object]] = {}
+    for path in sorted(contents):
+        for resource in contents[path].objects:
+            other_path, other = last.get(resource, (path, resource))
+            last[resource] = path, resource
+            # The applications of one environment often repeat a Namespace or a ConfigMap.
+            differs = resource.manifest.get("data") != other.manifest.get("data")
+            if other_path != path and (
+                differs or isinstance(resource, (Release, Service, Workload))
+            ):
+                yield resource, other_path, path

@@ -1,0 +1,189 @@
+"""Follow the paths of Flux's Kustomizations.
+
+See https://fluxcd.io/flux/components/kustomize/kustomizations/.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import Counter
+from collections.abc import Iterable
+from pathlib import Path, PurePosixPath
+
+from service_precheck.kubernetes.objects import Json, part, parts, text
+from service_precheck.stack.model.objects import RELEASES, Object, Reference, Release, classified
+
+from .gaps import Gap, Unseen
+from .kustomize import Kustomize, with_metadata
+from .layers import Layer, Layers
+from .manifests import STDIN, Content, git_root, real
+from .variables import Variables
+
+# `flux bootstrap` gives this name to its folder, and to the source for the repository itself.
+BOOTSTRAP = "flux-system"
+# The fields that Flux copies to the kustomization file, and their names in a layer.
+_SETTINGS = {"targetNamespace": "namespace"} | {
+    name: name.lower() for name in ("components", "images", "namePrefix", "nameSuffix", "patches")
+}
+
+
+def kustomizations(objects: Iterable[Object]) -> list[Release]:
+    """Return Flux's Kustomizations among some objects."""
+    return [item for item in objects if isinstance(item, Release) and item.kind == "Kustomization"]
+
+
+def is_source(resource: Object) -> bool:
+    """Return True if an object helps to find the path of a Kustomization."""
+    return resource.kind in ("ArtifactGenerator", "GitRepository")
+
+
+def cluster_folder(path: Path) -> Path | None:
+    """Return the folder of the cluster that a path belongs to, by Flux's conventions."""
+    root = git_root(path)
+    for folder in (path, *path.parents):
+        if os.path.exists(folder / BOOTSTRAP / "gotk-sync.yaml"):
+            return folder
+        if folder == root:
+            break
+        if folder.parent.name == "clusters" and folder.is_dir():
+            return folder
+    return None
+
+
+def find_folder(path: PurePosixPath, entry: Path) -> Path | None:
+    """Return the folder that a path means for the Kustomizations that start at `entry`.
+
+    Paths start at the top of the repository. But an artifact may contain only a subfolder, and a
+    copy may lack `.git`, so we also try the other folders above the entry.
+    """
+    root, cluster = git_root(entry), cluster_folder(entry)
+    likely = [root, cluster and cluster.parent.parent] if root or path.parts else [cluster]
+    for top in filter(None, (*likely, *entry.parents[:-1])):
+        folder = real(top / path)
+        if entry != STDIN and folder.is_relative_to(root or top) and os.path.isdir(folder):
+            return folder
+    return None
+
+
+def path_of(release: Release) -> PurePosixPath:
+    """Return the path of a Kustomization within its source."""
+    return PurePosixPath(text(release.manifest, "spec", "path").lstrip("/"))
+
+
+class Cluster:
+    """Collects all that Flux applies, starting with the file or folder `entry`."""
+
+    def __init__(self, entry: Path, layers: Layers, kustomize: Kustomize) -> None:
+        self._entry, self._layers, self._kustomize = entry, layers, kustomize
+        self._content = Content()
+        self._objects: dict[Reference, Object] = {}
+        self._artifacts: dict[str, Json] = {}
+        self._home: Reference | None = None
+
+    def learn(self, objects: list[Object]) -> None:
+        """Add objects without following them."""
+        for resource in objects:
+            self._objects[resource.reference] = resource
+            if resource.kind == "ArtifactGenerator":
+                artifacts = parts(resource.manifest, "spec", "artifacts")
+                self._artifacts |= {text(artifact, "name"): artifact for artifact in artifacts}
+
+    def follow(self, start: Content) -> Content:
+        """Return some content together with all that its Kustomizations apply."""
+        pending = self._add(start)
+        chains: dict[Release, set[str]] = {}
+        while pending:
+            # One Kustomization may apply the variables of another.
+            ready = [item for item in pending if Variables(item, self._objects).is_complete]
+            batch = {release: self._layer(release) for release in ready or pending}
+            pending = [release for release in pending if release not in batch]
+            layers = {release: layer for release, layer in batch.items() if layer}
+            rendered = self._kustomize.render(list(layers.values()))
+            for release, content in zip(layers, rendered, strict=True):
+                # With a prefix, a Kustomization that applies itself gets a new name each time.
+                chain = {release.source, *chains.get(release, ())}
+                for child in self._add(self._applied(release, content)):
+                    if child.source not in chain:
+                        chains[child] = chain
+                        pending.append(child)
+        return Content(list(self._objects.values()), self._content.paths, self._content.gaps)
+
+    def _add(self, content: Content) -> list[Release]:
+        """Add some content, and return its new Kustomizations."""
+        new = [r for r in kustomizations(content.objects) if r.reference not in self._objects]
+        self._content.add(content)
+        self.learn(content.objects)
+        self._home = self._home or self._likely_home(new)
+        return new
+
+    def _likely_home(self, releases: list[Release]) -> Reference | None:
+        """Return the source for this repository: Flux's own, or that with the most paths here."""
+        counts = Counter[Reference]()
+        for release in releases:
+            source, path = _source(release), path_of(release)
+            if source.name == BOOTSTRAP:
+                return source
+            if path.parts and find_folder(path, self._entry):
+                counts[source] += 1
+        return max(counts, key=counts.__getitem__, default=None)
+
+    def _layer(self, release: Release) -> Layer | None:
+        spec = part(release.manifest, "spec")
+        path = self._own_path(release)
+        folder = path and find_folder(path, self._entry)
+        if not folder or "kubeConfig" in spec:
+            self._content.gaps.add(Gap(Unseen.SOURCE, release.source))
+            return None
+        return self._layers.load(
+            folder, {ours: spec[name] for name, ours in _SETTINGS.items() if spec.get(name)}
+        )
+
+    def _own_path(self, release: Release) -> PurePosixPath | None:
+        """Return the path of a Kustomization, unless its source seems to be another repository."""
+        source, path = _source(release), path_of(release)
+        if source.kind == "externalartifact":
+            return _before_copy(path, self._artifacts.get(source.name, {}))
+        if self._home is None:
+            return None
+        if source.kind != self._home.kind:
+            # An artifact may be built from this repository. Only a long path is evidence of that.
+            return path if len(path.parts) > 1 else None
+        is_home = source.name == BOOTSTRAP or self._address(source) == self._address(self._home)
+        return path if is_home else None
+
+    def _address(self, source: Reference) -> object:
+        """Return the owner, name and revision of a repository, which SSH and HTTPS share."""
+        if source not in self._objects:
+            return source
+        spec = part(self._objects[source].manifest, "spec")
+        return re.split("[:/]", text(spec, "url").removesuffix(".git"))[-2:], spec.get("ref")
+
+    def _applied(self, release: Release, content: Content) -> Content:
+        variables = Variables(release, self._objects)
+        group = RELEASES[release.kind]
+        labels: Json = {f"{group}/name": release.name, f"{group}/namespace": release.namespace}
+        common = part(release.manifest, "spec", "commonMetadata")
+        objects = []
+        for resource in content.objects:
+            manifest = variables.substitute(resource.manifest)
+            manifest = with_metadata(manifest, "labels", part(common, "labels") | labels)
+            manifest = with_metadata(manifest, "annotations", part(common, "annotations"))
+            objects.append(classified(manifest, resource.namespace, resource.source))
+        return Content(objects, content.paths, content.gaps)
+
+
+def _source(release: Release) -> Reference:
+    source = part(release.manifest, "spec", "sourceRef")
+    namespace = text(source, "namespace") or release.namespace
+    kind = text(source, "kind").lower()
+    return Reference("source.toolkit.fluxcd.io", kind, namespace, text(source, "name"))
+
+
+def _before_copy(path: PurePosixPath, artifact: Json) -> PurePosixPath | None:
+    """Return the folder that an ArtifactGenerator copies to a path, as in `@repo/apps/**`."""
+    for copy in reversed(parts(artifact, "copy")):
+        origin, target = (text(copy, end).partition("/")[2].rstrip("*") for end in ("from", "to"))
+        if path.is_relative_to(target):
+            return origin / path.relative_to(target)
+    return None

@@ -1,0 +1,98 @@
+"""Reading single files."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from service_precheck.cli import lint
+from service_precheck.stack.inputs.gaps import Unseen
+from tests.stack.builders import service, workload
+from tests.stack.inputs.trees import manifest, read, services
+
+HEAD = "apiVersion: v1\nkind: ConfigMap\n"
+
+
+def chain(first: str, link: str, count: int) -> str:
+    """Return YAML in which each anchor uses the one before it, in the place of each `*`."""
+    links = (f"a{at + 1}: &a{at + 1} {link.replace('*', f'*a{at}')}" for at in range(count))
+    return "\n".join((f"a0: &a0 {first}", *links))
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("&a {apiVersion: v1, kind: List, items: [*a]}", "no complete anchor"),
+        (chain("{kind: List}", "{kind: List, items: [*, *, *]}", 30), "repeat too much text"),
+        (chain("{a: b}", "{<<: [*, *, *]}", 30), "repeat too much text"),
+        (chain("x" * 10_000, f"[{'*, ' * 1000}]", 1), "repeat too much text"),
+        (chain("x", "[*]", 1000), "more than 200 levels"),
+        ("[" * 100_000, "more than 200 levels"),
+    ],
+    ids=["endless", "lists", "merges", "texts", "deep aliases", "deep"],
+)
+def test_hostile_yaml(text: str, message: str) -> None:
+    """A small file can neither crash the reader nor keep it busy."""
+    (broken,) = read({"a.yaml": text}, "a.yaml").broken
+    assert message in broken.problem
+
+
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [
+        ("[&a x, *a, &a z, *a]", ["x", "x", "z", "z"]),
+        ("{a: 1, <<: [{a: 2, b: 2}, {b: 3}]}", {"a": 1, "b": 2}),
+        ("[!!string x, =, 2024-13-45, !ref [x], 22:22]", ["x", "=", "2024-13-45", ["x"], "22:22"]),
+        ("[80, '80', 0644, true, ~, 1.5, 0x_]", [80, "80", 420, True, None, 1.5, "0x_"]),
+        ("{on: a, 80: b}", {"on": "a", "80": "b"}),
+        (json.dumps("\U0001f504 \\ud83d\\udd04"), "\U0001f504 \\ud83d\\udd04"),
+    ],
+)
+def test_values(text: str, value: object) -> None:
+    """kubectl accepts more than PyYAML does by default."""
+    (found,) = read({"a.yaml": f"{HEAD}data: {text}"}).stacks[0].objects
+    assert found.manifest["data"] == value
+
+
+def test_other_files_are_skipped() -> None:
+    """Settings and templates need not be valid YAML."""
+    inputs = read(
+        {
+            "a.yaml": service("a"),
+            ".editor/settings.json": '{\n"a": 1\n// a: b: c\n}',
+            "chart/templates/a.yaml": "name: {{ .Release.Name }}",
+            "jinja.yaml": HEAD + "{% if x %}\ndata: {}\n{% endif %}",
+            "go.yaml": HEAD + "data: {{ .Data }}",
+        }
+    )
+    assert (services(inputs), inputs.broken) == ({"a.yaml": ["a"]}, [])
+    assert len(inputs.unseen[Unseen.TEMPLATE]) == 3
+
+
+@pytest.mark.parametrize(
+    "rest",
+    ["a: b: secret99", 'a: "secret99\nb: c', "a: *secret99", "a: \0", "secret99\nb: '{{ x }}'"],
+)
+def test_a_broken_manifest(rest: str, capsys: pytest.CaptureFixture[str]) -> None:
+    """The error has the line but no value, and the other files still get their findings."""
+    read({"a.yaml": HEAD + rest, "b.yaml": [workload("a", "b:81"), workload("b"), service("b")]})
+    assert lint.run(["."], {}) == 2
+    output = "".join(capsys.readouterr())
+    assert "a.yaml:3: error" in output
+    assert "b.yaml:1: error" in output
+    assert "secret99" not in output
+
+
+def test_an_object_without_a_kind() -> None:
+    """Valid YAML can still be a broken manifest."""
+    (broken,) = read({"a.yaml": "---\napiVersion: v1\nmetadata: {}\nspec: {}"}).broken
+    assert (broken.file, broken.line) == ("a.yaml", 2)
+
+
+def test_an_encrypted_secret() -> None:
+    """Its keys exist, but its ciphertext is not a value."""
+    values = {"url": "ENC[AES256_GCM,data:x]", "user": "shop"}
+    inputs = read({"a.yaml": manifest("Secret", "db", stringData=values)})
+    assert inputs.stacks[0].objects[0].manifest["stringData"] == {"url": None, "user": "shop"}
+    assert inputs.unseen == {Unseen.ENCRYPTED: ["a.yaml:1"]}

@@ -1,0 +1,125 @@
+"""Finding the stacks of a repository. Folders that only list files need no kustomize."""
+
+from __future__ import annotations
+
+import pytest
+
+from service_precheck.core.errors import OperatorError
+from service_precheck.stack.inputs.gaps import Unseen
+from tests.stack.builders import service
+from tests.stack.inputs.trees import flux, manifest, read, services
+
+OVERLAYS = {
+    "apps/base/": {"resources": ["db.yaml"]},
+    "apps/base/db.yaml": service("db"),
+    "apps/base/unused.yaml": service("unused"),
+    "apps/dev/": {"bases": ["../base"]},
+    "apps/prod/": {"resources": ["../base", "cache.yaml"]},
+    "apps/prod/cache.yaml": service("cache"),
+}
+
+
+def test_overlays() -> None:
+    """Each overlay is a stack, but its base is not."""
+    inputs = read(OVERLAYS)
+    assert services(inputs) == {"apps/dev": ["db"], "apps/prod": ["cache", "db"]}
+    assert inputs.unseen == {Unseen.UNLISTED: ["apps/base/unused.yaml"]}
+    assert services(read({}, "apps/dev/kustomization.yaml")) == {"apps/dev": ["db"]}
+
+
+def test_environments_without_kustomize() -> None:
+    """Folders with the same name belong together, and share the files that have no variant."""
+    files = {f"{app}/{env}/a.yaml": service(app) for app in "ab" for env in ("dev", "prod")}
+    inputs = read(files | {"b/prod/c.yaml": service("c"), "shared.yaml": service("s")})
+    assert services(inputs) == {"a/dev": ["a", "b", "s"], "a/prod": ["a", "b", "c", "s"]}
+
+
+@pytest.mark.parametrize(
+    "more",
+    [
+        {},
+        {".git/HEAD": ""},
+        {
+            "clusters/prod/flux-system/": {"resources": ["gotk-sync.yaml"]},
+            "clusters/prod/flux-system/gotk-sync.yaml": flux("flux-system", "./clusters/prod"),
+        },
+    ],
+)
+def test_clusters(more: dict[str, object]) -> None:
+    """Each cluster gets all that its Kustomizations apply, also from outside the given folder."""
+    clusters = {
+        "clusters/dev/apps.yaml": flux("apps", "./apps/dev"),
+        "clusters/prod/apps.yaml": flux("apps", "./apps/prod"),
+        "clusters/prod/more/tenants.yaml": flux("tenants", "./tenants"),
+        "tenants/a.yaml": flux("queue", "./queue"),
+        "queue/deep/a.yaml": service("queue"),
+    }
+    prod = {"clusters/prod": ["cache", "db", "queue"]}
+    assert services(read({**OVERLAYS, **clusters, **more})) == {"clusters/dev": ["db"], **prod}
+    inputs = read({}, "clusters/prod")
+    assert services(inputs) == prod
+    release = inputs.stacks[0].services["default", "queue"].applied_by
+    assert release is not None
+    assert release.name == "queue"
+    assert not inputs.stacks[0].has_unseen_parts
+
+
+@pytest.mark.parametrize("home", ["flux-system", "ours"])
+@pytest.mark.parametrize(
+    "other",
+    [{"source": "theirs"}, {"path": "./absent"}, {"path": "../.."}, {"kubeConfig": {}}],
+)
+def test_paths_elsewhere(home: str, other: dict[str, str]) -> None:
+    """A path in another repository may also exist in this one."""
+    releases = [flux("a", "./a", home), flux("b", **{"path": "./b", "source": home, **other})]
+    files = {"f.yaml": releases, "a/a.yaml": service("a"), "b/b.yaml": service("b")}
+    inputs = read(files, "f.yaml")
+    assert services(inputs) == {"f.yaml": ["a"]}
+    assert list(inputs.unseen) == [Unseen.SOURCE]
+    assert inputs.stacks[0].has_unseen_parts
+
+
+def test_a_generated_artifact() -> None:
+    """The path is relative to the folder that an ArtifactGenerator in another file copies."""
+    artifact = {"name": "x", "copy": [{"from": "@repo/apps/**", "to": "@artifact/"}]}
+    files = {
+        "clusters/a/a.yaml": flux(
+            "a", "./dev", sourceRef={"kind": "ExternalArtifact", "name": "x"}
+        ),
+        "clusters/a/b.yaml": manifest("ArtifactGenerator", "x", spec={"artifacts": [artifact]}),
+    }
+    assert services(read(OVERLAYS | files)) == {"clusters/a": ["db"], "apps/prod": ["cache", "db"]}
+
+
+def test_variables() -> None:
+    """Another Kustomization may apply the values. Those of a Secret stay unknown."""
+    sources = [{"kind": kind, "name": "x"} for kind in ("ConfigMap", "Secret")]
+    post_build = {"substitute": {"A": "a"}, "substituteFrom": sources}
+    files = {
+        "flux.yaml": [flux("a", "./a", postBuild=post_build), flux("b", "./b")],
+        "a/a.yaml": service("${A} $${A} ${B:=b} ${C:=c} ${D}", ports=[{"port": "${PORT}"}]),
+        "b/b.yaml": [
+            manifest("ConfigMap", "x", data={"A": "other", "PORT": "81"}),
+            manifest("Secret", "x", stringData={"C": "secret99"}),
+        ],
+    }
+    (found,) = read(files).stacks[0].services.values()
+    assert (found.name, found.ports) == ("a ${A} b ${C:=c} ${D}", (81,))
+
+
+def test_folders_that_include_each_other() -> None:
+    """The reader ends, and reports the folder."""
+    inputs = read({"a/": {"resources": ["../b"]}, "b/": {"resources": ["../a"]}})
+    assert list(inputs.unseen) == [Unseen.UNBUILT]
+
+
+def test_files_outside_the_repository() -> None:
+    """A pull request must not make a CI job read other files of its machine."""
+    inputs = read({".git/HEAD": "", "../a.yaml": service("a"), "./": {"resources": ["../a.yaml"]}})
+    assert (inputs.stacks, list(inputs.unseen)) == ([], [Unseen.ABSENT])
+
+
+def test_without_kustomize() -> None:
+    """A check that silently skips the overlays would always pass."""
+    with pytest.raises(OperatorError, match="without kustomize or kubectl"):
+        read({"./": {"resources": ["a.yaml"], "namePrefix": "x"}, "a.yaml": service("a")})
