@@ -11,7 +11,7 @@ spec:
           imagePullPolicy: IfNotPresent
           env:
             - name: PRECHECK_TARGETS
-              valueFrom: {configMapKeyRef: {name: precheck, key: targets}}
+              value: replaced by the content of the file targets
           resources:
             requests: {cpu: 10m, memory: 48Mi}
             limits: {memory: 48Mi}
