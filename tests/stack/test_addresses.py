@@ -98,6 +98,7 @@ def test_forms() -> None:
         ("run --server mq --port 82", "mq"),
         ("migrate --host db && serve --port 82", "db"),
         ("# curl http://mq\necho 'see http://mq'; run \\\n --store=${NAME}:81", "db:81"),
+        ("cd /\nrun --query=dnssrv+_http._tcp.db.default", "db.default?"),
         ("run -u db:1234 --password mq:80", ""),
     ],
 )

@@ -148,14 +148,11 @@ def candidates(text: str, name: str = "") -> tuple[Candidate, ...]:
             if key.meaning is Meaning.PORT and ":" not in value:
                 ports[scope].add(value)
             elif key.meaning not in (Meaning.LOGIN, Meaning.UNUSED):
+                may_be_bare = is_one_line or key.meaning is Meaning.HOST or key.name[:2] == "--"
                 hosts[scope if key.meaning is Meaning.HOST else None] += (
                     Candidate(key, host, port, scheme, is_sure=line == written)
                     for scheme, host, port in _servers(value)
-                    if scheme
-                    or port
-                    or key.meaning is Meaning.HOST
-                    or is_one_line
-                    or ".svc" in host
+                    if scheme or port or may_be_bare or ".svc" in host
                 )
     paired = (found for scope in hosts for found in _with_port(hosts[scope], ports[scope]))
     return tuple(dict.fromkeys(paired))
