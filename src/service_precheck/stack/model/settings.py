@@ -54,7 +54,7 @@ _XML_PROPERTY = re.compile(r"<name>([\w.-]++)</name>\s*+<value>")
 _DEFAULT = re.compile(r"\$\{(?!env:)[\w.]++:[-=]?([^${}]*+)\}")
 # Other lines contain no address, which saves most of the time on large files.
 _HINT = re.compile(
-    r"://|:\d\d|\.svc|host|server|addr|point|ur[li]|port|broker|seed|nodes|quorum|-h "
+    r"://|:\d\d|\.svc|host|server|addr|point|ur[li]|port|broker|seed|nodes|quorum|--|-h "
 )
 _TOKEN = re.compile(
     r"""(?P<url>(?:\w++:){0,2}[a-zA-Z][\w+.-]*+://(?:(?![,;]["']?[\w+]++://|["'],|</)\S)*+)
