@@ -16,9 +16,10 @@ from service_precheck.targets.grammar import TARGETS_VARIABLE
 from .containers import as_started, command, environment, expanded, files, mounted
 from .evidence import Evidence, Origin
 from .names import place_of, service_at, set_of
-from .objects import Stack, Workload, once_per_stack
+from .objects import Service, Stack, Workload, once_per_stack
 from .secrets import SecretValue
 from .settings import SERVER_SCHEME, Candidate, Meaning, candidates, in_variables
+from .spelling import is_typo, lookalikes
 from .waits import containers, has_gate_image, is_gate
 
 # The servers that only one workload uses. Under None are those that all use.
@@ -172,6 +173,8 @@ def _as_server(
     host, key = found.host, found.key
     is_clear = found.scheme or ".svc" in host or key.meaning is Meaning.HOST
     is_word = not is_clear and "." not in host and (namespace, host) not in stack.services
+    if is_word and found.port and _is_misspelt(found, namespace, stack):
+        return replace(found, is_sure=False)
     if is_word or _NO_SERVER.fullmatch(host):
         return None
     if not (service := service_at(host, namespace, stack)):
@@ -182,6 +185,14 @@ def _as_server(
     is_distinct = not host.isalnum() or key.name.lower().endswith((host, "service"))
     is_likely = is_setting and is_distinct and key.meaning is not Meaning.NAME
     return replace(found, is_sure=False) if is_likely else None
+
+
+def _is_misspelt(found: Candidate, namespace: str, stack: Stack) -> bool:
+    """Return True if a Service has the port, and almost the name."""
+    return any(
+        isinstance(other, Service) and found.port in other.ports and is_typo(found.host, other.name)
+        for other in lookalikes("service", namespace, found.host, stack)
+    )
 
 
 def _is_other_server(found: Candidate, namespace: str, stack: Stack, *, is_setting: bool) -> bool:
