@@ -133,11 +133,15 @@ def test_the_service_of_an_operator() -> None:
     assert_verdict("", workload("web", "db-rw:5432"), resource("x.io/v1 Cluster", "db"))
 
 
-def test_unseen_parts_soften_an_error() -> None:
-    """A remote base may contain any Service."""
-    objects = (classified(manifest, "default") for manifest in (looping("nc stor 6432"), *STORE))
+@pytest.mark.parametrize(
+    ("host", "level"), [("store-rw2", "warning"), ("store-ro", "warning"), ("stroe-rw", "error")]
+)
+def test_unseen_parts_soften_an_error(host: str, level: str) -> None:
+    """A remote base may contain a related Service, but hardly a misspelt one."""
+    manifests = workload("web", f"{host}:80"), service("store-rw")
+    objects = (classified(manifest, "default") for manifest in manifests)
     (finding,) = findings(Startup(Stack(objects, has_unseen_parts=True)))
-    assert finding.level == "warning"
+    assert finding.level == level
 
 
 @pytest.mark.parametrize(

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import json
-from collections import Counter
 from pathlib import Path
 
 import pytest
 import yaml
 
 from service_precheck.cli import lint
-from service_precheck.stack.inputs.repository import BrokenFile, Inputs, Unseen
+from service_precheck.stack.inputs.gaps import BrokenFile, Unseen
+from service_precheck.stack.inputs.repository import Inputs
 from service_precheck.stack.lint import show
 from service_precheck.stack.lint.findings import Rule
 from service_precheck.stack.lint.report import Report
@@ -30,7 +30,7 @@ def report() -> Report:
         server = classified(service("b", selector={}, ports=[{"port": port}]), name, "b.yaml:1")
         stacks.append(Stack([client, server], name))
     broken = [BrokenFile("c.yaml", 3, "this is not valid YAML")]
-    return Report.of(Inputs(stacks, broken, Counter({Unseen.TEMPLATE: 2})), "1.0")
+    return Report.of(Inputs(stacks, broken, {Unseen.TEMPLATE: ["d.yaml", "e.yaml"]}), "1.0")
 
 
 def test_text_names_a_stack_only_if_others_differ(report: Report) -> None:

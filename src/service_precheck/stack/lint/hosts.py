@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from service_precheck.core.errors import similar
 from service_precheck.kubernetes.objects import text
-from service_precheck.stack.model.creators import has_creator, may_appear
+from service_precheck.stack.model.creators import has_creator, may_be_unseen
 from service_precheck.stack.model.names import Place, lacking_svc, place_of, set_of, stray_place
 from service_precheck.stack.model.objects import Object, Service, Stack, Workload, once_per_stack
 from service_precheck.stack.model.spelling import is_typo, lookalikes, namesakes
@@ -83,13 +83,11 @@ def is_placed(resource: Object) -> bool:
 def _no_service(use: Use, place: Place, stack: Stack) -> Finding | None:
     """Return the finding that there is no such Service. Weak evidence needs a clear near miss."""
     near, is_clear = _meant(use, place, stack)
-    if has_creator("service", place.namespace, [place.service], stack):
-        if not (use.blocks and is_clear):
-            return None
-    elif not (use.blocks or is_clear):
+    is_created = has_creator("service", place.namespace, [place.service], stack)
+    is_strong = use.blocks and is_clear
+    if not is_strong and (is_created or not (use.blocks or is_clear)):
         return None
-    is_absent = not may_appear("service", place.namespace, [place.service], stack)
-    is_sure = use.blocks and is_clear and is_absent
+    is_sure = is_strong and not is_created and not may_be_unseen(place.service, near, stack)
     return missing(use.client, use.action, f"service {place.service}", near, is_sure=is_sure)
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from service_precheck.core.errors import similar
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.protocols.kube.options import Spec
-from service_precheck.stack.model.creators import has_creator, may_appear
+from service_precheck.stack.model.creators import has_creator, may_appear, may_be_unseen
 from service_precheck.stack.model.objects import Object, Release, Service, Stack, Workload
 from service_precheck.stack.model.roles import rbac_command
 from service_precheck.stack.model.spelling import WORKLOAD, lookalikes, namesakes
@@ -94,18 +94,19 @@ def _absent(
     # Charts and operators rarely create releases.
     is_created = isinstance(client, Workload) and has_creator(kind, namespace, [name], stack)
     is_known = namespace in stack.namespaces
-    is_sure = is_known and not is_created and not stack.has_unseen_parts
     twins = [twin for twin in namesakes(kind, name, stack) if twin != client and is_placed(twin)]
     if twins and not is_created:
         near = [f"the one in {twin.namespace}" for twin in twins]
         what = f"{kind} {name} in the namespace {namespace}"
-        return missing(client, action, what, near, is_sure=is_sure and is_placed(client))
+        is_sure = is_known and is_placed(client) and not stack.has_unseen_parts
+        return missing(client, action, what, near, is_sure=is_sure)
     family = WORKLOAD if isinstance(client, Workload) and kind != "service" else kind
     others = [other for other in lookalikes(family, namespace, name, stack) if other != client]
     near = [str(other) for other in others if other.name == name] or similar(
         name, (other.name for other in others if other.kind.lower() == kind)
     )
     if near or (is_expected and not is_created and (is_known or isinstance(client, Release))):
+        is_sure = not is_created and not may_be_unseen(name, near, stack)
         return missing(client, action, f"{kind} {name}", near, is_sure=is_sure)
     return None
 

@@ -14,6 +14,7 @@ from itertools import combinations
 from service_precheck.kubernetes.objects import Json, part, text
 
 from .objects import Object, Stack, once_per_stack
+from .spelling import is_typo
 
 _BUILT_IN_GROUP = re.compile(r"\w*|.*\.k8s\.io")
 # Kinds with these endings only configure something. At most, they create Secrets and ConfigMaps.
@@ -36,6 +37,11 @@ def has_creator(kind: str, namespace: str, names: Iterable[object], stack: Stack
 def may_appear(kind: str, namespace: str, names: Iterable[object], stack: Stack) -> bool:
     """Return True if an object has a creator, or may be in a part of the stack that is unknown."""
     return stack.has_unseen_parts or has_creator(kind, namespace, names, stack)
+
+
+def may_be_unseen(name: str, near: Iterable[str], stack: Stack) -> bool:
+    """Return True if an unknown part may have a name. It hardly has a typo of a known one."""
+    return stack.has_unseen_parts and not any(is_typo(name, other) for other in near)
 
 
 @once_per_stack

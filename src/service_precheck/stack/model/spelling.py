@@ -37,7 +37,11 @@ def namesakes(kind: str, name: str, stack: Stack) -> list[Object]:
 
 
 def is_typo(name: str, other: str) -> bool:
-    """Return True if two names differ in at most two letters. Other digits are no accident."""
+    """Return True if two names differ in at most two letters, probably by accident."""
+    # `db-rw` and `db-ro` differ on purpose, and so do `redis1` and `redis2`.
+    words = set(name.split("-")) ^ set(other.split("-"))
+    if len(name) == len(other) and all(len(word) < 4 for word in words):
+        return False
     opcodes = SequenceMatcher(None, name, other).get_opcodes()
     slips = "".join(name[a:b] + other[c:d] for tag, a, b, c, d in opcodes if tag != "equal")
     return len(slips) <= 2 and not any(map(str.isdecimal, slips))
