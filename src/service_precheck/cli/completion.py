@@ -83,7 +83,7 @@ def complete() -> int:
 
 def _operands(verb: str, prefix: str) -> list[str]:
     """Return the choices for a verb that takes no targets."""
-    if verb == "lint":
+    if verb in ("graph", "lint", "suggest"):
         return _paths(prefix)
     words: dict[str, Iterable[str]] = {"causes": Cause, "completion": SHELLS}
     return list(words.get(verb, ()))

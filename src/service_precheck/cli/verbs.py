@@ -34,7 +34,7 @@ verbs:
 `precheck VERB --help` lists the options of a verb.
 """.format(verbs="\n".join(f"  {verb:12}{meaning}" for verb, meaning in VERBS.items()))
 # These verbs probe nothing.
-WINDOWS_VERBS = ("why", "lint", "graph", "causes")
+WINDOWS_VERBS = ("why", "lint", "graph", "suggest", "causes")
 
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:

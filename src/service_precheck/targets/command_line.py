@@ -64,6 +64,7 @@ VERBS = {
     "why": "name the cause that keeps workloads in a cluster from being up",
     "lint": "find mistakes about waiting in Kubernetes manifests",
     "graph": "show who needs whom, and in which order a stack can start",
+    "suggest": "write the gates that Kubernetes manifests lack",
     "rbac": "print the smallest Role that your kube: targets need",
     "causes": "explain a cause and what to do about it",
     "completion": "print a completion script for bash or zsh",

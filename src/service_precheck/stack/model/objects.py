@@ -26,6 +26,8 @@ TEMPLATES = {
 HOOK = "helm.sh/hook"
 # The admission policy in the examples adds a gate with the targets in this annotation.
 INJECTION = "service-precheck/targets"
+# Our reader of kustomize folders sets this annotation. See `Object.patch_name`.
+PATCH_NAME = "service-precheck/patch-name"
 # The kinds with which Flux applies objects, and their API groups.
 RELEASES = {"HelmRelease": "helm.toolkit.fluxcd.io", "Kustomization": "kustomize.toolkit.fluxcd.io"}
 # A StatefulSet gives each pod these labels.
@@ -89,6 +91,11 @@ class Object:
     def annotations(self) -> Json:
         """The annotations of the object."""
         return part(self.manifest, "metadata", "annotations")
+
+    @property
+    def patch_name(self) -> str:
+        """The name for patches. kustomize adds the overlay's prefix or a hash only after them."""
+        return text(self.annotations, PATCH_NAME) or self.name
 
     @cached_property
     def reference(self) -> Reference:

@@ -1,4 +1,4 @@
-"""The only reader of the values in Secrets. Only schemes, hosts and ports leave this module.
+"""The only reader of the values in Secrets. Only schemes, hosts and ports may be shown.
 
 A password can look like anything. So a host counts only if the whole value has one strict form,
 or if it is the name of a Service, which the manifests show anyway.
@@ -32,6 +32,10 @@ class SecretValue:
     """One value of a Secret. Its text is empty if it is encrypted or binary."""
 
     _text: str = field(repr=False)
+
+    def reveal(self) -> str:
+        """Return the whole text, for comparisons. No part of it may reach any output."""
+        return self._text
 
     def address(self, name: str, namespace: str, stack: Stack) -> str:
         """Return the value of the variable `name` as a port, hosts or `SCHEME://HOSTS`, or ""."""

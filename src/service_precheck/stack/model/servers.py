@@ -71,7 +71,7 @@ _TELEMETRY = _Protocol(
     (4317, 4318, 6831, 6832, 8125, 8126, 9125, 9411, 14250, 14268, 24224),
 )
 _STORES = (
-    _Protocol(Category.DATABASE, "postgresql pgbouncer pgvector timescaledb", (5432, 6432)),
+    _Protocol(Category.DATABASE, "postgresql pg pgbouncer pgvector timescaledb", (5432, 6432)),
     _Protocol(Category.DATABASE, "mysql", (3306,)),
     _Protocol(Category.DATABASE, "mongodb mongo", (27017,)),
     _Protocol(Category.DATABASE, "cassandra cql scylla", (9042,)),
@@ -113,6 +113,11 @@ def server_of(edge: Edge, stack: Stack) -> Server:
     services = [server for server in found if server.category is Category.SERVICE]
     likely = stores or services or found
     return likely[0] if stores or len(likely) == 1 else Server(likely[0].category)
+
+
+def names_scheme(name: str, scheme: str) -> bool:
+    """Return True if a name has a word for a scheme, as `MARIADB_USER` has for `mysql`."""
+    return any(store.words.startswith(scheme) and store.is_in(name) for store in _STORES)
 
 
 def service_port(service: Service, port: int | None) -> Json:

@@ -1,0 +1,41 @@
+"""`precheck suggest`: write the gates that Kubernetes manifests lack."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from service_precheck.core.errors import OperatorError
+from service_precheck.stack.suggest import show
+from service_precheck.stack.suggest.plan import plan
+from service_precheck.targets.target import Option
+from service_precheck.targets.values import FLAG, TEXT, choice
+
+from .stacks import INPUT_OPTIONS, read_inputs
+from .syntax import Syntax
+
+FORMATS = {"component": show.component, "helm": show.init_containers}
+OPTIONS = (
+    Option("output", choice(*FORMATS), "helm prints plain initContainers", "component"),
+    Option("image", TEXT, "the image of the gates", "service-precheck"),
+    Option("services", FLAG, "also wait for the other services that a workload calls", False),
+    *INPUT_OPTIONS,
+)
+DESCRIPTION = """\
+Print a kustomize Component that makes each workload wait for its databases,
+queues, caches and coordination services. Comments give the evidence, and list
+the dependencies without a gate. No file changes.
+
+Each PATH is a file or a folder. - means standard input:
+
+  helm template . | precheck suggest --output helm -
+"""
+SYNTAX = Syntax("precheck suggest", "[OPTIONS] PATH...", DESCRIPTION, OPTIONS)
+
+
+def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
+    """Print the gates, and return the exit status."""
+    parsed = SYNTAX.read(arguments)
+    inputs, options = read_inputs(SYNTAX.program, parsed), parsed.options
+    plans = {stack: plan(stack, with_services=options["services"]) for stack in inputs.stacks}
+    print(FORMATS[options["output"]](plans, options["image"]), end="")
+    return OperatorError.exit_status if inputs.broken else 0

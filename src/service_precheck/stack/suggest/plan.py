@@ -1,0 +1,127 @@
+"""Decide which dependencies get a target."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from copy import deepcopy
+from dataclasses import dataclass
+
+from service_precheck.kubernetes.objects import parts
+from service_precheck.stack.model.edges import Edge, address_edges, wait_edges
+from service_precheck.stack.model.evidence import Evidence, Origin
+from service_precheck.stack.model.names import place_of
+from service_precheck.stack.model.objects import Stack, Workload
+from service_precheck.stack.model.servers import Category, Server, server_of
+from service_precheck.stack.model.startup import Startup
+from service_precheck.stack.model.waits import ContainerWait
+
+from .risks import risks
+from .targets import Check, public_host, strongest
+
+# No real container can have this name.
+_TRIAL = "trial gate"
+
+
+@dataclass(eq=False)
+class Suggestion:
+    """One dependency of a workload. It is left out if there is a `reason`.
+
+    checks: one for each `HOST:PORT` that the setting lists for this Service. Any one is enough.
+    """
+
+    workload: Workload
+    name: str
+    evidence: Evidence
+    checks: dict[str, Check]
+    reason: str = ""
+
+
+def plan(stack: Stack, *, with_services: bool = False) -> list[Suggestion]:
+    """Return a suggestion for each server that a workload names."""
+    found = [
+        suggestion
+        for workload in stack.workloads
+        for suggestion in _suggestions(workload, stack, with_services=with_services)
+    ]
+    accepted: list[Suggestion] = []
+    pending = [suggestion for suggestion in found if not suggestion.reason]
+    # A dropped target may be safe without the other dropped ones. A second run would add it.
+    while safe := _without_deadlocks(pending, accepted, stack):
+        accepted += (suggestion for suggestion in pending if suggestion in safe)
+        pending = [suggestion for suggestion in pending if suggestion not in safe]
+    for suggestion in pending:
+        suggestion.reason = "waiting for it could cause a deadlock"
+    return found
+
+
+def any_of(targets: list[str]) -> str:
+    """Return a target that is ready if one of these is."""
+    first, *others = dict.fromkeys(targets)
+    return f"any({', '.join((first, *others))})" if others else first
+
+
+def _suggestions(workload: Workload, stack: Stack, *, with_services: bool) -> Iterator[Suggestion]:
+    awaited = {
+        edge.server or edge.address: edge.evidence
+        for edge in wait_edges(workload, stack)
+        if edge.is_sure and edge.scheme != "dns" and edge.evidence.origin is not Origin.PROBE
+    }
+    settings = defaultdict[tuple[object, Server, Evidence], list[Edge]](list)
+    for edge in address_edges(workload, stack):
+        settings[edge.server or edge.address, server_of(edge, stack), edge.evidence].append(edge)
+    rivals = defaultdict[object, list[Suggestion]](list)
+    for (subject, server, evidence), edges in settings.items():
+        service = edges[0].service
+        name = service.name if service else public_host(edges[0], stack) or str(evidence)
+        found = Suggestion(workload, name, evidence, {})
+        same = (subject, *(stack.servers(service) if service else ()))
+        if wait := next((awaited[other] for other in same if other in awaited), None):
+            found.reason = f"the {wait} already checks it"
+        elif server.category is Category.TELEMETRY:
+            found.reason = "telemetry must not block a start"
+        elif not (server.category.is_store or with_services):
+            found.reason = "not a store; --services adds it"
+        else:
+            _add_checks(found, edges, server, stack)
+        places = (place_of(e.address, workload.namespace, stack) or e.address for e in edges)
+        rivals[frozenset(places), server.port].append(found)
+    for group in rivals.values():
+        yield max(group, key=lambda rival: [check.strength for check in rival.checks.values()])
+
+
+def _add_checks(found: Suggestion, edges: list[Edge], server: Server, stack: Stack) -> None:
+    reason = ""
+    for edge in edges:
+        reason = next(risks(edge, server, found.workload, stack), "")
+        if not reason and (check := strongest(edge, server, found.workload, stack)):
+            found.checks[f"{edge.address}:{server.port}"] = check
+    if not found.checks:
+        found.reason = reason or "the target would show a part of a Secret"
+
+
+def _without_deadlocks(
+    pending: list[Suggestion], accepted: list[Suggestion], stack: Stack
+) -> set[Suggestion]:
+    """Drop all pending suggestions on cycles, until no cycle contains one."""
+    while pending and (looped := _on_cycles([*accepted, *pending], stack).intersection(pending)):
+        pending = [suggestion for suggestion in pending if suggestion not in looped]
+    return set(pending)
+
+
+def _on_cycles(suggestions: list[Suggestion], stack: Stack) -> set[Suggestion]:
+    """Play through the start with all these suggestions at once."""
+    targets = defaultdict[Workload, list[str]](list)
+    for index, suggestion in enumerate(suggestions):
+        targets[suggestion.workload].append(f"{any_of(list(suggestion.checks))}#name={index}")
+    gated = []
+    for workload, arguments in targets.items():
+        gated.append(copy := Workload(deepcopy(workload.manifest), workload.namespace))
+        gate = {"name": _TRIAL, "image": "service-precheck", "args": arguments}
+        copy.pod["initContainers"] = [gate, *parts(copy.pod, "initContainers")]
+    return {
+        suggestions[int(str(step.reason.node.option("name")))]
+        for cycle in Startup(Stack([*stack.objects, *gated])).cycles()
+        for step in cycle
+        if isinstance(step.reason, ContainerWait) and step.reason.container == _TRIAL
+    }

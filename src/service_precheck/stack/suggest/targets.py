@@ -1,0 +1,288 @@
+"""Choose the strongest target that the manifests justify.
+
+We guess targets from the client's settings, and read them with the gate's parser. A guess counts
+only if the server's own settings confirm its user, password and database. Otherwise, the client or
+a later job may have to create them.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass, field
+from itertools import product
+
+from service_precheck.core.errors import OperatorError
+from service_precheck.kubernetes.objects import Json, parts, text, values_at
+from service_precheck.stack.model.containers import VARIABLE, command, mounted
+from service_precheck.stack.model.edges import Edge
+from service_precheck.stack.model.evidence import Origin
+from service_precheck.stack.model.names import place_of
+from service_precheck.stack.model.objects import Stack, Workload, once_per_stack
+from service_precheck.stack.model.servers import Category, Server, listener, names_scheme
+from service_precheck.stack.model.settings import key_named
+from service_precheck.stack.model.waits import containers
+from service_precheck.targets.grammar import parse_all
+from service_precheck.targets.groups import leaves
+from service_precheck.targets.target import Target, quoted
+
+from .variables import Variable, revealed, variables_of
+
+# The schemes with which we log in, and the user that each server has by itself.
+_BUILT_IN_USERS = {
+    "amqp": None,
+    "mongodb": None,
+    "mysql": "root",
+    "postgresql": "postgres",
+    "redis": "default",
+}
+# These can be ready without a login, even if the server requires one.
+_ANONYMOUS = ("amqp", "cassandra", "etcd", "kafka", "mongodb", "mysql", "postgresql", "zookeeper")
+_LOGIN_VARIABLE = re.compile(
+    r"(?P<stem>\w*?)_*(?:(?P<user>USER(?:_?NAME)?)|(?P<password>PASS(?:W(?:OR)?D)?|PWD)(?:_FILE)?"
+    r"|(?P<database>DATABASE|DB|DBNAME|NAME|VHOST))",
+    re.IGNORECASE,
+)
+_WORD = r"(?:[\w.-]+|\$\(\w+\))"
+_URL = re.compile(
+    rf"://(?:(?P<user>{_WORD}?):\$\((?P<password>\w+)\)@)?[^/@]+(?:/(?P<database>{_WORD}))?[^@]*$"
+)
+_USER_OPTION = re.compile(r"\s--user(?:name)?[= ](\w[\w.-]*)(?!\S)")
+_CREATE = re.compile(r"""(?i)create (user|role|database) (?:if not exists )?["'`]?([\w-]+)""")
+_IS_ON = r"""[\w.-]*+(?!["' =:]*(?:no|false|off|0|disabled?|prefer(?:red)?)\b)"""
+# TLS may need certificates, and a client may have to form the cluster.
+_OBSTACLES = {
+    "only the port: the server may use TLS": re.compile(
+        rf"(?i)(?:https|rediss|amqps)://|(?<![a-z])(?:tls|ssl){_IS_ON}"
+    ),
+    "only the port: a client may have to form the cluster": re.compile(
+        rf"(?i)(?:repl(?:ica_)?set|cluster-enabled){_IS_ON}"
+    ),
+}
+_NEEDS_PASSWORD = re.compile(r"(?i)requirepass|aclfile|\buser default\b")
+_MODES = ("*.defaultMode", "*.items.*.mode", "*.sources.*.*.items.*.mode")
+_PROXY = re.compile(r"proxy|bouncer|pool")
+
+
+@dataclass(frozen=True)
+class Check:
+    """The text of a target, and what it needs. `limit` is the reason why it is not stronger."""
+
+    target: str
+    limit: str = ""
+    strength: int = 0
+    sources: dict[str, Json] = field(default_factory=dict)
+    mounts: tuple[Json, ...] = ()
+
+
+def public_host(edge: Edge, stack: Stack) -> str:
+    """Return an edge's host. If a Secret provides it, return the name of its Service, or ""."""
+    if edge.evidence.origin is not Origin.SECRET:
+        return edge.address
+    place = place_of(edge.address, edge.client.namespace, stack)
+    if not place or not edge.service:
+        return ""
+    return place.host.removesuffix(f".{edge.client.namespace}.svc")
+
+
+def strongest(edge: Edge, server: Server, workload: Workload, stack: Stack) -> Check | None:
+    """Return the check for an edge, or None if it would show a part of a Secret."""
+    client = _Client(edge, server, workload, stack)
+    if not client.address:
+        return None
+    if server.scheme not in (*_BUILT_IN_USERS, *_ANONYMOUS):
+        return client.check(client.address)
+    if not edge.service or not (backends := stack.servers(edge.service)):
+        return client.check(client.address, "only the port: the input does not show the server")
+    container, _ = listener(edge.service, server.port, stack)
+    backend = _backend(container, server.scheme, backends[0], stack)
+    if limit := backend.obstacle or _obstacle(client.settings):
+        return client.check(client.address, limit)
+    limit = "no login: none that the gate can share and confirm"
+    best = client.check(client.address, limit)
+    for guess, target in client.guesses():
+        password = client.password(target)
+        if password and backend.accepts(target, password):
+            check = client.check(guess, strength=2 + bool(target.path))
+        elif not password and backend.answers(target, has_password=client.has_password):
+            check = client.check(guess, limit * client.has_password, strength=1)
+        else:
+            continue
+        best = max(best, check, key=lambda found: found.strength)
+    return best
+
+
+def _obstacle(settings: str) -> str:
+    return next((reason for reason, sign in _OBSTACLES.items() if sign.search(settings)), "")
+
+
+def _roles(variables: dict[str, Variable]) -> dict[str, dict[str, str]]:
+    """Return the names of the variables for `user`, `password` and `database`, by their stem."""
+    found: dict[str, dict[str, str]] = {}
+    for match in filter(None, map(_LOGIN_VARIABLE.fullmatch, variables)):
+        found.setdefault(match["stem"].lower(), {})[str(match.lastgroup)] = match[0]
+    return found
+
+
+class _Client:
+    """The settings with which a container reaches one server."""
+
+    def __init__(self, edge: Edge, server: Server, workload: Workload, stack: Stack) -> None:
+        named = {text(container, "name"): container for container, _ in containers(workload)}
+        self._container, self._workload = named[edge.evidence.container], workload
+        self._scheme, self._name = server.scheme, edge.evidence.name
+        self._variables = variables_of(self._container, workload, stack)
+        # One gate serves all containers, so each name can have only one source.
+        self._shared = {name for name, variable in self._variables.items() if variable.source} - {
+            name
+            for container in named.values()
+            for name, other in variables_of(container, workload, stack).items()
+            if other.source and self._variables.get(name, other).source != other.source
+        }
+        self._own = self._variables.get(self._name, Variable("", {}))
+        stem = key_named(self._name).stem
+        self._logins = [
+            names
+            for other, names in _roles(self._variables).items()
+            if other.replace("__", "_") == stem
+            or names_scheme(other, server.scheme)
+            or (server.category is Category.DATABASE and other.endswith(("db", "database")))
+        ]
+        self.has_password = "@" in self._own.value or any("password" in n for n in self._logins)
+        self.settings = "\n".join(
+            f"{name}={variable.value}"
+            for name, variable in self._variables.items()
+            if name == self._name or (stem and name.lower().startswith(stem))
+        )
+        host = public_host(edge, stack)
+        self.address = host and f"{host}:{server.port}"
+        if edge.evidence.origin is Origin.SECRET and self._name in self._shared:
+            self.address = {
+                edge.address: f"$({self._name}):{server.port}",
+                f"{edge.address}:{server.port}": f"$({self._name})",
+            }.get(self._own.value, self.address)
+
+    def guesses(self) -> Iterator[tuple[str, Target]]:
+        """Yield the possible targets that the gate's parser accepts."""
+        plain = f"{self._scheme}://{self.address}"
+        urls = [f"$({self._name})"] * (self._name in self._shared and "://" in self._own.value)
+        logins = [{role: f"$({name})" for role, name in names.items()} for names in self._logins]
+        if not self._own.source and (url := _URL.search(self._own.value)):
+            logins.insert(0, {role: word for role, word in url.groupdict().items() if word})
+        urls += (f"{plain}/{login['database']}" for login in logins if "database" in login)
+        values = {name: self._variables[name].value for name in self._shared}
+        for start, options in product((*urls, plain), ("", *map(self._options, logins))):
+            guess = VARIABLE.sub(self._spelled, start + options)
+            with suppress(OperatorError):
+                for target in leaves(parse_all([(guess, "")], values, probed=False)):
+                    if target.scheme.name == self._scheme:
+                        yield guess, target
+
+    def password(self, target: Target) -> str:
+        """Return the password that the gate would send."""
+        name, path = target.text("password-env"), target.text("password-file")
+        found = (v.value for n, v in self._variables.items() if n == name or v.path == path != "")
+        return next(found, target.password)
+
+    def check(self, target: str, limit: str = "", strength: int = 0) -> Check:
+        """Return a target with the variables and the mounts that it uses."""
+        names = re.findall(r"(?:\$\(|#password-env=)([\w.-]+)", target)
+        sources = {name: self._variables[name].source for name in names}
+        path = target.partition("#password-file=")[2]
+        return Check(target, limit, strength, sources, self._mounts(path))
+
+    def _options(self, login: dict[str, str]) -> str:
+        users = set(_USER_OPTION.findall(" ".join(command(self._container))))
+        user = login.get("user") or (users.pop() if len(users) == 1 else "")
+        name = login.get("password", "").strip("$()")
+        start = user and f"#user={user}"
+        if name in self._variables and (path := self._variables[name].path):
+            return f"{start}#password-file={path}" if self._mounts(path) else ""
+        return f"{start}#password-env={name}" if name in self._shared else ""
+
+    def _spelled(self, use: re.Match[str]) -> str:
+        """Replace `$(NAME)` of a user or a database with its value, if this is a literal."""
+        variable = self._variables.get(use[1])
+        is_literal = variable and not variable.source and not variable.path
+        return quoted(variable.value, b"/?,()") if variable and is_literal else use[0]
+
+    def _mounts(self, path: str) -> tuple[Json, ...]:
+        """Return the mount of a Secret with this file, if every user may read it."""
+        readable = {
+            text(volume, "name")
+            for volume in parts(self._workload.pod, "volumes")
+            if {"secret", "projected"} & set(volume)
+            and not any(mode for place in _MODES for mode in values_at(volume, place))
+        }
+        return tuple(
+            mount | {"readOnly": True}
+            for mount in parts(self._container, "volumeMounts")
+            if text(mount, "name") in readable
+            and f"{path}/".startswith(text(mount, "mountPath").rstrip("/") + "/")
+        )
+
+
+class _Backend:
+    """The users, passwords and databases that a server creates by itself."""
+
+    def __init__(self, container: Json, scheme: str, workload: Workload, stack: Stack) -> None:
+        started = " ".join(command(container))
+        files = map(revealed, mounted(container, workload, stack).values())
+        script = re.sub(r"(?m)^[ \t]*#.*", "", "\n".join((started, *files)))
+        # With `envFrom`, a server also gets settings that are only for its clients.
+        used = {text(item, "name") for item in parts(container, "env")}
+        used.update(re.findall(r"\$[({]?(\w+)", script))
+        variables = {
+            name: variable
+            for name, variable in variables_of(container, workload, stack).items()
+            if (name in used or names_scheme(name, scheme)) and "EMPTY" not in name
+        }
+        self._known = {
+            (role, variables[name].value)
+            for names in _roles(variables).values()
+            for role, name in names.items()
+        }
+        for kind, name in _CREATE.findall(script):
+            self._known.add(("database" if kind.lower() == "database" else "user", name))
+        self._known.update(("user", name) for name in _USER_OPTION.findall(script))
+        if user := _BUILT_IN_USERS.get(scheme):
+            self._known.add(("user", user))
+        settings = "\n".join((script, *(f"{name}={v.value}" for name, v in variables.items())))
+        self.obstacle = _obstacle(settings)
+        image = text(container, "image").rpartition("/")[2]
+        self._is_original = names_scheme(f"{image} {started}", scheme) and not _PROXY.search(image)
+        self._may_need_password = bool(
+            _NEEDS_PASSWORD.search(settings)
+            or "password" in dict(self._known)
+            or any("secretRef" in source for source in parts(container, "envFrom"))
+            or any("secret" in volume for volume in parts(workload.pod, "volumes"))
+        )
+
+    def accepts(self, target: Target, password: str) -> bool:
+        """Return True if the server has the login and the database of a target."""
+        user, database = target.user or target.text("user"), target.path.strip("/")
+        has_database = ("database", database) in self._known
+        match target.scheme.name:
+            case "redis":
+                user, has_database = user or "default", True
+            case "mongodb":
+                # The path names the database of the user, which only a whole URL shows.
+                has_database = bool(target.password)
+            case "postgresql":
+                database = database or user
+                has_database = database == "postgres" or ("database", database) in self._known
+            case "amqp" | "mysql":
+                has_database |= database in ("", "%2F")
+            case _:
+                return False
+        return has_database and {("user", user), ("password", password)} <= self._known
+
+    def answers(self, target: Target, *, has_password: bool) -> bool:
+        """Return True if a target without a login can become ready."""
+        if not self._is_original or target.user or target.path.strip("/"):
+            return False
+        return target.scheme.name in _ANONYMOUS or not (has_password or self._may_need_password)
+
+
+_backend = once_per_stack(_Backend)

@@ -1,0 +1,208 @@
+"""`precheck suggest`: its targets, the dependencies that it leaves out, and its Component."""
+
+from __future__ import annotations
+
+import io
+from contextlib import redirect_stdout
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from service_precheck.cli import suggest
+
+Object = dict[str, Any]
+PASSWORD = "hunter2#@/ $x"
+FROM_SECRET = {"secretKeyRef": {"name": "keys", "key": "password"}}
+LOGIN: Object = {"DB_HOST": "db", "DB_USER": "app", "DB_NAME": "shop", "DB_PASSWORD": FROM_SECRET}
+FULL = "postgresql://db:5432/shop#user=app#password-env=DB_PASSWORD"
+ANONYMOUS = "postgresql://db:5432"
+
+
+def new(kind: str, name: str, **fields: object) -> Object:
+    """Return an object."""
+    return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name}, **fields}
+
+
+def pod(name: str, env: Object, image: str = "shop", **metadata: object) -> Object:
+    """Return a pod. A value in `env` is a text or a `valueFrom`."""
+    items = [{"name": n, "value" if isinstance(v, str) else "valueFrom": v} for n, v in env.items()]
+    spec = {"containers": [{"name": name, "image": image, "env": items}]}
+    return new("Pod", name, spec=spec, metadata={"name": name, "labels": {"app": name}} | metadata)
+
+
+def server(name: str, image: str, port: int, **env: object) -> list[Object]:
+    """Return a Service and its pod."""
+    spec = {"selector": {"app": name}, "ports": [{"port": port}]}
+    return [new("Service", name, spec=spec), pod(name, env, image)]
+
+
+DB = server("db", "postgres", 5432, POSTGRES_USER="app", POSTGRES_DB="shop", PASSWORD=FROM_SECRET)
+SERVERS = [
+    *DB,
+    *server("cache", "redis", 6379),
+    *server("locked", "redis", 6379, REDIS_PASSWORD=FROM_SECRET),
+    *server("secure", "redis", 6379, REDIS_TLS_ENABLED="yes"),
+    *server("docs", "mongo", 27017, MONGODB_REPLICA_SET_NAME="rs0"),
+    *server("api", "api", 80),
+    *server("traces", "collector", 4317),
+    server("empty", "redis", 6379)[0],
+    new("Secret", "keys", stringData={"password": PASSWORD}),
+]
+
+
+def run(*arguments: object) -> str:
+    """Return the output of the command, which must not contain a password."""
+    with redirect_stdout(io.StringIO()) as output:
+        assert suggest.run(list(map(str, arguments)), {}) == 0
+    assert "hunter2" not in output.getvalue()
+    return output.getvalue()
+
+
+def suggested(folder: Path, objects: list[Object], *options: str) -> str:
+    """Return the output for some objects."""
+    (folder / "stack.yaml").write_text(yaml.safe_dump_all(objects))
+    return run(folder, *options)
+
+
+def gates(component: str) -> dict[str, Object]:
+    """Return the gate of each pod."""
+    patches = (yaml.safe_load(item["patch"]) for item in yaml.safe_load(component)["patches"])
+    return {patch["metadata"]["name"]: patch["spec"]["initContainers"][-1] for patch in patches}
+
+
+@pytest.mark.parametrize(
+    ("env", "target"),
+    [
+        (LOGIN, FULL),
+        ({"DB_PASSWORD": FROM_SECRET, "DSN": "postgres://app:$(DB_PASSWORD)@db/shop"}, FULL),
+        (LOGIN | {"DB_PASSWORD": PASSWORD}, ANONYMOUS),
+        (LOGIN | {"DB_USER": "later"}, ANONYMOUS),
+        (LOGIN | {"DB_NAME": "later"}, ANONYMOUS),
+        (LOGIN | {"DB_PASSWORD": {"secretKeyRef": {"name": "other", "key": "a"}}}, ANONYMOUS),
+        (LOGIN | {"DB_SSLMODE": "verify-full"}, "db:5432"),
+        (LOGIN | {"DB_SSLMODE": "disable"}, FULL),
+        ({"DSN": "postgres://app:hunter2@db/shop"}, ANONYMOUS),
+        ({"DSN": "postgres://app:hunter2@db.example.org/shop"}, "db.example.org:5432"),
+        ({"A_HOST": "cache", "B_URL": "redis://cache.default.svc/1"}, "redis://cache:6379"),
+        ({"A_HOST": "locked"}, "locked:6379"),
+        ({"A_HOST": "locked", "A_PASS": FROM_SECRET}, "redis://locked:6379#password-env=A_PASS"),
+        ({"A_HOST": "secure"}, "secure:6379"),
+        ({"A_HOST": "docs"}, "docs:27017"),
+    ],
+)
+def test_strongest_target(tmp_path: Path, env: Object, target: str) -> None:
+    """A target has a login or a protocol only if the server's settings confirm it."""
+    assert gates(suggested(tmp_path, [*SERVERS, pod("shop", env)]))["shop"]["args"] == [target]
+
+
+@pytest.mark.parametrize(
+    ("value", "target"),
+    [
+        ("postgresql+psycopg2://app:hunter2%23%40%2F%20$x@db/shop", "$$(DB_URL)"),
+        ("postgresql://app:hunter2/x@db/shop", ANONYMOUS),
+        ("db.default.svc:5432", "postgresql://$$(DB_URL)"),
+    ],
+)
+def test_address_in_a_secret(tmp_path: Path, value: str, target: str) -> None:
+    """The gate gets only the key that it needs, and a second run recognizes its target."""
+    shop = pod("shop", {})
+    shop["spec"]["containers"][0]["envFrom"] = [{"prefix": "DB_", "secretRef": {"name": "all"}}]
+    objects = [*SERVERS, shop, new("Secret", "all", stringData={"URL": value, "KEY": "hunter2"})]
+    gate = gates(suggested(tmp_path, objects, "--image=example.org/gate:1"))["shop"]
+    assert (gate["image"], gate["args"]) == ("example.org/gate:1", [target])
+    variable = {"name": "DB_URL", "valueFrom": {"secretKeyRef": {"name": "all", "key": "URL"}}}
+    assert gate.get("env", []) == [variable] * ("$" in target)
+    shop["spec"]["initContainers"] = [gate]
+    assert gates(suggested(tmp_path, objects)) == {}
+
+
+def test_absent_secret(tmp_path: Path) -> None:
+    """The same reference confirms a password. Helm values get the same gate as the Component."""
+    objects = [*DB, pod("shop", LOGIN)]
+    (gate,) = yaml.safe_load(suggested(tmp_path, objects, "--output=helm"))["initContainers"]
+    assert gate["args"] == [FULL]
+    assert gates(suggested(tmp_path, objects)) == {"shop": gate}
+
+
+@pytest.mark.parametrize("mode", [{}, {"defaultMode": 0o400}])
+def test_password_file(tmp_path: Path, mode: Object) -> None:
+    """The gate mounts a password only if its own user may read it."""
+    shop = pod("shop", {"A_HOST": "locked", "A_PASSWORD_FILE": "/keys/password"})
+    shop["spec"]["volumes"] = [{"name": "keys", "secret": {"secretName": "keys"} | mode}]
+    shop["spec"]["containers"][0]["volumeMounts"] = [{"name": "keys", "mountPath": "/keys"}]
+    gate = gates(suggested(tmp_path, [*SERVERS, shop]))["shop"]
+    assert ("#password-file=/keys/password" in gate["args"][0]) == (not mode)
+    assert ("volumeMounts" in gate) == (not mode)
+
+
+@pytest.mark.parametrize(
+    ("address", "annotations", "reason"),
+    [
+        ("api:80", {}, "--services"),
+        ("traces:4317", {}, "telemetry"),
+        ("empty:6379", {}, "no running pods"),
+        ("redis://cache:6380", {}, "no TCP port 6380"),
+        ("redis://absent", {}, "does not show this server"),
+        ("redis://cache-7.cache", {}, "no pod has this name"),
+        ("db:5432", {"helm.sh/hook": "pre-install"}, "hook"),
+        ("db:5432", {"argocd.argoproj.io/sync-wave": "-1"}, "deadlock"),
+        ("db:5432", {"service-precheck/targets": "db:5432#optional"}, "already"),
+        ("db:5432", {"linkerd.io/inject": "enabled"}, "mesh"),
+    ],
+)
+def test_left_out(tmp_path: Path, address: str, annotations: Object, reason: str) -> None:
+    """A risky or needless target is listed with its reason."""
+    shop = pod("shop", {"A_URL": address}, annotations=annotations)
+    output = suggested(tmp_path, [*SERVERS, shop])
+    assert gates(output) == {}
+    assert reason in output
+
+
+def test_stores_with_shared_settings(tmp_path: Path) -> None:
+    """Of stores that all name each other, only the queue waits, for its coordination service."""
+    env = {"A_HOST": "one", "B_HOST": "two", "C_HOST": "queue"}
+    objects = [*server("one", "zookeeper", 2181, **env), *server("two", "zookeeper", 2181, **env)]
+    objects += server("queue", "kafka", 9092, **env)
+    assert list(gates(suggested(tmp_path, objects))) == ["queue"]
+
+
+def test_services_that_call_each_other(tmp_path: Path) -> None:
+    """With --services, only the targets on a cycle and telemetry are left out."""
+    objects = server("a", "a", 80, B_URL="http://b", C_URL="http://api", T_URL="traces:4317")
+    objects += server("b", "b", 80, A_URL="http://a")
+    found = gates(suggested(tmp_path, SERVERS + objects, "--services"))
+    assert {name: gate["args"] for name, gate in found.items()} == {"a": ["api:80"]}
+
+
+def test_network_policy(tmp_path: Path) -> None:
+    """Only the workload that a policy admits gets a gate."""
+    rule = {"from": [{"podSelector": {"matchLabels": {"app": "shop"}}}], "ports": [{"port": 5432}]}
+    policy = new("NetworkPolicy", "db", spec={"podSelector": {}, "ingress": [rule]})
+    objects = [*DB, policy, pod("shop", LOGIN), pod("web", LOGIN)]
+    assert list(gates(suggested(tmp_path, objects))) == ["shop"]
+
+
+@pytest.mark.parametrize(("first", "then"), [("db", "shop"), ("shop", "db")])
+def test_order_of_flux(tmp_path: Path, first: str, then: str) -> None:
+    """A workload does not wait for a server from a later release."""
+    group, objects = "helm.toolkit.fluxcd.io", DB[:1]
+    for name, needs in ((first, []), (then, [{"name": first}])):
+        labels = {"app": name, f"{group}/name": name, f"{group}/namespace": "default"}
+        objects.append(pod(name, LOGIN, name, labels=labels))
+        objects.append(
+            new("HelmRelease", name, apiVersion=f"{group}/v2", spec={"dependsOn": needs})
+        )
+    assert list(gates(suggested(tmp_path, objects))) == ["shop"] * (first == "db")
+
+
+def test_several_stacks(tmp_path: Path) -> None:
+    """The Component contains only the gates that fit each stack."""
+    for name, host in (("prod", "db"), ("staging", "cache")):
+        (folder := tmp_path / name).mkdir()
+        suggested(folder, [*SERVERS, pod("shop", LOGIN), pod("web", {"A_HOST": host})])
+        (folder / "kustomization.yaml").write_text("resources: [stack.yaml]")
+    output = run(tmp_path)
+    assert list(gates(output)) == ["shop"]
+    assert "differs between the stacks" in output
