@@ -123,17 +123,11 @@ def as_in_the_chart(objects: list[Object]) -> list[Object]:
 
 
 @contextlib.contextmanager
-def prepared(cluster: Cluster, way: str) -> Iterator[tuple[Namespace, list[Object], Watch]]:
-    """Yield a new namespace with a volume for the database, the objects of a way, and a watch on
-    the pods."""
+def with_volume(cluster: Cluster) -> Iterator[Namespace]:
+    """Yield a new namespace with a volume for the database."""
     with (
         tempfile.TemporaryDirectory(dir=STATE) as folder,
         new_namespace(cluster, "airflow") as namespace,
-        Watch(
-            cluster,
-            namespace.name,
-            lambda container: is_gate(container) or container["name"] == WAITER,
-        ) as watch,
     ):
         os.chown(folder, 999, 999)
         spec = {
@@ -146,6 +140,21 @@ def prepared(cluster: Cluster, way: str) -> Iterator[tuple[Namespace, list[Objec
         namespace.apply(
             {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": metadata, "spec": spec}
         )
+        yield namespace
+
+
+@contextlib.contextmanager
+def prepared(cluster: Cluster, way: str) -> Iterator[tuple[Namespace, list[Object], Watch]]:
+    """Yield a new namespace with a volume for the database, the objects of a way, and a watch on
+    the pods."""
+    with (
+        with_volume(cluster) as namespace,
+        Watch(
+            cluster,
+            namespace.name,
+            lambda container: is_gate(container) or container["name"] == WAITER,
+        ) as watch,
+    ):
         objects = namespace.rendered(STORY)
         # The worker's long grace period would delay the end of the namespace.
         for resource in objects:

@@ -26,6 +26,7 @@ from tests.cluster.bed import (
     ready_since,
     until,
 )
+from tests.cluster.suggested import example, repository
 from tests.cluster.test_describe import wait_for_documented
 from tests.cluster.test_kube import workload
 from tests.cluster.test_why import User
@@ -314,3 +315,29 @@ def test_why_follows_flux(shop: Shop) -> None:
     finally:
         central.kubectl("delete", "kustomization", "--all", "--timeout=60s", check=False)
         home.delete()
+
+
+@pytest.mark.usefixtures("services")
+def test_suggested_gates(shop: Shop) -> None:
+    """With the gates of `suggest`, MySQL's apps start without restarts, also under `restricted`."""
+    namespace = shop.namespace
+    level = "pod-security.kubernetes.io/enforce=restricted"
+    namespace.kubectl("label", "namespace", namespace.name, level)
+    objects = example("mysql", namespace, without=("precheck",))
+    for spec in (resource["spec"] for resource in objects if resource["apiVersion"] == "apps/v1"):
+        spec["replicas"] = 1
+        # The pods' own settings stay as they are, so the gate inherits nothing.
+        spec["template"]["spec"]["containers"][0]["securityContext"] = {
+            "runAsNonRoot": True,
+            "runAsUser": 999,
+            "allowPrivilegeEscalation": False,
+            "capabilities": {"drop": ["ALL"]},
+            "seccompProfile": {"type": "RuntimeDefault"},
+        }
+    shop.create()
+    revision = shop.push(1, repository(objects, namespace, suggests=True))
+    until(lambda: shop.applied(revision), shop.problems)
+    assert set(namespace.restarts().values()) == {0}
+    for pod in map(namespace.pod, ("shop", "orders")):
+        assert gate_result(pod)["exitCode"] == 0
+        assert "#user=app#password-env=" in pod["spec"]["initContainers"][0]["args"][0]

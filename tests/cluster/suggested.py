@@ -1,0 +1,37 @@
+"""Replace the hand-written gates of an example with those of `precheck suggest`."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from pathlib import Path
+
+import yaml
+
+from tests.cluster.bed import EXAMPLES, Namespace, Object
+
+
+def example(story: str, namespace: Namespace, *, without: tuple[str, ...]) -> list[Object]:
+    """Return the objects of an example for a namespace, without some init containers."""
+    text = "".join(path.read_text() for path in sorted((EXAMPLES / story).glob("*.yaml")))
+    objects = list(yaml.safe_load_all(text.replace(".namespace", f".{namespace.name}")))
+    for resource in objects:
+        if pod := resource.get("spec", {}).get("template", {}).get("spec"):
+            found = pod.pop("initContainers", ())
+            if kept := [container for container in found if container["name"] not in without]:
+                pod["initContainers"] = kept
+    return objects
+
+
+def repository(objects: list[Object], namespace: Namespace, *, suggests: bool) -> dict[str, str]:
+    """Return the files of a kustomization, with or without the suggested Component."""
+    files = {"stack.yaml": yaml.safe_dump_all(objects)}
+    if suggests:
+        precheck = Path(sys.executable).with_name("precheck")
+        files["precheck/kustomization.yaml"] = subprocess.check_output(
+            [precheck, "suggest", f"--namespace={namespace.name}", "-"],
+            input=files["stack.yaml"],
+            text=True,
+        )
+    fields = {"resources": ["stack.yaml"], "components": ["precheck"] * suggests}
+    return files | {"kustomization.yaml": yaml.safe_dump(fields)}
