@@ -5,12 +5,15 @@ from __future__ import annotations
 import io
 from contextlib import redirect_stdout
 from pathlib import Path
+from subprocess import check_output
 from typing import Any
 
 import pytest
 import yaml
 
-from service_precheck.cli import suggest
+from service_precheck.cli import lint, suggest
+from service_precheck.stack.model.objects import Workload, classified
+from tests.bed.process import need_cached
 
 Object = dict[str, Any]
 PASSWORD = "hunter2#@/ $x"
@@ -206,3 +209,37 @@ def test_several_stacks(tmp_path: Path) -> None:
     output = run(tmp_path)
     assert list(gates(output)) == ["shop"]
     assert "differs between the stacks" in output
+
+
+@pytest.mark.system
+def test_component_in_an_overlay(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The Component applies despite a prefix and a namespace, and follows a generated Secret."""
+    kustomize = need_cached("kustomize")
+    monkeypatch.setenv("PATH", str(Path(kustomize).parent))
+    shop = pod("shop", LOGIN | {"DB_HOST": "prod-db"})
+    shop["spec"]["initContainers"] = [
+        {"name": "proxy", "image": "proxy", "restartPolicy": "Always"},
+        {"name": "precheck", "image": "service-precheck", "args": ["example.org:443"]},
+    ]
+    template = {"spec": shop["spec"]}
+    spec = {"jobTemplate": {"spec": {"template": template}}}
+    suggested(tmp_path, [*DB, shop, new("CronJob", "report", apiVersion="batch/v1", spec=spec)])
+
+    def write_overlay(password: str, *components: str) -> None:
+        generator = {"name": "keys", "literals": [f"password={password}"]}
+        fields: Object = {"resources": ["stack.yaml"], "namePrefix": "prod-", "namespace": "prod"}
+        fields |= {"secretGenerator": [generator], "components": components}
+        (tmp_path / "kustomization.yaml").write_text(yaml.safe_dump(fields))
+
+    write_overlay("hunter2")
+    (tmp_path / "precheck").mkdir()
+    (tmp_path / "precheck/kustomization.yaml").write_text(run(tmp_path))
+    write_overlay("changed", "precheck")
+    built = map(classified, yaml.safe_load_all(check_output([kustomize, "build", tmp_path])))
+    pods: Object = {found.name: found.pod for found in built if isinstance(found, Workload)}
+    for name in ("prod-shop", "prod-report"):
+        first, gate, last = pods[name]["initContainers"]
+        assert [first, last] == shop["spec"]["initContainers"]
+        assert gate["env"] == pods[name]["containers"][0]["env"][-1:]
+    assert gates(run(tmp_path)) == {}
+    assert lint.run([str(tmp_path)], {}) == 0

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.kubernetes.objects import Json, part, parts, text
-from service_precheck.stack.model.objects import Object, classified
+from service_precheck.stack.model.objects import PATCH_NAME, TEMPLATES, Object, classified
 
 from .documents import InvalidYaml, dump, listed, load
 from .gaps import Gap, Unseen
@@ -25,6 +25,8 @@ from .manifests import Content
 TIMEOUT_SECONDS = 300
 # Carries an object's file and line. With this prefix, it survives a patch of all annotations.
 _SOURCE = "internal.config.kubernetes.io/precheck-source"
+# The end of a generated name.
+_HASH = re.compile(r"-[24-9bcdfghkmt]{10}$")
 # Some builds of kubectl ask the current cluster for its version before any command.
 _ENVIRONMENT = {"KUBECONFIG": os.devnull, "GIT_TERMINAL_PROMPT": "0", "GOGC": "400"}
 
@@ -76,8 +78,25 @@ class Kustomize:
                 timeout=TIMEOUT_SECONDS,
             )
         for manifest, _ in load(done.stdout.decode(errors="replace")):
-            source = part(manifest, "metadata", "annotations").pop(_SOURCE, f"{layer.source}:1")
-            yield classified(manifest, self._namespace, str(source))
+            source = part(manifest, "metadata", "annotations").pop(_SOURCE, "")
+            name = text(manifest, "metadata", "name")
+            if text(manifest, "kind") in TEMPLATES:
+                known = _without_affixes(name, layer)
+            else:
+                known = name if source else _HASH.sub("", name)
+            named = manifest
+            if known != name:
+                named = with_metadata(manifest, "annotations", {PATCH_NAME: known})
+            yield classified(named, self._namespace, str(source or f"{layer.source}:1"))
+
+
+def _without_affixes(name: str, layer: Layer) -> str:
+    """Return a name without the prefix and the suffix of the outermost overlay."""
+    prefix, suffix = text(layer.fields, "nameprefix"), text(layer.fields, "namesuffix")
+    match layer.children.get("resources"):
+        case [Layer() as inner] if not (prefix or suffix):
+            return _without_affixes(name, inner)
+    return name.removeprefix(prefix).removesuffix(suffix)
 
 
 def with_metadata(manifest: Json, name: str, values: Json) -> Json:

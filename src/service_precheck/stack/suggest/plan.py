@@ -81,7 +81,7 @@ def _suggestions(workload: Workload, stack: Stack, *, with_services: bool) -> It
         elif server.category is Category.TELEMETRY:
             found.reason = "telemetry must not block a start"
         elif not (server.category.is_store or with_services):
-            found.reason = "not a store; --services adds it"
+            found.reason = "not a store; see --services"
         else:
             _add_checks(found, edges, server, stack)
         places = (place_of(e.address, workload.namespace, stack) or e.address for e in edges)
