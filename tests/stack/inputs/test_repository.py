@@ -123,3 +123,9 @@ def test_without_kustomize() -> None:
     """A check that silently skips the overlays would always pass."""
     with pytest.raises(OperatorError, match="without kustomize or kubectl"):
         read({"./": {"resources": ["a.yaml"], "namePrefix": "x"}, "a.yaml": service("a")})
+
+
+def test_many_unrelated_examples() -> None:
+    """Each of many variants does not get a copy of many other files."""
+    files = {f"{at}.yaml": service(f"a{max(at, 30)}") for at in range(60)}
+    assert sum(len(stack.objects) for stack in read(files).stacks) == len(files)

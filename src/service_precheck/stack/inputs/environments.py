@@ -12,12 +12,15 @@ from service_precheck.stack.model.objects import Object, Release, Service, Workl
 
 from .manifests import STDIN, Content
 
+# Keeps the cost linear in a collection of unrelated examples, where the rest is a stack of its own.
+MAX_COPIES = 10
+
 
 @dataclass(frozen=True)
 class Environment:
     """Paths that run together. `top` is their first variant, or else their common folder.
 
-    `is_partial` is True if it has no version of an object that has several.
+    `is_partial` is True if it may need objects of another environment.
     """
 
     paths: list[Path]
@@ -43,13 +46,17 @@ def environments(contents: Mapping[Path, Content]) -> Iterator[Environment]:
         names = (step.name for step in (*reversed(path.parents), path) if step in variants)
         groups[tuple(names)].append(path)
     shared = {key[:length] for key in groups for length in range(len(key))}
-    for key in sorted(groups.keys() - shared):
-        paths = [path for length in range(len(key) + 1) for path in groups.get(key[:length], [])]
+    leaves = groups.keys() - shared
+    copies = sum(len(groups.get(key[:length], [])) for key in leaves for length in range(len(key)))
+    may_share = copies <= MAX_COPIES * len(contents)
+    for key in sorted(leaves if may_share else groups):
+        lengths = range(0 if may_share else len(key), len(key) + 1)
+        paths = [path for length in lengths for path in groups.get(key[:length], [])]
         present = {resource for path in paths for resource in contents[path].objects}
         first = min(groups[key])
         common = Path(os.path.commonpath([path for path in paths if path != STDIN] or paths))
         top = next((step for step in (first, *first.parents) if step in variants), common)
-        yield Environment(paths, top, not contested <= present)
+        yield Environment(paths, top, not (may_share and contested <= present))
 
 
 def _conflicts(contents: Mapping[Path, Content]) -> Iterator[tuple[Object, Path, Path]]:

@@ -48,14 +48,13 @@ class Kustomize:
 
     def render(self, layers: list[Layer]) -> list[Content]:
         """Return the content of each layer. Raises OperatorError without kustomize and kubectl."""
+        self._rendered |= {layer: layer.raw for layer in layers if layer.is_plain}
         new = [layer for layer in dict.fromkeys(layers) if layer not in self._rendered]
         with ThreadPoolExecutor(os.cpu_count()) as pool:
             self._rendered.update(zip(new, pool.map(self._render, new), strict=True))
         return [self._rendered[layer] for layer in layers]
 
     def _render(self, layer: Layer) -> Content:
-        if layer.is_plain:
-            return layer.raw
         gaps = layer.raw.gaps
         unbuilt = gaps | {Gap(Unseen.UNBUILT, layer.source)}
         for tolerance in Tolerance:

@@ -137,13 +137,15 @@ def walk(top: Path, *, enters_kustomizations: bool) -> Iterator[Path]:
     """Yield the kustomize folders in a folder, and the files that may be manifests."""
     for folder, folders, names in os.walk(top):
         folders[:] = sorted(set(folders) - _SKIPPED_FOLDERS)
-        if kustomization_in(Path(folder)):
+        if not set(names).isdisjoint(KUSTOMIZATIONS) and kustomization_in(Path(folder)):
             yield Path(folder)
             if not enters_kustomizations:
                 folders.clear()
                 continue
         files = (Path(folder, name) for name in sorted(names) if name not in KUSTOMIZATIONS)
-        yield from (real(f) for f in files if f.suffix in SUFFIXES and os.path.isfile(f))
+        for file in files:
+            if file.suffix in SUFFIXES and os.path.isfile(file):
+                yield real(file) if file.is_symlink() else file
 
 
 def without_ciphertext(resource: Object) -> Object:
