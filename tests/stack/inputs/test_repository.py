@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from service_precheck.cli import lint
 from service_precheck.core.errors import OperatorError
 from service_precheck.stack.inputs.gaps import Unseen
-from tests.stack.builders import service
+from tests.stack.builders import service, workload
 from tests.stack.inputs.trees import flux, manifest, read, services
 
 OVERLAYS = {
@@ -129,3 +130,12 @@ def test_many_unrelated_examples() -> None:
     """Each of many variants does not get a copy of many other files."""
     files = {f"{at}.yaml": service(f"a{max(at, 30)}") for at in range(60)}
     assert sum(len(stack.objects) for stack in read(files).stacks) == len(files)
+
+
+@pytest.mark.parametrize(("sources", "status"), [([], 1), ([{"kind": "Secret", "name": "x"}], 0)])
+def test_unknown_variables(sources: list[object], status: int) -> None:
+    """A variable is not a mistake if Flux may have its value."""
+    client = workload("a", "--timeout=${TIME}", "b:80", "${HOST}:80")
+    objects = [client, workload("b"), service("b", ports=[{"port": "${PORT}"}])]
+    read({"f.yaml": flux("a", "./a", postBuild={"substituteFrom": sources}), "a/a.yaml": objects})
+    assert lint.run(["."], {}) == status

@@ -78,7 +78,7 @@ def _port(use: Use, service: Service, stack: Stack) -> Finding | None:
 def _target_port(use: Use, service: Service, stack: Stack) -> Finding | None:
     """Return the finding that a Service forwards to a port that no container has."""
     rules = {number(rule, "port"): rule for rule in parts(service.manifest, "spec", "ports")}
-    port = use.port or use.default_port or (service.ports[0] if len(rules) == 1 else 0)
+    port = use.port or use.default_port or (service.ports[0] if len(service.ports) == 1 else 0)
     if service.is_headless or port not in rules or not _behind(service, stack):
         return None
     if name := text(rules[port], "targetPort"):

@@ -254,8 +254,9 @@ class Service(Object):
 
     @property
     def ports(self) -> tuple[int, ...]:
-        """The ports of the Service."""
-        return tuple(number(port, "port") for port in parts(self.manifest, "spec", "ports"))
+        """The ports of the Service. There are none if one is unknown, such as `${PORT}`."""
+        ports = tuple(number(port, "port") for port in parts(self.manifest, "spec", "ports"))
+        return ports if all(ports) else ()
 
     def selects(self, workload: Workload) -> bool:
         """Return True if the workload's pods are behind the Service."""

@@ -239,6 +239,13 @@ def gate(container: Json, workload: Workload, stack: Stack) -> Gate:
     return read_arguments(_arguments(container), container, workload, stack)
 
 
+def _has_flux_variables(workload: Workload, stack: Stack) -> bool:
+    """Return True if Flux may replace a `${NAME}` whose value the files do not show."""
+    by = workload.applied_by
+    release = by and stack.named(by.kind, by.namespace, by.name)
+    return bool(release and parts(release.manifest, "spec", "postBuild", "substituteFrom"))
+
+
 def _arguments(container: Json) -> list[str]:
     """Return the arguments of a gate, with the command that it runs afterwards."""
     whole = command(container)
@@ -275,6 +282,9 @@ def read_arguments(
     )
     listed = as_started(given.get(TARGETS_VARIABLE, ""), values if is_literal else {})
     texts += lines(listed, TARGETS_VARIABLE)
+    if _has_flux_variables(workload, stack):
+        texts = [entry for entry in texts if "${" not in entry[0]]
+        mistakes = [mistake for mistake in mistakes if "${" not in mistake.given]
 
     addresses = " ".join(re.sub(r"#[^,]*", "", word) for word, _ in texts)
     ports = _PORT_VARIABLE.findall(addresses)
