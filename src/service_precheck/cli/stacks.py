@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 from collections.abc import Iterator
 from dataclasses import replace
@@ -47,6 +48,8 @@ def read_inputs(program: str, parsed: Arguments) -> Inputs:
         raise OperatorError((Mistake("", "there is no file to read", advice),))
     # The gates run elsewhere. So the check of a `kube:` target must not see the pod of a CI job.
     os.environ.pop("KUBERNETES_SERVICE_HOST", None)
+    # Nearly all objects live until the end, so frequent collections would only cost time.
+    gc.set_threshold(100_000)
     paths, options = [path for path, _ in parsed.operands], parsed.options
     inputs = read_stacks(paths, options["namespace"] or "default", may_download=options["download"])
     for line in _notes(program, inputs):

@@ -80,6 +80,8 @@ def _read_argument(argument: str, environment: Mapping[str, str], *, probed: boo
         # Kubernetes or a shell may have put a variable here, which the application gets untrimmed.
         advice = f"remove it, or write >- in YAML; {variables.ECHO_ADDS_LINE_BREAK}"
         raise rejected("the target ends with a line break", advice, "\n")
+    if not secrets:
+        return node
     return map_leaves(node, lambda leaf: replace(leaf, secrets=(*leaf.secrets, *secrets)))
 
 
@@ -128,6 +130,8 @@ def _read_url(text: str, environment: Mapping[str, str] | None) -> Node:
         node = _read(translation, environment, translate=False)
     else:
         node = read_target(text, environment)
+    if not notes and not driver_notes:
+        return node
     first = next(leaves(node))
     noted = replace(first, notes=(*notes, *driver_notes, *first.notes))
     return map_leaves(node, lambda leaf: noted if leaf is first else leaf)
@@ -147,7 +151,8 @@ def _with_distinct_names(members: list[Node]) -> tuple[Node, ...]:
 
     def set_apart(leaf: Target) -> Target:
         shared = common.get(leaf.address(), leaf.given)
-        return replace(leaf, apart=tuple(pair for pair in leaf.given if pair not in shared))
+        apart = tuple(pair for pair in leaf.given if pair not in shared)
+        return replace(leaf, apart=apart) if apart else leaf
 
     return tuple(map_leaves(member, set_apart) for member in members)
 

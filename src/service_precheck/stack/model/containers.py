@@ -53,7 +53,9 @@ def as_started(word: str, values: Mapping[str, str]) -> str:
 @once_per_stack
 def commands_run(container: Json, workload: Workload, stack: Stack) -> list[Command]:
     """Return the commands that a container runs, including those in scripts from ConfigMaps."""
-    values = links(container, workload, stack)
+    if not command(container):
+        return []
+    values = dict(links(container, workload, stack))
     given = variables(container, workload, stack) | secret_addresses(container, workload, stack)
     public = {name: value for name, value in given.items() if not SECRET_NAME.search(name)}
     values |= {name: as_started(value, values | public) for name, value in public.items()}
@@ -177,6 +179,7 @@ def may_set(name: str, container: Json, workload: Workload, stack: Stack) -> boo
     )
 
 
+@once_per_stack
 def links(container: Json, workload: Workload, stack: Stack) -> dict[str, str]:
     """Return the service links that a container mentions. The name replaces the address."""
     texts = (

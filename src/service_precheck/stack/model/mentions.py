@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
-from functools import lru_cache
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.kubernetes.kinds import built_in
+from service_precheck.protocols import dns, tcp
 from service_precheck.stack.shell.expansion import SECRET_NAME
 from service_precheck.stack.shell.script import Command
 from service_precheck.stack.shell.tools import DEPENDENCY_KINDS, INERT, UNKNOWN_TOOL, Role
@@ -27,7 +27,7 @@ from service_precheck.targets.target import Target
 from .containers import as_started
 from .names import place_of, service_at, stray_place
 from .objects import Stack, Workload
-from .settings import HOST_NAME, Candidate, Meaning, candidates, in_variables
+from .settings import HOST_NAME, Candidate, Meaning, candidates, in_variables, port_in
 
 _DEFAULT_PORTS = {"http": "80", "https": "443"}
 # `db-${i}.db`, a pod of the Service `db`
@@ -170,20 +170,18 @@ def targets_at(address: Address) -> list[Target]:
     port = port or _DEFAULT_PORTS.get(address.scheme, "")
     if not re.fullmatch(HOST_NAME, host) or host.isdecimal():
         return []
-    return _targets([f"{host}:{port}" if port.isdecimal() else host])
+    number = port_in(port)
+    (scheme,) = tcp.SCHEMES if number else dns.SCHEMES
+    return [Target(scheme, host=host, port=number, bare=True)]
 
 
 def valid_targets(texts: Iterable[str]) -> Iterator[Node]:
     """Yield the texts that are valid targets or groups, each once."""
-    return filter(None, map(_parse, dict.fromkeys(texts)))
-
-
-@lru_cache
-def _parse(text: str) -> Node | None:
-    try:
-        return parse(text)
-    except OperatorError:
-        return None
+    for text in dict.fromkeys(texts):
+        try:
+            yield parse(text)
+        except OperatorError:
+            continue
 
 
 def _targets(texts: Iterable[str]) -> list[Target]:

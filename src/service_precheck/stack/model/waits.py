@@ -426,7 +426,7 @@ def _of_program(
 ) -> Iterator[ContainerWait]:
     """Yield the waits of another program than the gate, each once."""
     name, commands = text(container, "name"), commands_run(container, workload, stack)
-    checks = [check for step in commands for check in waits_of(step)]
+    checks = (check for step in commands for check in waits_of(step))
     if where == Where.MAIN:
         if any(path in " ".join(command(container)) for path in files(container, workload, stack)):
             # Workloads often share a script, and each takes its own branch.
@@ -434,7 +434,7 @@ def _of_program(
         is_waiting_job = workload.kind == "Job" and any(check.is_retried for check in checks)
         if not is_waiting_job and not any(map(is_waiting, commands)):
             return
-    elif where != Where.INIT and not checks:
+    elif where != Where.INIT and not any(checks):
         return
     found = list(_in_commands(commands, name, where, stack, workload))
     if where == Where.INIT:

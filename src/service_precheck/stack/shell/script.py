@@ -72,7 +72,7 @@ class Command:
     program: str = field(repr=False)
     arguments: tuple[str, ...] = field(default=(), repr=False)
     context: Context = field(default_factory=Context)
-    variables: Mapping[str, str] = field(default_factory=dict, repr=False, compare=False)
+    variables: Mapping[str, str] = field(default_factory=dict, repr=False, hash=False)
 
 
 class _Jump(Enum):

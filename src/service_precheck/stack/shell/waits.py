@@ -6,6 +6,7 @@ import re
 from collections import defaultdict, deque
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import lru_cache
 
 from .script import Command
 from .tools import DEPENDENCY_KINDS, FILE_TESTS, UNKNOWN_TOOL, WAIT_FOR_KIND, Role, Tool, tool_named
@@ -148,6 +149,7 @@ class Wait:
         return "tcp" if scheme == "dns" and self.subject.port else scheme
 
 
+@lru_cache
 def waits_of(command: Command) -> list[Wait]:
     """Return what a command checks. The list is empty for an unknown program."""
     context, program = command.context, command.program
