@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 from service_precheck.stack.graph import show
+from service_precheck.stack.graph.namespace import with_likely_namespace
 from tests.bed.process import TOOLBOX, run
 from tests.stack.builders import (
     Json,
@@ -94,6 +95,17 @@ def test_a_deadlock() -> None:
     """It blocks those who wait for it, but not those who only have an address."""
     found = graph(*app("b", "b:80"), *app("c", "b:80"), *A_CALLS_B)
     assert [item.name for item in found.order.blocked] == ["b", "c"]
+
+
+@pytest.mark.parametrize(
+    ("host", "namespace", "guess"),
+    [("b.shop.svc", "", "shop"), ("b", "shop", "shop"), ("b", "", ""), ("b.other.svc", "shop", "")],
+)
+def test_the_likely_namespace(host: str, namespace: str, guess: str) -> None:
+    """A guess must connect more clients with their servers."""
+    server = service("b") | {"metadata": {"name": "b", "namespace": namespace}}
+    stack = graph_of(*app("a", B_URL=f"http://{host}:80"), server).stack
+    assert with_likely_namespace(stack)[1] == guess
 
 
 def test_diagrams() -> None:

@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.text import escaped
 from service_precheck.engine.state import ExitStatus
 from service_precheck.stack.graph import show
+from service_precheck.stack.graph.namespace import with_likely_namespace
 from service_precheck.stack.inputs.cluster import read_cluster
 from service_precheck.stack.inputs.kubectl import Kubectl
 from service_precheck.stack.model.objects import Stack
@@ -50,11 +52,20 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     else:
         inputs = read_inputs(SYNTAX.program, parsed)
         stacks, status = inputs.stacks, ExitStatus.MISTAKE if inputs.broken else 0
+        if not parsed.options["namespace"]:
+            stacks = list(map(_in_likely_namespace, stacks))
     graphs = [show.Graph(stack) for stack in stacks if stack.workloads or stack.releases]
     if not graphs:
         raise OperatorError((Mistake("", "there are no workloads", "check the path or namespace"),))
     print(*FORMATS[parsed.options["output"]](graphs), sep="\n")
     return status
+
+
+def _in_likely_namespace(stack: Stack) -> Stack:
+    moved, namespace = with_likely_namespace(stack)
+    if namespace:
+        print_error(f"{SYNTAX.program}: assumed -n {escaped(namespace)} from the addresses\n")
+    return moved
 
 
 def _from_cluster(parsed: Arguments) -> Stack:
