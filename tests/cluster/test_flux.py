@@ -280,7 +280,6 @@ def test_why_follows_flux(shop: Shop) -> None:
             return why(home, *question.split())
 
         until(lambda: all(map(answer().__contains__, phrases)), answer)
-        print(answer())
 
     shop.create(targetNamespace=home.name, path="./base", timeout="30s")
     spec = central.get("kustomization", "shop")["spec"] | {"dependsOn": [{"name": "shop"}]}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from tests.stack.builders import service
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.test_flux import causes
 
@@ -39,4 +40,23 @@ def test_an_address_that_may_be_unused() -> None:
 
 def test_telemetry() -> None:
     """An application works without its collector."""
-    assert causes(calling("OTEL_EXPORTER_OTLP_ENDPOINT", "http://collector:4317"), "shop") == []
+    snapshot = calling("OTEL_EXPORTER_OTLP_ENDPOINT", "http://collector:4317")
+    pod = snapshot.manifest("Pod", "shop")["metadata"]["name"]
+    snapshot.logs[f"shop/{pod}/shop"] = "dial tcp: lookup collector: no such host\n"
+    assert causes(snapshot, "shop") == []
+
+
+def test_two_applications_that_call_each_other() -> None:
+    """Both fail their probes, which is not a deadlock."""
+    snapshot = calling("ORDERS_URL", "http://orders:80")
+    pod = snapshot.manifest("Deployment", "orders")["spec"]["template"]["spec"]
+    pod["containers"][0]["env"] = [{"name": "SHOP_URL", "value": "http://shop:80"}]
+    snapshot.objects.append(service("shop") | {"metadata": {"name": "shop", "namespace": "shop"}})
+    for name in ("shop", "orders"):
+        pod = snapshot.manifest("Pod", name)
+        pod["spec"]["containers"][0]["readinessProbe"] = {"tcpSocket": {"port": 80}}
+        pod["status"]["containerStatuses"][0]["ready"] = False
+        for condition in pod["status"]["conditions"]:
+            condition["status"] = str(not condition["type"].endswith("Ready"))
+    snapshot.now += 600
+    assert sorted(causes(snapshot, "shop")) == ["probe deployment/orders", "probe deployment/shop"]

@@ -19,8 +19,10 @@ def steps(cluster: Cluster, subject: Subject, *, is_asked: bool) -> list[Step]:
     question names the workload, or if its log complains.
     """
     workload, found, needs_log = subject.workload, list[Step](), is_asked
+    telemetry = set()
     for edge in address_edges(workload, cluster.stack):
         if server_of(edge, cluster.stack).category is Category.TELEMETRY:
+            telemetry.add(edge.address)
             continue
         place = cluster.place(workload.aliases.get(edge.address, edge.address), workload.namespace)
         if not place or not cluster.requests.can_read(place.namespace):
@@ -28,16 +30,20 @@ def steps(cluster: Cluster, subject: Subject, *, is_asked: bool) -> list[Step]:
         service = cluster.service(place)
         if service and not service.is_external and service.selects(workload):
             continue
+        if not service and not (is_asked and edge.is_sure):
+            needs_log = True
+            continue
         target = f"{edge.address}:{edge.port}" if edge.port else edge.address
         words = f"cannot reach {target} ({edge.evidence})"
         for blocker in services.blockers(cluster, place, edge.port or services.ANY_PORT, workload):
-            may_be_unused = not service or (
-                isinstance(blocker, Subject) and blocker.workload.is_off
-            )
+            is_off = isinstance(blocker, Subject) and blocker.workload.is_off
             needs_log = True
-            if edge.is_sure and (is_asked or not may_be_unused):
+            if edge.is_sure and (is_asked or not is_off):
                 found.append(Step(subject, words, blocker, target=target, waits=False))
-    return found or (_in_log(cluster, subject) if needs_log else [])
+    if found or not needs_log:
+        return found
+    logged = _in_log(cluster, subject)
+    return [step for step in logged if step.target.partition(":")[0] not in telemetry]
 
 
 def _in_log(cluster: Cluster, subject: Subject) -> list[Step]:
