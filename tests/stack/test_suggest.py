@@ -163,6 +163,13 @@ def test_left_out(tmp_path: Path, address: str, annotations: Object, reason: str
     assert reason in output
 
 
+def test_unknown_api_version(tmp_path: Path) -> None:
+    """No patch replaces the init containers of a kind whose schema kustomize lacks."""
+    shop = pod("shop", LOGIN) | {"apiVersion": "v1beta1"}
+    shop["spec"]["initContainers"] = [{"name": "setup"}]
+    assert "would replace" in suggested(tmp_path, [*DB, shop])
+
+
 def test_stores_with_shared_settings(tmp_path: Path) -> None:
     """Of stores that all name each other, only the queue waits, for its coordination service."""
     env = {"A_HOST": "one", "B_HOST": "two", "C_HOST": "queue"}

@@ -23,6 +23,8 @@ from .policies import is_allowed, namespace_labels
 
 # During other hooks, a server may not exist yet, or no longer.
 _LATE_HOOKS = {"post-install", "post-upgrade", "post-rollback", "PostSync", "Sync"}
+# For other versions, kustomize does not know how to merge lists.
+_API_VERSIONS = ("apps/v1", "batch/v1", "v1")
 _MESH_SWITCHES = ("istio-injection", "linkerd.io/inject", "sidecar.istio.io/inject")
 
 
@@ -41,6 +43,14 @@ def risks(edge: Edge, server: Server, client: Workload, stack: Stack) -> Iterato
         yield "the input does not show this server, or when it starts"
     elif not is_allowed(client, None, server.port, stack):
         yield "a NetworkPolicy may block the connection"
+    yield from _of_client(edge, client, stack)
+
+
+def _of_client(edge: Edge, client: Workload, stack: Stack) -> Iterator[str]:
+    if text(client.manifest, "apiVersion") not in _API_VERSIONS and client.pod.get(
+        "initContainers"
+    ):
+        yield "with this apiVersion, a patch would replace the other init containers"
     marks = namespace_labels(client.namespace, stack) | client.labels
     marks |= part(client.template, "metadata", "annotations")
     if any(marks.get(switch) in ("enabled", "true") for switch in _MESH_SWITCHES):
