@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.kubernetes.objects import Json, parts
-from service_precheck.stack.model.addresses import Endpoint, Form, endpoints
+from service_precheck.stack.model.addresses import Endpoint, endpoints
 from service_precheck.stack.model.edges import edges, wait_edges
 from service_precheck.stack.model.objects import Stack, classified
 from service_precheck.stack.model.waits import gate, waits
@@ -81,14 +81,6 @@ def test_variables(variables: dict[str, str], expected: str) -> None:
     """Variables name servers in many notations. Other words and the own names do not count."""
     ingress = settings("Ingress", spec={"rules": [{"host": "shop.example"}]})
     assert shown(found_in(shell("run", **variables), ingress)) == expected
-
-
-def test_forms() -> None:
-    """An endpoint names its variable, and the form of the whole value."""
-    found = found_in(shell("run", A_HOST="db", B="db:81", C="redis://db/0", D="host=db"))
-    assert [(end.evidence.name, end.form) for end in found] == list(
-        zip(("A_HOST", *"BCD"), Form, strict=True)
-    )
 
 
 @pytest.mark.parametrize(

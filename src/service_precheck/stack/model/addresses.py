@@ -6,7 +6,6 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from enum import Enum, auto
 from itertools import chain
 from pathlib import PurePosixPath
 
@@ -38,15 +37,6 @@ _OWN_STEMS = ("", "app", "base", "http", "server", "web")
 _DOCUMENTS = (".crt", ".html", ".md", ".pem", ".sql")
 
 
-class Form(Enum):
-    """The whole value of a variable: one server in one of three forms, or any OTHER text."""
-
-    HOST = auto()
-    HOST_PORT = auto()
-    URL = auto()
-    OTHER = auto()
-
-
 @dataclass(frozen=True)
 class Endpoint:
     """A server that a setting names.
@@ -54,7 +44,6 @@ class Endpoint:
     port: None if the settings do not give one, or if it is unknown.
     scheme: that of the URL, as written but without `jdbc:`, or "".
     is_sure: False if the host may be another word, or if the workload may not use the setting.
-    form: that of the variable `evidence.name`. It is OTHER for arguments and files.
     """
 
     host: str
@@ -62,7 +51,6 @@ class Endpoint:
     evidence: Evidence
     scheme: str = ""
     is_sure: bool = True
-    form: Form = Form.OTHER
 
 
 def endpoints(workload: Workload, stack: Stack) -> Iterator[Endpoint]:
@@ -89,7 +77,7 @@ def _in_variables(
             is_own = found.key.stem == workload.name.rpartition("-")[2]
             if not is_own or place_of(found.host, namespace, stack):
                 origin = Origin.VARIABLE if isinstance(given[name], str) else Origin.SECRET
-                yield _endpoint(server, origin, container, name, _form(values[name], found))
+                yield _endpoint(server, origin, container, name)
     for name, value in given.items():
         if isinstance(value, SecretValue) and name not in values:
             for server in value.services(name, namespace, stack):
@@ -156,11 +144,9 @@ def _in_file(namespace: str, content: str, readers: set[Workload], stack: Stack)
     return users if len(users.keys() - {None}) >= MIN_OWNERS else {None: [*chain(*users.values())]}
 
 
-def _endpoint(
-    server: Candidate, origin: Origin, container: Json, name: str, form: Form = Form.OTHER
-) -> Endpoint:
+def _endpoint(server: Candidate, origin: Origin, container: Json, name: str) -> Endpoint:
     evidence = Evidence(origin, text(container, "name"), name)
-    return Endpoint(server.host, server.port or None, evidence, server.scheme, server.is_sure, form)
+    return Endpoint(server.host, server.port or None, evidence, server.scheme, server.is_sure)
 
 
 def _as_server(
@@ -220,10 +206,3 @@ def _public_hosts(stack: Stack) -> set[str]:
     paths = {"HTTPRoute": "spec.hostnames.*", "Ingress": "spec.rules.*.host"}
     routes = (resource for resource in stack.objects if resource.kind in paths)
     return {str(host) for route in routes for host in values_at(route.manifest, paths[route.kind])}
-
-
-def _form(value: str, found: Candidate) -> Form:
-    if found.scheme and value.removeprefix("jdbc:").startswith(f"{found.scheme}://"):
-        return Form.URL if value.count("://") == 1 and " " not in value else Form.OTHER
-    forms = {found.host: Form.HOST, f"{found.host}:{found.port}": Form.HOST_PORT}
-    return forms.get(value, Form.OTHER)
