@@ -46,7 +46,7 @@ def edges(client: Workload | Release, stack: Stack) -> Iterator[Edge]:
     """Yield the dependencies of a workload or a release, the waits first."""
     if isinstance(client, Release):
         for needed in client.depends_on:
-            server = stack.named(needed.kind, needed.namespace, needed.name)
+            server = stack.release(needed)
             evidence = Evidence(Origin.FLUX, name="dependsOn")
             yield Edge(client, f"{needed.kind}/{needed.name}", server, evidence, waits=True)
     else:

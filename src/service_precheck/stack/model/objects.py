@@ -323,6 +323,14 @@ class Release(Object):
             for item in parts(self.manifest, "spec", "dependsOn")
         ]
 
+    @property
+    def health_checks(self) -> list[Reference]:
+        """The objects in `healthChecks`. With `wait: true`, Flux ignores this list."""
+        return [
+            Reference.of(check, text(check, "namespace") or self.namespace, text(check, "name"))
+            for check in parts(self.manifest, "spec", "healthChecks")
+        ]
+
 
 class Stack:
     """The objects that run together in one cluster. Of two with the same name, the last counts.
@@ -358,6 +366,11 @@ class Stack:
     def named(self, kind: str, namespace: str, name: str) -> Object | None:
         """Return an object by its name and its kind in lower case, or None."""
         return self._named.get((kind, namespace, name))
+
+    def release(self, reference: Reference | None) -> Release | None:
+        """Return the release that `dependsOn` or Flux's labels name, or None."""
+        found = reference and self.named(reference.kind, reference.namespace, reference.name)
+        return found if isinstance(found, Release) else None
 
     def candidates(self, namespace: str, selector: Mapping[str, object]) -> list[Workload]:
         """Return a short list that includes each workload whose pods match a selector."""

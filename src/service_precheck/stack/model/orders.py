@@ -12,7 +12,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from itertools import groupby
 
-from service_precheck.kubernetes.objects import part, parts, text
+from service_precheck.kubernetes.objects import part
 
 from .objects import HOOK, Object, Release, Stack, Workload, once_per_stack
 
@@ -90,12 +90,7 @@ def health_checks(release: Release, stack: Stack) -> list[Workload | Release]:
         checked: list[Object | None] = [*_members(stack).get(release, ())]
     else:
         checked = [
-            stack.named(
-                text(check, "kind").lower(),
-                text(check, "namespace") or release.namespace,
-                text(check, "name"),
-            )
-            for check in parts(spec, "healthChecks")
+            stack.named(check.kind, check.namespace, check.name) for check in release.health_checks
         ]
     return [
         member
@@ -112,10 +107,7 @@ def release_of(resource: Object, stack: Stack) -> Release | None:
     """
     parents: list[Release] = []
     child = resource
-    while name := child.applied_by:
-        parent = stack.named(name.kind, name.namespace, name.name)
-        if not isinstance(parent, Release) or parent in parents:
-            break
+    while (parent := stack.release(child.applied_by)) and parent not in parents:
         parents.append(child := parent)
     return parents[0] if parents and resource not in parents else None
 

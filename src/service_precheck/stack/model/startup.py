@@ -168,7 +168,7 @@ class Startup:
         applied, ready = Stage(release, Milestone.STARTED), Stage(release, Milestone.READY)
         self._needs[applied], self._needs[ready] = [self._applied(release)], [applied]
         for name in release.depends_on:
-            if isinstance(first := self.stack.named(name.kind, name.namespace, name.name), Release):
+            if first := self.stack.release(name):
                 reason = f"{release} depends on {first.name}"
                 remedy = f"remove {first.name} from the dependsOn of {release}"
                 self._needs[applied].append(Need(_ready(first), reason=reason, remedy=remedy))

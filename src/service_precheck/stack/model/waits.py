@@ -241,8 +241,7 @@ def gate(container: Json, workload: Workload, stack: Stack) -> Gate:
 
 def _has_flux_variables(workload: Workload, stack: Stack) -> bool:
     """Return True if Flux may replace a `${NAME}` whose value the files do not show."""
-    by = workload.applied_by
-    release = by and stack.named(by.kind, by.namespace, by.name)
+    release = stack.release(workload.applied_by)
     return bool(release and parts(release.manifest, "spec", "postBuild", "substituteFrom"))
 
 

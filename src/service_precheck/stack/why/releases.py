@@ -135,10 +135,7 @@ def health_checks(release: Release) -> list[Reference]:
     """Return the objects that a Kustomization waits for."""
     if part(release.manifest, "spec").get("wait"):
         return inventory(release)
-    return [
-        Reference.of(check, text(check, "namespace") or release.namespace, text(check, "name"))
-        for check in parts(release.manifest, "spec", "healthChecks")
-    ]
+    return release.health_checks
 
 
 def destinations(release: Release) -> set[str]:
