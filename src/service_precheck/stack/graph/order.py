@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Mapping
+from collections.abc import Iterator
 from dataclasses import dataclass
 from graphlib import TopologicalSorter
-from typing import TypeVar
+from itertools import product
 
+from service_precheck.stack.model.graphs import components, with_edges
 from service_precheck.stack.model.objects import Object, Release, Stack, Workload
 from service_precheck.stack.model.servers import Category
 from service_precheck.stack.model.startup import Milestone, Need, Stage, Startup, stages
 
 from .dependencies import Dependency
-
-Vertex = TypeVar("Vertex", bound=Hashable)
 
 
 @dataclass(frozen=True)
@@ -29,8 +28,8 @@ def start_order(stack: Stack, dependencies: list[Dependency]) -> StartOrder:
     """Return an order that respects all waits, and all addresses that are not part of a cycle."""
     needs = Startup(stack).reached
     calls = [(start, end) for start, end in _calls(dependencies) if {start, end} <= needs.keys()]
-    component = _components(_with_edges(needs, calls))
-    needs = _with_edges(needs, (call for call in calls if component[call[0]] != component[call[1]]))
+    component = components(with_edges(needs, calls))
+    needs = with_edges(needs, (call for call in calls if component[call[0]] != component[call[1]]))
     depth: dict[Need | Stage, int] = {}
     for node in TopologicalSorter(needs).static_order():
         depth[node] = max((depth[part] for part in needs[node]), default=0) + _takes_a_wave(node)
@@ -49,7 +48,7 @@ def _calls(dependencies: list[Dependency]) -> Iterator[tuple[Stage, Stage]]:
             start = stages(dependency.edge.client, Milestone.STARTED)
             for backend in dependency.backends:
                 if isinstance(backend, Workload):
-                    yield from ((pod, stages(backend, Milestone.READY)[-1]) for pod in start)
+                    yield from product(start, stages(backend, Milestone.READY)[-1:])
 
 
 def _takes_a_wave(node: Need | Stage) -> bool:
@@ -58,34 +57,3 @@ def _takes_a_wave(node: Need | Stage) -> bool:
         return False
     subject = node.subject
     return isinstance(subject, Release) or not (subject.is_ordered and node.pod in subject.pods[1:])
-
-
-def _with_edges(
-    graph: Mapping[Vertex, Iterable[Vertex]], edges: Iterable[tuple[Vertex, Vertex]]
-) -> dict[Vertex, list[Vertex]]:
-    extended = {vertex: list(ends) for vertex, ends in graph.items()}
-    for start, end in edges:
-        extended[start].append(end)
-    return extended
-
-
-def _components(graph: dict[Vertex, list[Vertex]]) -> dict[Vertex, Vertex]:
-    """Return one member of each vertex's strongly connected component (Kosaraju's algorithm)."""
-    backwards = ((end, start) for start, ends in graph.items() for end in ends)
-    transposed = _with_edges(dict.fromkeys(graph, ()), backwards)
-    finished = [vertex for vertex, _ in _postorder(graph, graph)]
-    return dict(_postorder(transposed, reversed(finished)))
-
-
-def _postorder(
-    graph: dict[Vertex, list[Vertex]], roots: Iterable[Vertex]
-) -> Iterator[tuple[Vertex, Vertex]]:
-    """Yield each vertex when a depth-first search leaves it, with the root of that search."""
-    unvisited = dict(graph)
-    for root in (root for root in roots if root in unvisited):
-        path = [(root, iter(unvisited.pop(root)))]
-        while path:
-            if (vertex := next(path[-1][1], None)) is None:
-                yield path.pop()[0], root
-            elif vertex in unvisited:
-                path.append((vertex, iter(unvisited.pop(vertex))))

@@ -13,5 +13,6 @@
 | `servers` | whether an edge leads to a database, a queue, telemetry or another service |
 | `orders` | in which order Helm, Argo CD and Flux create workloads |
 | `startup` | which pods can start, and which are in a deadlock |
+| `graphs` | which vertices of any graph are reachable, or on a common cycle |
 | `roles` | which role the gates of a service account need |
 """

@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from service_precheck.kubernetes.objects import part, text, values_at
 from service_precheck.stack.model.edges import Edge
+from service_precheck.stack.model.graphs import reachable
 from service_precheck.stack.model.names import lacking_svc, place_of
 from service_precheck.stack.model.objects import (
     HOOK,
@@ -148,11 +149,4 @@ def _services(stack: Stack) -> dict[Workload, list[Service]]:
 @once_per_stack
 def _earlier(release: Release, stack: Stack) -> set[Release]:
     """Return the releases on which a release depends, also through others."""
-    found, pending = set(), [release]
-    while pending:
-        for name in pending.pop().depends_on:
-            other = stack.named(name.kind, name.namespace, name.name)
-            if isinstance(other, Release) and other not in found:
-                found.add(other)
-                pending.append(other)
-    return found
+    return reachable(release, lambda other: map(stack.release, other.depends_on))

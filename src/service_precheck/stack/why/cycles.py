@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from service_precheck.stack.model.graphs import components, with_edges
+
 from .answer import (
     Diagnosis,
     Edit,
@@ -37,31 +39,14 @@ def cycles(cluster: Cluster, known: dict[Subject, list[Step]]) -> dict[Diagnosis
             break
     steps = [step for own in known.values() for step in own if {step.subject, step.to} <= stuck]
     pairs = [(step.subject, step.to) for step in steps if isinstance(step.to, Subject)]
-    ahead, behind = _index(pairs), _index([(to, subject) for subject, to in pairs])
+    component = components(with_edges(dict.fromkeys(stuck, ()), pairs))
+    inside: dict[Subject, list[Step]] = {}
+    for step in steps:
+        if isinstance(step.to, Subject) and component[step.to] == component[step.subject]:
+            inside.setdefault(component[step.to], []).append(step)
     found: dict[Diagnosis, list[Step]] = {}
-    for subject in known:
-        if subject in stuck and (members := _reached(ahead, subject) & _reached(behind, subject)):
-            stuck -= members
-            inside = [step for step in steps if {step.subject, step.to} <= members]
-            found.setdefault(_cause(cluster, inside), []).extend(inside)
-    return found
-
-
-def _index(pairs: list[tuple[Subject, Subject]]) -> dict[Subject, set[Subject]]:
-    index: dict[Subject, set[Subject]] = {}
-    for first, second in pairs:
-        index.setdefault(first, set()).add(second)
-    return index
-
-
-def _reached(index: dict[Subject, set[Subject]], start: Subject) -> set[Subject]:
-    """Return the subjects that one or more steps lead to."""
-    found: set[Subject] = set()
-    queue = [start]
-    for subject in queue:
-        new = index.get(subject, set()) - found
-        found |= new
-        queue += new
+    for cycle in inside.values():
+        found.setdefault(_cause(cluster, cycle), []).extend(cycle)
     return found
 
 

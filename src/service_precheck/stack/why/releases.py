@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterator
 
 from service_precheck.kubernetes.objects import number, part, parts, text
+from service_precheck.stack.model.graphs import reachable
 from service_precheck.stack.model.objects import RELEASES, Object, Reference, Release
 
 from .requests import FLUX_KINDS, Requests
@@ -56,14 +57,9 @@ class Releases:
             if release.kind == "HelmRelease" and (parent := self.get(release.applied_by)):
                 yield parent
 
-    def upstream(self, release: Release) -> list[Release]:
+    def upstream(self, release: Release) -> set[Release]:
         """Return a release, and all that it depends on directly or indirectly."""
-        queue, seen = [release], {release}
-        for current in queue:
-            new = set(filter(None, map(self.get, current.depends_on))) - seen
-            seen |= new
-            queue += new
-        return queue
+        return {release, *reachable(release, lambda other: map(self.get, other.depends_on))}
 
     def sources(self, release: Release) -> list[Reference]:
         """Return the source of a release. A HelmChart is followed by its own source."""

@@ -1,0 +1,52 @@
+"""Searches in directed graphs that graphlib lacks. Each takes linear time, without recursion."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from typing import TypeVar
+
+Vertex = TypeVar("Vertex", bound=Hashable)
+
+
+def reachable(
+    start: Vertex, successors: Callable[[Vertex], Iterable[Vertex | None]]
+) -> set[Vertex]:
+    """Return the vertices that one or more edges lead to. None is an edge that leads nowhere."""
+    found, queue = set[Vertex](), [start]
+    for vertex in queue:
+        new = set(filter(None, successors(vertex))) - found
+        found |= new
+        queue += new
+    return found
+
+
+def with_edges(
+    graph: Mapping[Vertex, Iterable[Vertex]], edges: Iterable[tuple[Vertex, Vertex]]
+) -> dict[Vertex, list[Vertex]]:
+    """Return a copy of a graph with further edges between its vertices."""
+    extended = {vertex: list(ends) for vertex, ends in graph.items()}
+    for start, end in edges:
+        extended[start].append(end)
+    return extended
+
+
+def components(graph: dict[Vertex, list[Vertex]]) -> dict[Vertex, Vertex]:
+    """Return one member of each vertex's strongly connected component (Kosaraju's algorithm)."""
+    backwards = ((end, start) for start, ends in graph.items() for end in ends)
+    transposed = with_edges(dict.fromkeys(graph, ()), backwards)
+    finished = [vertex for vertex, _ in _postorder(graph, graph)]
+    return dict(_postorder(transposed, reversed(finished)))
+
+
+def _postorder(
+    graph: dict[Vertex, list[Vertex]], roots: Iterable[Vertex]
+) -> Iterator[tuple[Vertex, Vertex]]:
+    """Yield each vertex when a depth-first search leaves it, with the root of that search."""
+    unvisited = dict(graph)
+    for root in (root for root in roots if root in unvisited):
+        path = [(root, iter(unvisited.pop(root)))]
+        while path:
+            if (vertex := next(path[-1][1], None)) is None:
+                yield path.pop()[0], root
+            elif vertex in unvisited:
+                path.append((vertex, iter(unvisited.pop(vertex))))
