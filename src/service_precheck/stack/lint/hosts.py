@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from service_precheck.core.errors import similar
 from service_precheck.kubernetes.objects import text
 from service_precheck.stack.model.creators import has_creator, may_be_unseen
 from service_precheck.stack.model.names import Place, lacking_svc, place_of, set_of, stray_place
-from service_precheck.stack.model.objects import Object, Service, Stack, Workload, once_per_stack
+from service_precheck.stack.model.objects import (
+    TEMPLATES,
+    Object,
+    Service,
+    Stack,
+    Workload,
+)
 from service_precheck.stack.model.spelling import is_typo, lookalikes, namesakes
 
 from .findings import Finding, Level, Rule, missing
@@ -98,7 +104,7 @@ def _meant(use: Use, place: Place, stack: Stack) -> tuple[list[str], bool]:
     if owner and (governing := text(owner.manifest, "spec", "serviceName")):
         # In a setting, the name of a pod without a port is often only its identity.
         return [f"{name}.{governing}"], use.blocks or use.port is not None
-    own = _services(_by_workload(stack).get((namespace, set_of(place.pod) or name), []), use, place)
+    own = _services(_of_workload(namespace, set_of(place.pod) or name, stack), use, place)
     if near := [service.name for service in own if _accepts(service, use.port)]:
         return similar(name, near) or near, True
     others = _services(lookalikes("service", namespace, name, stack), use, place)
@@ -117,7 +123,7 @@ def _meant(use: Use, place: Place, stack: Stack) -> tuple[list[str], bool]:
     return similar(name, (other.name for other in others if other.name not in fitting)), False
 
 
-def _services(candidates: list[Object], use: Use, place: Place) -> list[Service]:
+def _services(candidates: Iterable[Object], use: Use, place: Place) -> list[Service]:
     """Return the Services that a client may mean. The exporter `db-metrics` needs another `db`."""
     return [
         service
@@ -128,14 +134,11 @@ def _services(candidates: list[Object], use: Use, place: Place) -> list[Service]
     ]
 
 
-@once_per_stack
-def _by_workload(stack: Stack) -> dict[tuple[str, str], list[Object]]:
-    """Return the Services of each workload, by its namespace and its name."""
-    index = defaultdict[tuple[str, str], list[Object]](list)
-    for service in stack.services.values():
-        for workload in stack.servers(service):
-            index[workload.namespace, workload.name].append(service)
-    return index
+def _of_workload(namespace: str, name: str, stack: Stack) -> Iterator[Service]:
+    """Yield the Services of the workloads with a name."""
+    for kind in TEMPLATES:
+        if isinstance(workload := stack.named(kind.lower(), namespace, name), Workload):
+            yield from stack.services_of.get(workload, ())
 
 
 def _accepts(service: Service, port: int | None) -> bool:

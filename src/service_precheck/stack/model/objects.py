@@ -392,6 +392,15 @@ class Stack:
         behind = self.behind(service)
         return [other for other in behind if other.kind not in ("CronJob", "Job", "Pod")] or behind
 
+    @cached_property
+    def services_of(self) -> Mapping[Workload, list[Service]]:
+        """The Services of each workload that serves any."""
+        index: dict[Workload, list[Service]] = {}
+        for service in self.services.values():
+            for workload in self.servers(service):
+                index.setdefault(workload, []).append(service)
+        return index
+
 
 def once_per_stack(reader: Reader) -> Reader:
     """Cache a function whose last argument is a stack. Callers must not change its results."""

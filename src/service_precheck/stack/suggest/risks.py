@@ -131,19 +131,10 @@ def _values(workload: Workload, path: str) -> set[str]:
 
 def _served(edge: Edge, workload: Workload, stack: Stack) -> Iterator[Server]:
     """Yield the stores that a workload provides."""
-    for service in _services(stack).get(workload, ()):
+    for service in stack.services_of.get(workload, ()):
         server = server_of(replace(edge, server=service, port=None, scheme=""), stack)
         if server.category.is_store:
             yield server
-
-
-@once_per_stack
-def _services(stack: Stack) -> dict[Workload, list[Service]]:
-    found: dict[Workload, list[Service]] = {}
-    for service in stack.services.values():
-        for workload in stack.servers(service):
-            found.setdefault(workload, []).append(service)
-    return found
 
 
 @once_per_stack
