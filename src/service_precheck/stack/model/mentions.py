@@ -27,6 +27,7 @@ from service_precheck.targets.target import Target
 from .containers import as_started
 from .names import place_of, service_at, stray_place
 from .objects import Stack, Workload
+from .selectors import selected
 from .settings import HOST_NAME, Candidate, Meaning, candidates, in_variables, port_in
 
 _DEFAULT_PORTS = {"http": "80", "https": "443"}
@@ -39,6 +40,7 @@ _HOST_THEN_PORT = re.compile(
     rf"""(-h )?(?<![\w./$-])({HOST_NAME})["', ]++(?(1)-[pP] |(?:port=)?)(\d{{4,5}})(?![\w.])"""
 )
 _KINDS = ("daemonset", "deployment", "job", "pod", "service", "statefulset")
+_LONG_RUNNING = ("DaemonSet", "Deployment", "StatefulSet")
 # A pod may meet any other condition of `kubectl wait` long before it is ready.
 _READY = re.compile(r"(?:condition=(?:containers)?ready(?:=true)?)?", re.IGNORECASE)
 
@@ -133,22 +135,13 @@ class Mentions:
         namespace = own if "$" in resource.namespace else resource.namespace or own
         paths = []
         if kind.name == "pod" and resource.selector:
-            paths = [str(workload) for workload in self._selected(resource.selector, namespace)]
+            owners = selected("pod", resource.selector, namespace, self._stack)
+            paths = [str(owner) for owner in owners if owner.kind in _LONG_RUNNING]
         elif may_be_missing or self._stack.named(kind.name, namespace, resource.name):
             paths = [f"{kind.name}/{resource.name}"]
         start = "kube://" if namespace == own else f"kube://{namespace}/"
         only_exists = kind.name == "pod" and not _READY.fullmatch(resource.condition)
         return _targets(start + path + ("#exists" if only_exists else "") for path in paths)
-
-    def _selected(self, selector: str, namespace: str) -> Iterator[Workload]:
-        """Yield the workloads whose pods have the labels of a selector such as `app=db,tier=a`."""
-        pairs = (pair.partition("=") for pair in selector.split(","))
-        labels = {key: value.lstrip("=") for key, _, value in pairs}
-        for workload in self._stack.candidates(namespace, labels):
-            is_owner = workload.kind in ("DaemonSet", "Deployment", "StatefulSet")
-            matches = all(workload.labels.get(key) == value for key, value in labels.items())
-            if is_owner and matches and workload.namespace == namespace:
-                yield workload
 
 
 def addresses_in(command: Command) -> list[Address]:

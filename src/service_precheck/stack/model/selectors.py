@@ -1,4 +1,4 @@
-"""Find out which workloads a `kube:` target chooses with `#selector=`."""
+"""Find out which workloads a selector chooses, as in `#selector=` and `kubectl wait -l`."""
 
 from __future__ import annotations
 
