@@ -6,14 +6,9 @@ from collections.abc import Iterator
 
 from service_precheck.kubernetes.objects import text as text_of
 from service_precheck.stack.model.names import place_of
-from service_precheck.stack.model.objects import Workload
+from service_precheck.stack.model.objects import Stack, Workload
 from service_precheck.stack.model.startup import Startup, Step
-from service_precheck.stack.model.waits import (
-    PROBES,
-    ContainerWait,
-    Where,
-    late_listener,
-)
+from service_precheck.stack.model.waits import PROBES, ContainerWait, Where, late_listener, waits
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 
@@ -22,7 +17,7 @@ from .findings import Finding, Level, Rule
 
 def check_cycles(startup: Startup) -> Iterator[Finding]:
     """Yield a finding for each deadlock."""
-    return (_cycle(cycle, startup) for cycle in startup.cycles())
+    return (_cycle(cycle, startup.stack) for cycle in startup.cycles())
 
 
 def check_local(workload: Workload, target: Target, wait: ContainerWait) -> Iterator[Finding]:
@@ -33,7 +28,7 @@ def check_local(workload: Workload, target: Target, wait: ContainerWait) -> Iter
         yield Finding(Level.ERROR, Rule.CYCLE, workload, *late)
 
 
-def _cycle(cycle: list[Step], startup: Startup) -> Finding:
+def _cycle(cycle: list[Step], stack: Stack) -> Finding:
     """Return the finding that workloads or releases wait for each other."""
     # Start with a container's wait, if there is one.
     start = next((at for at, step in enumerate(cycle) if isinstance(step.reason, ContainerWait)), 0)
@@ -45,7 +40,7 @@ def _cycle(cycle: list[Step], startup: Startup) -> Finding:
     if others:
         names = f"{', '.join(other.name for other in others)} and {last.name}"
         problem, remedy = f"{names} wait for each other", remedy or "remove one of these waits"
-    elif isinstance(subject, Workload) and (remedy := _for_peers(subject, startup)):
+    elif isinstance(subject, Workload) and (remedy := _for_peers(subject, stack)):
         problem = "it waits for its own pods"
     else:
         problem, remedy = "it waits for itself", remedy or "remove this wait"
@@ -65,16 +60,16 @@ def _reason(step: Step) -> str:
     )
 
 
-def _for_peers(workload: Workload, startup: Startup) -> str:
+def _for_peers(workload: Workload, stack: Stack) -> str:
     """Return the changes that let the pods of a StatefulSet wait for each other, or ""."""
     name = text_of(workload.manifest, "spec", "serviceName")
-    service = startup.stack.services.get((workload.namespace, name))
+    service = stack.services.get((workload.namespace, name))
     if service is None or not service.is_headless or len(workload.pods) < 2:
         return ""
     pods, connects = set(), False
-    for wait in startup.waits[workload]:
+    for wait in waits(workload, stack):
         for target in leaves(wait.node):
-            place = place_of(target.host, workload.namespace, startup.stack)
+            place = place_of(target.host, workload.namespace, stack)
             if wait.is_sure and place and place.service == name:
                 pods.add(place.pod)
                 connects |= wait.where != Where.READINESS_PROBE and (

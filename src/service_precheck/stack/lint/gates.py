@@ -12,7 +12,6 @@ from service_precheck.protocols.kube.options import NODE_NAME_HINT, Spec
 from service_precheck.stack.model.containers import command, linked_service, may_have
 from service_precheck.stack.model.objects import Stack, Workload
 from service_precheck.stack.model.spelling import lookalikes
-from service_precheck.stack.model.startup import Startup
 from service_precheck.stack.model.waits import (
     Gate,
     Where,
@@ -30,7 +29,7 @@ from .image import lacks
 _SHELLS = ("ash", "bash", "dash", "sh")
 
 
-def check_gates(workload: Workload, startup: Startup) -> Iterator[Finding]:
+def check_gates(workload: Workload, stack: Stack) -> Iterator[Finding]:
     """Yield the mistakes in the arguments of the gates in a workload's containers."""
     for container, where in containers(workload):
         program = command(container)[0] if container.get("command") and command(container) else ""
@@ -41,7 +40,7 @@ def check_gates(workload: Workload, startup: Startup) -> Iterator[Finding]:
             )
             remedy = "remove command, and write the targets into args"
             yield Finding(Level.ERROR, Rule.SHELL, workload, problem, remedy)
-        elif not is_gate(container) and lacks(program, container, workload, startup.stack):
+        elif not is_gate(container) and lacks(program, container, workload, stack):
             # The message omits the command, because a target may contain a password.
             problem = (
                 f"the command of the container {text_of(container, 'name')} is not a program in "
@@ -51,14 +50,12 @@ def check_gates(workload: Workload, startup: Startup) -> Iterator[Finding]:
             yield Finding(Level.ERROR, Rule.PROGRAM, workload, problem, remedy)
         if not is_gate(container):
             continue
-        found = gate(container, workload, startup.stack)
+        found = gate(container, workload, stack)
         for mistake in found.mistakes:
             given = f" ({mistake.given!r})" if mistake.given else ""
             problem = f"the gate rejects its input: {mistake.wrong}{given}"
             yield Finding(Level.ERROR, Rule.TARGET, workload, problem, mistake.right)
-        if has_gate_image(container) and not may_have(
-            "NODE_NAME", container, workload, startup.stack
-        ):
+        if has_gate_image(container) and not may_have("NODE_NAME", container, workload, stack):
             for target in (leaf for node in found.targets for leaf in leaves(node)):
                 if target.scheme.name == "kube" and Spec.from_target(target).same_node:
                     problem = (
@@ -66,8 +63,8 @@ def check_gates(workload: Workload, startup: Startup) -> Iterator[Finding]:
                     )
                     yield Finding(Level.ERROR, Rule.TARGET, workload, problem, NODE_NAME_HINT)
         if has_gate_image(container):
-            yield from _links(found.unknown, container, workload, startup.stack)
-            yield from _programs(found, container, workload, startup.stack)
+            yield from _links(found.unknown, container, workload, stack)
+            yield from _programs(found, container, workload, stack)
         limit = "--timeout" if found.options.get("timeout") else ""
         if any(node.option("timeout") and not node.option("optional") for node in found.targets):
             limit = limit or "#timeout="

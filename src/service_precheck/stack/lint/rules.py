@@ -58,7 +58,7 @@ def skipped(stack: Stack) -> Iterator[tuple[str, str]]:
 def _all(startup: Startup) -> Iterator[Finding]:
     stack = startup.stack
     for workload in stack.workloads:
-        yield from check_gates(workload, startup)
+        yield from check_gates(workload, stack)
         for wait in (wait for wait in waits(workload, stack) if wait.is_sure):
             for target in targets_of(wait.node):
                 if target.scheme.name == "kube":

@@ -161,7 +161,7 @@ def _service_of(link: re.Match[str]) -> str:
 def _may_link(name: str, workload: Workload, stack: Stack) -> bool:
     """Return True if a workload may get the variables of a Service, even an unknown one."""
     service = stack.services.get((workload.namespace, name))
-    has_no_address = service and (service.is_headless or service.external_name)
+    has_no_address = service and not service.has_cluster_ip
     are_on = workload.pod.get("enableServiceLinks") is not False
     return name == "kubernetes" or (are_on and not has_no_address)
 

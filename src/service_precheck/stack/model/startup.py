@@ -23,7 +23,7 @@ from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
 
 from .creators import may_appear
-from .names import place_of
+from .names import place_of, set_of
 from .objects import Object, Release, Service, Stack, Workload
 from .orders import Order, health_checks, orders, release_of
 from .selectors import selected
@@ -351,7 +351,6 @@ def object_of(target: Target, workload: Workload, stack: Stack) -> Object | None
         return None
     kind, namespace, name = named
     found = stack.named(*named)
-    owner, _, ordinal = name.rpartition("-")
-    if found is None and kind == "pod" and ordinal.isdecimal():
+    if found is None and kind == "pod" and (owner := set_of(name)):
         return stack.named("statefulset", namespace, owner)
     return found
