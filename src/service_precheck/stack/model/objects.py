@@ -403,7 +403,10 @@ class Stack:
 
 
 def once_per_stack(reader: Reader) -> Reader:
-    """Cache a function whose last argument is a stack. Callers must not change its results."""
+    """Cache a function whose last argument is a stack. Callers must not change its results.
+
+    Arguments count by their identity, so they must be parts of the stack, not texts or numbers.
+    """
 
     @wraps(reader)
     def cached(*arguments: object) -> object:

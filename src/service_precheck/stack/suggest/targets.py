@@ -8,9 +8,10 @@ a later job may have to create them.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import cache
 from itertools import product
 
 from service_precheck.core.errors import OperatorError
@@ -96,7 +97,7 @@ def strongest(edge: Edge, server: Server, workload: Workload, stack: Stack) -> C
     if not edge.service or not (backends := stack.servers(edge.service)):
         return client.check(client.address, "only the port: the input does not show the server")
     container, _ = listener(edge.service, server.port, stack)
-    backend = _backend(container, server.scheme, backends[0], stack)
+    backend = _backend(container, backends[0], stack)(server.scheme)
     if limit := backend.obstacle or _obstacle(client.settings):
         return client.check(client.address, limit)
     limit = "no login: none that the gate can share and confirm"
@@ -285,4 +286,7 @@ class _Backend:
         return target.scheme.name in _ANONYMOUS or not (has_password or self._may_need_password)
 
 
-_backend = once_per_stack(_Backend)
+@once_per_stack
+def _backend(container: Json, workload: Workload, stack: Stack) -> Callable[[str], _Backend]:
+    """Return a function that reads a server's settings once for each scheme."""
+    return cache(lambda scheme: _Backend(container, scheme, workload, stack))
