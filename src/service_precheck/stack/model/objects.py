@@ -359,7 +359,9 @@ class Stack:
             for resource in self.objects
         }
         self._with_label = defaultdict[tuple[str, str, str], list[Workload]](list)
+        self._in_namespace = defaultdict[str, list[Workload]](list)
         for workload in self.workloads:
+            self._in_namespace[workload.namespace].append(workload)
             for label, value in workload.labels.items():
                 self._with_label[workload.namespace, label, str(value)].append(workload)
 
@@ -373,13 +375,13 @@ class Stack:
         return found if isinstance(found, Release) else None
 
     def candidates(self, namespace: str, selector: Mapping[str, object]) -> list[Workload]:
-        """Return a short list that includes each workload whose pods match a selector."""
+        """Return a few workloads of a namespace, among them all whose pods match a selector."""
         lists = (
             self._with_label.get((namespace, label, str(value)), [])
             for label, value in selector.items()
             if label not in _POD_LABELS
         )
-        return min(lists, key=len, default=self.workloads)
+        return min(lists, key=len, default=self._in_namespace[namespace])
 
     def behind(self, service: Service) -> list[Workload]:
         """Return the workloads whose pods are behind a Service."""

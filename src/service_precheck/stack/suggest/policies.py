@@ -41,7 +41,7 @@ def _rules(stack: Stack) -> dict[tuple[Workload, str], list[Json]]:
         selector = part(spec, "podSelector")
         implied = ["Ingress", "Egress"] if spec.get("egress") else ["Ingress"]
         for workload in stack.candidates(policy.namespace, part(selector, "matchLabels")):
-            if workload.namespace == policy.namespace and _selects(selector, workload.labels):
+            if _selects(selector, workload.labels):
                 for direction in map(str, values_at(spec, "policyTypes.*") or implied):
                     found[workload, direction] += parts(spec, direction.lower())
     return found
