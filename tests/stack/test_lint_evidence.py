@@ -150,6 +150,7 @@ def test_unseen_parts_soften_an_error(host: str, level: str) -> None:
         ("store.test.svc", "warning missing: did you mean store.shop.svc?"),
         ("store.staging", "warning missing: did you mean store.shop?"),
         ("store.tools", "error missing: did you mean store.shop?"),
+        ("store.shop.cluster.local", "error missing: write store.shop.svc"),
         ("store.com", ""),
         ("queue.test.svc", ""),
     ],

@@ -25,7 +25,7 @@ from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
 
 from .containers import as_started
-from .names import place_of, service_at, stray_place
+from .names import lacking_svc, place_of, service_at, stray_place
 from .objects import Stack, Workload
 from .selectors import selected
 from .settings import HOST_NAME, Candidate, Meaning, candidates, in_variables, port_in
@@ -105,7 +105,7 @@ class Mentions:
             service = self._stack.services.get((namespace, pod[2]))
             if service and not service.selects(self._workload):
                 address = replace(address, host=pod[1])
-        place = place_of(address.host, namespace, self._stack)
+        place = place_of(lacking_svc(address.host) or address.host, namespace, self._stack)
         place = place or stray_place(address.host, self._stack)
         # A request to the API server is only the means to wait for something else.
         return targets_at(address) if place and place.service != "kubernetes" else []
