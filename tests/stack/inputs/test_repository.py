@@ -139,3 +139,10 @@ def test_unknown_variables(sources: list[object], status: int) -> None:
     objects = [client, workload("b"), service("b", ports=[{"port": "${PORT}"}])]
     read({"f.yaml": flux("a", "./a", postBuild={"substituteFrom": sources}), "a/a.yaml": objects})
     assert lint.run(["."], {}) == status
+
+
+def test_an_unused_file_in_a_subfolder() -> None:
+    """A leftover is not a stack, but a folder that the kustomization never uses is one."""
+    files = {"a/new.yaml": service("new"), "a/old.yaml": service("old"), "b/b.yaml": service("b")}
+    inputs = read({"./": {"resources": ["a/new.yaml"]}, **files})
+    assert services(inputs) == {".": ["new"], "b/b.yaml": ["b"]}

@@ -86,6 +86,13 @@ class _Repository:
             else:
                 self._raw.setdefault(path, files.read(path))
         self.gaps = {gap for content in self._raw.values() for gap in content.gaps}
+        # The kustomize folders, and the subfolders from which they take files.
+        self._managed = self._overlays.keys() | {
+            path.parent
+            for top in self._overlays
+            for path in self._raw[top].paths
+            if path not in self._overlays and top in path.parents
+        }
 
     def stacks(self) -> Iterator[Stack]:
         """Yield the stacks, and add their gaps to `gaps`."""
@@ -117,7 +124,7 @@ class _Repository:
             return False
         if followed:
             return not applied.intersection(path.parents) <= followed.paths
-        return path.parent in self._overlays or not applied.isdisjoint(path.parents)
+        return path.parent in self._managed or not applied.isdisjoint(path.parents)
 
     def _entries(self) -> list[Path]:
         included = {path for top in self._overlays for path in self._raw[top].paths - {top}}
