@@ -225,3 +225,21 @@ def test_the_cost_of_mistakes_is_linear() -> None:
         return sum(entry.callcount for entry in profile.getstats())
 
     assert calls(40) < 2.5 * calls(20)
+
+
+@pytest.mark.parametrize(
+    ("data", "expected"),
+    [
+        ({"host": "store", "port": "5432"}, "error port: use 6432"),
+        ({"db-host": "stor", "db-port": "6432"}, "error missing: did you mean store?"),
+        ({"host": "store", "pin": "5432"}, ""),
+    ],
+)
+def test_the_keys_of_a_secret(data: Json, expected: str) -> None:
+    """The key shows that a value is a host or a port, even if the variable's name does not."""
+    env = [
+        {"name": name, "valueFrom": {"secretKeyRef": {"name": "db", "key": key}}}
+        for name, key in zip("AB", data, strict=True)
+    ]
+    client = with_pod(workload("web"), initContainers=[shell("nc -z $A $B") | {"env": env}])
+    assert_verdict(expected, client, resource("v1 Secret", "db", stringData=data), *STORE)

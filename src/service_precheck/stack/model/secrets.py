@@ -32,6 +32,7 @@ class SecretValue:
     """One value of a Secret. Its text is empty if it is encrypted or binary."""
 
     _text: str = field(repr=False)
+    key: str
 
     def reveal(self) -> str:
         """Return the whole text, for comparisons. No part of it may reach any output."""
@@ -39,6 +40,8 @@ class SecretValue:
 
     def address(self, name: str, namespace: str, stack: Stack) -> str:
         """Return the value of the variable `name` as a port, hosts or `SCHEME://HOSTS`, or ""."""
+        if self.key.lower().endswith(("host", "port")) and not SECRET_NAME.search(name):
+            name = self.key
         meaning, value = key_named(name).meaning, self._text.strip()
         if meaning in (Meaning.LOGIN, Meaning.UNUSED) or SECRET_NAME.search(name):
             return ""
@@ -73,7 +76,7 @@ def values_of(secret: Object) -> dict[str, SecretValue]:
     encoded, plain = part(secret.manifest, "data"), part(secret.manifest, "stringData")
     values = {key: _decoded(text(encoded, key)) for key in encoded}
     values |= {key: str(value or "") for key, value in plain.items()}
-    return {str(key): SecretValue(value) for key, value in values.items()}
+    return {str(key): SecretValue(value, str(key)) for key, value in values.items()}
 
 
 def _decoded(value: str) -> str:
