@@ -243,3 +243,27 @@ def test_the_keys_of_a_secret(data: Json, expected: str) -> None:
     ]
     client = with_pod(workload("web"), initContainers=[shell("nc -z $A $B") | {"env": env}])
     assert_verdict(expected, client, resource("v1 Secret", "db", stringData=data), *STORE)
+
+
+@pytest.mark.parametrize(
+    ("targets", "expected"),
+    [
+        ("store:6432\nstor:6432", "error missing: did you mean store?"),
+        ("postgresql://secret99:secret99@store:5432/secret99", "error port: use 6432"),
+        ("http://store:5432/#optional", ""),
+        ("secret99\nredis://secret99:1/x@store", ""),
+    ],
+)
+def test_targets_in_a_secret(targets: str, expected: str) -> None:
+    """Lint checks their addresses, in a variable or a file, and shows nothing else."""
+    secret = resource("v1 Secret", "db", stringData={"PRECHECK_TARGETS": targets})
+    volume = {"name": "v", "secret": {"secretName": "db"}}
+    ways: list[Json] = [
+        {"envFrom": [{"secretRef": {"name": "db"}}]},
+        {"args": ["--from=/PRECHECK_TARGETS"], "volumeMounts": [{"name": "v", "mountPath": "/"}]},
+    ]
+    for way in ways:
+        gate = {"name": "gate", "image": "service-precheck", **way}
+        client = with_pod(workload("web"), initContainers=[gate], volumes=[volume])
+        assert_verdict(expected, client, secret, *STORE)
+        assert "secret99" not in str(list(findings(graph_of(client, secret, *STORE))))

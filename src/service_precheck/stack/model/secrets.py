@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 
 from service_precheck.kubernetes.objects import part, text
 from service_precheck.stack.shell.expansion import SECRET_NAME
+from service_precheck.targets.grammar import lines
 
 from .names import service_at
 from .objects import Object, Stack
@@ -56,6 +57,12 @@ class SecretValue:
         service = service_at(host, namespace, stack) if meaning is not Meaning.NAME else None
         is_service = service and (not port or port_in(port) in service.ports)
         return value if is_host or is_service else ""
+
+    def targets(self, namespace: str, stack: Stack) -> Iterator[str]:
+        """Yield the address in each line of a gate's targets. Groups and options stay unknown."""
+        for line, _ in lines(self._text, ""):
+            if "#" not in line:
+                yield from filter(None, [SecretValue(line, "").address("url", namespace, stack)])
 
     def services(self, name: str, namespace: str, stack: Stack) -> Iterator[Candidate]:
         """Yield the Services in a value of any form. `name` is that of the variable or file."""

@@ -42,10 +42,12 @@ from .containers import (
     as_started,
     command,
     commands_run,
+    environment,
     files,
     is_url_link,
     links,
     may_have,
+    mounted,
     secret_addresses,
     variables,
 )
@@ -53,6 +55,7 @@ from .evidence import Evidence, Origin
 from .mentions import Mentions, targets_at
 from .names import LOCAL, place_of
 from .objects import INJECTION, Service, Stack, Workload, once_per_stack
+from .secrets import SecretValue
 from .spelling import WORKLOAD, lookalikes
 
 GATES = ("precheck", "service-precheck")
@@ -154,7 +157,21 @@ def _gate_targets(container: Json, workload: Workload, stack: Stack) -> tuple[No
     found = gate(container, workload, stack)
     if assumed := links(container, workload, stack):
         found = read_arguments(_arguments(container), container, workload, stack, assumed)
-    return found.targets + found.partial
+    return (*found.targets, *found.partial, *_secret_targets(found, container, workload, stack))
+
+
+def _secret_targets(found: Gate, container: Json, workload: Workload, stack: Stack) -> list[Node]:
+    """Return the addresses in the lists of targets that a gate gets from Secrets."""
+    sources = [environment(container, workload, stack).get(TARGETS_VARIABLE)]
+    if isinstance(paths := found.options.get("from"), tuple):
+        sources += map(mounted(container, workload, stack).get, paths)
+    texts = [
+        (address, "")
+        for source in sources
+        if isinstance(source, SecretValue)
+        for address in source.targets(workload.namespace, stack)
+    ]
+    return _parse_targets(texts, {})[0] if texts else []
 
 
 def containers(workload: Workload) -> list[tuple[Json, Where]]:
