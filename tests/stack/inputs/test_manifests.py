@@ -8,8 +8,8 @@ import pytest
 
 from service_precheck.cli import lint
 from service_precheck.stack.inputs.gaps import Unseen
-from tests.stack.builders import service, workload
-from tests.stack.inputs.trees import manifest, read, services
+from tests.stack.builders import service, with_pod, workload
+from tests.stack.inputs.trees import flux, manifest, read, services
 
 HEAD = "apiVersion: v1\nkind: ConfigMap\n"
 
@@ -96,3 +96,21 @@ def test_an_encrypted_secret() -> None:
     inputs = read({"a.yaml": manifest("Secret", "db", stringData=values)})
     assert inputs.stacks[0].objects[0].manifest["stringData"] == {"url": None, "user": "shop"}
     assert inputs.unseen == {Unseen.ENCRYPTED: ["a.yaml:1"]}
+
+
+@pytest.mark.parametrize(
+    ("document", "count"),
+    [
+        (flux("a", "./a", dependsOn=["b"]), 1),
+        (service("a", ports=80), 1),
+        (with_pod(workload("a"), initContainers={"name": "wait"}), 1),
+        (with_pod(workload("a"), containers=[{"env": ["A=secret99"]}]), 1),
+        (with_pod(workload("a"), containers=[{"env": None}], volumes="${VOLUMES}"), 0),
+        (manifest("Proxy", "a", "x.io/v1", spec={"ports": [80]}), 0),
+    ],
+)
+def test_a_field_of_the_wrong_type(document: object, count: int) -> None:
+    """Such a field would hide waits, so that lint would pass."""
+    broken = read({"a.yaml": document}).broken
+    assert [(file.file, file.line) for file in broken] == [("a.yaml", 1)] * count
+    assert "secret99" not in str(broken)

@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from service_precheck.kubernetes.objects import part, text
-from service_precheck.stack.model.objects import Object, classified
+from service_precheck.kubernetes.objects import part, parts, text
+from service_precheck.stack.model.objects import Object, Release, Service, Workload, classified
 
 from .documents import InvalidYaml, load
 from .gaps import BrokenFile, Gap, Unseen
@@ -25,6 +25,9 @@ _MANIFEST = re.compile(r'^(apiVersion|kind):|^ {0,4}(\{ *"?|\t?")apiVersion"? *:
 _MARKUP = re.compile(r"\{[{%#]|<%|%\{|^ *\$", re.MULTILINE)
 # How a value from SOPS starts, as text and in base64.
 _CIPHERTEXT = ("ENC[AES256_GCM,", "RU5DW0FFUzI1Nl9HQ00s")
+# A variable, a template or a directive such as `$patch` may take the place of a list.
+_PLACEHOLDER = re.compile(r"\W*(\$|\{\{)")
+_LISTS = {"containers", "dependsOn", "env", "envFrom", "initContainers", "ports", "volumes"}
 
 
 @dataclass
@@ -99,11 +102,29 @@ class Files:
                     content.gaps.add(Gap(Unseen.TEMPLATE, name))
                 elif resource.kind and text(manifest, "apiVersion"):
                     content.objects.append(resource)
+                    for key in _mistyped(resource):
+                        problem = f"the field {key} of {resource} is not a list of mappings"
+                        remedy = "start each item with a dash and a key, as in - name: NAME"
+                        content.gaps.add(BrokenFile(name, line, problem, remedy))
                 elif manifest.keys() >= {"apiVersion", "metadata", "spec"}:
                     problem = "the object lacks its kind or apiVersion"
                     content.gaps.add(BrokenFile(name, line, problem, "add it"))
         except InvalidYaml as error:
             content.gaps.add(self.broken(path, error, source))
+
+
+def _mistyped(resource: Object) -> Iterator[str]:
+    """Yield the fields that the model would ignore, because they are not lists of mappings."""
+    owners = [part(resource.manifest, "spec")] if isinstance(resource, (Release, Service)) else []
+    if isinstance(resource, Workload):
+        pod = resource.pod
+        owners = [pod, *parts(pod, "initContainers"), *parts(pod, "containers")]
+    for owner in owners:
+        for key in _LISTS.intersection(owner):
+            value = owner[key] or []
+            fits = isinstance(value, list) and all(isinstance(item or {}, dict) for item in value)
+            if not fits and not _PLACEHOLDER.match(str(value)):
+                yield key
 
 
 def _is_chart(path: Path, source: str) -> bool:
