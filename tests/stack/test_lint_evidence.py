@@ -267,3 +267,9 @@ def test_targets_in_a_secret(targets: str, expected: str) -> None:
         client = with_pod(workload("web"), initContainers=[gate], volumes=[volume])
         assert_verdict(expected, client, secret, *STORE)
         assert "secret99" not in str(list(findings(graph_of(client, secret, *STORE))))
+
+
+def test_a_replication_controller() -> None:
+    """Older stacks still run their pods with one."""
+    server = workload("b", kind="ReplicationController")
+    assert_verdict("", workload("a", "b:80"), server, service("b"))

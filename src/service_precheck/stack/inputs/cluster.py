@@ -10,7 +10,7 @@ from service_precheck.stack.model.objects import RELEASES, TEMPLATES, Stack, cla
 
 from .kubectl import Kubectl
 
-_REQUIRED = "deployments,statefulsets,daemonsets,cronjobs,jobs,pods,services"
+_REQUIRED = "deployments,statefulsets,daemonsets,cronjobs,jobs,replicationcontrollers,pods,services"
 _OPTIONAL = ("configmaps", *(f"{kind.lower()}s.{group}" for kind, group in RELEASES.items()))
 
 

@@ -21,6 +21,7 @@ TEMPLATES = {
     "Job": ("spec", "template"),
     "Pod": (),
     "ReplicaSet": ("spec", "template"),
+    "ReplicationController": ("spec", "template"),
     "StatefulSet": ("spec", "template"),
 }
 HOOK = "helm.sh/hook"
