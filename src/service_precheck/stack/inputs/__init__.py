@@ -7,5 +7,5 @@
 | `layers`, `kustomize` | what a kustomize folder refers to, and how to render it safely |
 | `manifests`, `documents` | which objects a file contains |
 | `gaps` | what could not be read |
-| `kubectl` | how to ask a cluster |
+| `cluster`, `kubectl` | which objects a cluster has, and how to ask it |
 """

@@ -19,7 +19,7 @@ MAX_LINE_LENGTH = 2000
 
 @dataclass(frozen=True)
 class Result:
-    """A finding, and its stacks. `is_general` is False if others have the object, but not it."""
+    """A finding, and its stacks. It `is_general` if it is in each stack with its object."""
 
     finding: Finding
     stacks: list[str]

@@ -1,4 +1,4 @@
-"""The only reader of the values in Secrets. Only schemes, hosts and ports may be shown.
+"""Decode the values in Secrets. Only schemes, hosts and ports may be shown.
 
 A password can look like anything. So a host counts only if the whole value has one strict form,
 or if it is the name of a Service, which the manifests show anyway.

@@ -11,8 +11,10 @@ something to fix.
 | `cycles` | which waits form a cycle |
 | `workloads` | what keeps one workload from being up |
 | `gates`, `programs` | what a container waits for right now |
+| `monitors` | which dependencies keep `precheck monitor` from passing its probe |
 | `dependencies` | how to follow one target or group |
 | `services`, `kube_targets` | what the objects of the cluster show to be in the way of a target |
+| `lookups` | whether a Service's name leads a pod to another address |
 | `routes` | why traffic cannot pass a Service or an Ingress |
 | `operators` | whether an operator's object is ready, and which workloads it owns |
 | `flux` | why Flux has not applied a release, or still waits for it |
