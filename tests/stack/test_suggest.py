@@ -144,6 +144,8 @@ def test_password_file(tmp_path: Path, mode: Object) -> None:
     ("address", "annotations", "reason"),
     [
         ("api:80", {}, "--services"),
+        ("", {}, "No workload"),
+        ({"secretKeyRef": {"name": "sealed", "key": "url"}}, {}, "shop -> A_URL"),
         ("traces:4317", {}, "telemetry"),
         ("empty:6379", {}, "no running pods"),
         ("redis://cache:6380", {}, "no TCP port 6380"),
@@ -155,7 +157,7 @@ def test_password_file(tmp_path: Path, mode: Object) -> None:
         ("db:5432", {"linkerd.io/inject": "enabled"}, "mesh"),
     ],
 )
-def test_left_out(tmp_path: Path, address: str, annotations: Object, reason: str) -> None:
+def test_left_out(tmp_path: Path, address: object, annotations: Object, reason: str) -> None:
     """A risky or needless target is listed with its reason."""
     shop = pod("shop", {"A_URL": address}, annotations=annotations)
     output = suggested(tmp_path, [*SERVERS, shop])

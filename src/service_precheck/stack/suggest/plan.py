@@ -13,11 +13,13 @@ from service_precheck.stack.model.evidence import Evidence, Origin
 from service_precheck.stack.model.names import place_of
 from service_precheck.stack.model.objects import Stack, Workload
 from service_precheck.stack.model.servers import Category, Server, server_of
+from service_precheck.stack.model.settings import Meaning, key_named
 from service_precheck.stack.model.startup import Startup
 from service_precheck.stack.model.waits import ContainerWait
 
 from .risks import risks
 from .targets import Check, public_host, strongest
+from .variables import variables_of
 
 # No real container can have this name.
 _TRIAL = "trial gate"
@@ -81,13 +83,22 @@ def _suggestions(workload: Workload, stack: Stack, *, with_services: bool) -> It
         elif server.category is Category.TELEMETRY:
             found.reason = "telemetry must not block a start"
         elif not (server.category.is_store or with_services):
-            found.reason = "not a store; see --services"
+            found.reason = "not a store; see --services" if server.port else "the port is unknown"
         else:
             _add_checks(found, edges, server, stack)
         places = (place_of(e.address, workload.namespace, stack) or e.address for e in edges)
         rivals[frozenset(places), server.port].append(found)
     for group in rivals.values():
         yield max(group, key=lambda rival: [check.strength for check in rival.checks.values()])
+    yield from _hidden_addresses(workload, stack)
+
+
+def _hidden_addresses(workload: Workload, stack: Stack) -> Iterator[Suggestion]:
+    reason = "the address is in a Secret that is encrypted, or not in the input"
+    for container in parts(workload.pod, "containers"):
+        for name, variable in variables_of(container, workload, stack).items():
+            if variable.is_hidden and key_named(name).meaning is Meaning.HOST:
+                yield Suggestion(workload, name, Evidence(Origin.SECRET, name=name), {}, reason)
 
 
 def _add_checks(found: Suggestion, edges: list[Edge], server: Server, stack: Stack) -> None:

@@ -15,13 +15,14 @@ from service_precheck.stack.model.secrets import SecretValue
 class Variable:
     """A variable. For `NAME_FILE`, the `value` is the content of the file at `path`.
 
-    value: for comparisons only. An unknown value is replaced with a hash of its source.
+    value: for comparisons only. If it `is_hidden`, a hash of its source replaces it.
     source: the `valueFrom` that provides the same value. It is empty for a literal.
     """
 
     value: str = field(repr=False)
     source: Json
     path: str = ""
+    is_hidden: bool = False
 
 
 @once_per_stack
@@ -34,11 +35,12 @@ def variables_of(container: Json, workload: Workload, stack: Stack) -> dict[str,
         if name.endswith("_FILE") and isinstance(value, str):
             path = value
             value = files.get(path)
-        if _is_hidden(key := part(source, "secretKeyRef"), workload, stack):
+        key = part(source, "secretKeyRef")
+        if is_hidden := _is_hidden(key, workload, stack):
             place = workload.namespace, text(key, "name"), text(key, "key")
             value = sha256(ascii(place).encode()).hexdigest()
         if value and revealed(value):
-            found[name] = Variable(revealed(value), source, path)
+            found[name] = Variable(revealed(value), source, path, is_hidden)
     return found
 
 
