@@ -165,6 +165,14 @@ def test_left_out(tmp_path: Path, address: object, annotations: Object, reason: 
     assert reason in output
 
 
+def test_purpose_of_a_setting(tmp_path: Path) -> None:
+    """The name of a setting reveals a queue on a common port, and telemetry through a queue."""
+    traces: Object = {"ZIPKIN_KAFKA_BROKERS": "bus:9092"}
+    objects = [*server("bus", "bus", 9092), pod("shop", {"KAFKA_BROKERS": "bus:9092"})]
+    objects += pod("web", traces), pod("zipkin", traces)
+    assert list(gates(suggested(tmp_path, objects))) == ["shop", "zipkin"]
+
+
 def test_unknown_api_version(tmp_path: Path) -> None:
     """No patch replaces the init containers of a kind whose schema kustomize lacks."""
     shop = pod("shop", LOGIN) | {"apiVersion": "v1beta1"}

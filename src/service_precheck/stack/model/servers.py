@@ -104,6 +104,9 @@ _WEB_PORTS = {"http": 80, "https": 443}
 def server_of(edge: Edge, stack: Stack) -> Server:
     """Return what an edge leads to. The exporter or the web page of a store is not the store."""
     port = edge.port or _WEB_PORTS.get(edge.scheme)
+    # An application may send its traces to a queue. For a collector, this queue is a store.
+    if _TELEMETRY.is_in(edge.evidence.name) and not _TELEMETRY.is_in(edge.client.name):
+        return _TELEMETRY.at(port)
     for store in _STORES:
         if store.is_in(edge.scheme):
             return store.at(port or (*store.ports, *store.common_ports)[0])
@@ -154,7 +157,8 @@ def _at_port(edge: Edge, port: int | None, stack: Stack) -> Server:
     if _TELEMETRY.is_in(f"{label} {image}") or port in _TELEMETRY.ports:
         return _TELEMETRY.at(port)
     for store in _STORES:
-        if {port, target} & {*store.ports, *(store.common_ports if store.is_in(names) else ())}:
+        is_named = store.is_in(f"{names} {edge.evidence.name}")
+        if {port, target} & {*store.ports, *(store.common_ports if is_named else ())}:
             return store.at(port)
     # On an unusual port, only a whole name counts: `mongo-express` is not a database.
     is_only_port = service and service.ports == (port,) and edge.scheme not in _WEB_PORTS

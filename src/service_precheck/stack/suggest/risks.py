@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 
 from service_precheck.kubernetes.objects import part, text, values_at
 from service_precheck.stack.model.edges import Edge
+from service_precheck.stack.model.evidence import Evidence
 from service_precheck.stack.model.graphs import reachable
 from service_precheck.stack.model.names import lacking_svc, place_of
 from service_precheck.stack.model.objects import (
@@ -132,7 +132,9 @@ def _values(workload: Workload, path: str) -> set[str]:
 def _served(edge: Edge, workload: Workload, stack: Stack) -> Iterator[Server]:
     """Yield the stores that a workload provides."""
     for service in stack.services_of.get(workload, ()):
-        server = server_of(replace(edge, server=service, port=None, scheme=""), stack)
+        server = server_of(
+            Edge(workload, service.name, service, Evidence(edge.evidence.origin)), stack
+        )
         if server.category.is_store:
             yield server
 
