@@ -180,11 +180,12 @@ def test_unknown_api_version(tmp_path: Path) -> None:
     assert "would replace" in suggested(tmp_path, [*DB, shop])
 
 
-def test_stores_with_shared_settings(tmp_path: Path) -> None:
+@pytest.mark.parametrize("image", ["rabbitmq", "zookeeper"])
+def test_stores_with_shared_settings(tmp_path: Path, image: str) -> None:
     """Of stores that all name each other, only the queue waits, for its coordination service."""
     env = {"A_HOST": "one", "B_HOST": "two", "C_HOST": "queue"}
     objects = [*server("one", "zookeeper", 2181, **env), *server("two", "zookeeper", 2181, **env)]
-    objects += server("queue", "kafka", 9092, **env)
+    objects += server("queue", image, 5672, **env)
     assert list(gates(suggested(tmp_path, objects))) == ["queue"]
 
 

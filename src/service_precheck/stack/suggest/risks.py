@@ -87,11 +87,11 @@ def _of_backend(
         _values(backend, path) & _values(client, path)
         for path in ("image", "ports.*.containerPort")
     )
-    if server.category.is_store and has_same_image and (has_same_port or served):
+    kind, kinds = (server.category, server.scheme), {(own.category, own.scheme) for own in served}
+    if server.category.is_store and has_same_image and (has_same_port or kind in kinds):
         yield "the server is a peer, which may need this workload"
     # Kafka needs ZooKeeper, and a pooler its database. Other stores only share their settings.
-    kinds = {(own.category, own.scheme) for own in served} - {(server.category, server.scheme)}
-    if kinds and server.category is not Category.COORDINATION:
+    if kinds - {kind} and server.category is not Category.COORDINATION:
         yield "the workload is a store itself, and may not use this address"
     if _hooks(backend):
         yield "the server is a hook, which may be deleted"
