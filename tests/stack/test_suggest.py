@@ -83,7 +83,7 @@ def gates(component: str) -> dict[str, Object]:
         (LOGIN | {"DB_PASSWORD": PASSWORD}, ANONYMOUS),
         (LOGIN | {"DB_USER": "later"}, ANONYMOUS),
         (LOGIN | {"DB_NAME": "later"}, ANONYMOUS),
-        (LOGIN | {"DB_PASSWORD": {"secretKeyRef": {"name": "other", "key": "a"}}}, ANONYMOUS),
+        (LOGIN | {"DB_PASSWORD": {"secretKeyRef": {"name": "other", "key": "a"}}}, FULL),
         (LOGIN | {"DB_SSLMODE": "verify-full"}, "db:5432"),
         (LOGIN | {"DB_SSLMODE": "disable"}, FULL),
         ({"DSN": "postgres://app:hunter2@db/shop"}, ANONYMOUS),
@@ -91,6 +91,7 @@ def gates(component: str) -> dict[str, Object]:
         ({"A_HOST": "cache", "B_URL": "redis://cache.default.svc/1"}, "redis://cache:6379"),
         ({"A_HOST": "locked"}, "locked:6379"),
         ({"A_HOST": "locked", "A_PASS": FROM_SECRET}, "redis://locked:6379#password-env=A_PASS"),
+        (LOGIN | {"DB_SSLMODE": "require"}, FULL),
         ({"A_HOST": "secure"}, "secure:6379"),
         ({"A_HOST": "docs"}, "docs:27017"),
     ],
@@ -105,6 +106,7 @@ def test_strongest_target(tmp_path: Path, env: Object, target: str) -> None:
     [
         ("postgresql+psycopg2://app:hunter2%23%40%2F%20$x@db/shop", "$$(DB_URL)"),
         ("postgresql://app:hunter2/x@db/shop", ANONYMOUS),
+        ("postgres://app:hunter2@hunter2.example.org/shop?sslmode=require", "$$(DB_URL)"),
         ("db.default.svc:5432", "postgresql://$$(DB_URL)"),
     ],
 )
@@ -171,6 +173,39 @@ def test_purpose_of_a_setting(tmp_path: Path) -> None:
     objects = [*server("bus", "bus", 9092), pod("shop", {"KAFKA_BROKERS": "bus:9092"})]
     objects += pod("web", traces), pod("zipkin", traces)
     assert list(gates(suggested(tmp_path, objects))) == ["shop", "zipkin"]
+
+
+@pytest.mark.parametrize(
+    "servers",
+    [
+        server("db", "shop", 5432),
+        [new("Service", "db", spec={"type": "ExternalName", "externalName": "a.example.org"})],
+    ],
+)
+def test_server_without_known_logins(tmp_path: Path, servers: list[Object]) -> None:
+    """The gate uses the login of this address, unless the workload may have to create it."""
+    env = LOGIN | {"DB_PORT": "5432"}
+    clients = [pod("setup", env), pod("shop", env), pod("admin", env | {"DB_USER": "postgres"})]
+    clients[0]["spec"]["initContainers"] = [{"name": "first"}]
+    clients.append(pod("other", LOGIN | {"DB_HOST": "", "REPORTS_HOST": "db:5432"}))
+    found = gates(suggested(tmp_path, servers + clients))
+    assert found.pop("shop")["args"] == [FULL]
+    assert [gate["args"] for gate in found.values()] == [["db:5432"]] * 3
+
+
+def test_logins_of_other_servers(tmp_path: Path) -> None:
+    """An option confirms a password, and a setting the protocol of an unknown image."""
+    objects = server("a", "redis", 6379, KEY=FROM_SECRET)
+    objects[1]["spec"]["containers"][0]["args"] = ["--requirepass", "$(KEY)"]
+    objects += server("b", "mongo", 27017, MONGO_ROOT_USER="me", MONGO_ROOT_PASSWORD=FROM_SECRET)
+    objects += server("c", "custom", 9092)
+    env: Object = {"A_HOST": "a", "A_PASS": FROM_SECRET, "KAFKA_HOST": "c"}
+    env |= {"B_HOST": "b", "B_USER": "me", "B_PASS": FROM_SECRET, "B_NAME": "shop"}
+    assert gates(suggested(tmp_path, [*objects, pod("shop", env)]))["shop"]["args"] == [
+        "redis://a:6379#password-env=A_PASS",
+        "kafka://c:9092",
+        "mongodb://b:27017#user=me#password-env=B_PASS",
+    ]
 
 
 def test_unknown_api_version(tmp_path: Path) -> None:

@@ -1,8 +1,8 @@
 """Choose the strongest target that the manifests justify.
 
-We guess targets from the client's settings, and read them with the gate's parser. A guess counts
-only if the server's own settings confirm its user, password and database. Otherwise, the client or
-a later job may have to create them.
+We guess targets from the client's settings, and read them with the gate's parser. If the server's
+settings show its users and databases, they must confirm a guess. Otherwise, a login counts only if
+it clearly belongs to the address, and the client is unlikely to create it.
 """
 
 from __future__ import annotations
@@ -40,6 +40,7 @@ _BUILT_IN_USERS = {
 }
 # These can be ready without a login, even if the server requires one.
 _ANONYMOUS = ("amqp", "cassandra", "etcd", "kafka", "mongodb", "mysql", "postgresql", "zookeeper")
+_SQL = ("mysql", "postgresql")
 _LOGIN_VARIABLE = re.compile(
     r"(?P<stem>\w*?)_*(?:(?P<user>USER(?:_?NAME)?)|(?P<password>PASS(?:W(?:OR)?D)?|PWD)(?:_FILE)?"
     r"|(?P<database>DATABASE|DB|DBNAME|NAME|VHOST))",
@@ -63,6 +64,10 @@ _OBSTACLES = {
 }
 _NEEDS_PASSWORD = re.compile(r"(?i)requirepass|aclfile|\buser default\b")
 _MODES = ("*.defaultMode", "*.items.*.mode", "*.sources.*.*.items.*.mode")
+_REQUIRED_PASSWORD = re.compile(r"""requirepass\s+["']?(?:\$[({]?(\w+)|([^\s"']+))""")
+# The gate negotiates such TLS by itself, and needs no certificate for it.
+_UNVERIFIED_TLS = re.compile(r"(?i)ssl.?mode=required?\b")
+_SETUP = re.compile(r"(?i)create|prepare|setup")
 _PROXY = re.compile(r"proxy|bouncer|pool")
 
 
@@ -90,31 +95,32 @@ def public_host(edge: Edge, stack: Stack) -> str:
 def strongest(edge: Edge, server: Server, workload: Workload, stack: Stack) -> Check | None:
     """Return the check for an edge, or None if it would show a part of a Secret."""
     client = _Client(edge, server, workload, stack)
-    if not client.address:
-        return None
+    checks = _checks(client, edge, server, stack)
+    return max((c for c in checks if c.target), key=lambda check: check.strength, default=None)
+
+
+def _checks(client: _Client, edge: Edge, server: Server, stack: Stack) -> Iterator[Check]:
     if server.scheme not in (*_BUILT_IN_USERS, *_ANONYMOUS):
-        return client.check(client.address)
-    if not edge.service or not (backends := stack.servers(edge.service)):
-        return client.check(client.address, "only the port: the input does not show the server")
-    container, _ = listener(edge.service, server.port, stack)
-    backend = _backend(container, backends[0], stack)(server.scheme)
-    if limit := backend.obstacle or _obstacle(client.settings):
-        return client.check(client.address, limit)
+        yield client.check(client.address)
+        return
+    backend = None
+    if edge.service and (backends := stack.servers(edge.service)):
+        container, _ = listener(edge.service, server.port, stack)
+        backend = _backend(container, backends[0], stack)(server.scheme)
+    obstacle = (backend and backend.obstacle) or _obstacle(client.settings)
     limit = "no login: none that the gate can share and confirm"
-    best = client.check(client.address, limit)
-    for guess, target in client.guesses():
-        password = client.password(target)
-        if password and backend.accepts(target, password):
-            check = client.check(guess, strength=2 + bool(target.path))
-        elif not password and backend.answers(target, has_password=client.has_password):
-            check = client.check(guess, limit * client.has_password, strength=1)
-        else:
-            continue
-        best = max(best, check, key=lambda found: found.strength)
-    return best
+    yield client.check(client.address, obstacle or limit)
+    for guess, target, is_own in () if obstacle else client.guesses():
+        if password := client.password(target):
+            is_trusted = is_own and not client.may_create(target)
+            if backend.accepts(target, password, is_trusted=is_trusted) if backend else is_trusted:
+                yield client.check(guess, strength=2 + bool(target.path))
+        elif backend and backend.answers(target, edge, has_password=client.has_password):
+            yield client.check(guess, limit * client.has_password, strength=1)
 
 
 def _obstacle(settings: str) -> str:
+    settings = _UNVERIFIED_TLS.sub("", settings)
     return next((reason for reason, sign in _OBSTACLES.items() if sign.search(settings)), "")
 
 
@@ -142,15 +148,17 @@ class _Client:
             if other.source and self._variables.get(name, other).source != other.source
         }
         self._own = self._variables.get(self._name, Variable("", {}))
-        stem = key_named(self._name).stem
-        self._logins = [
-            names
+        self._stem = stem = key_named(self._name).stem
+        self._logins = {
+            other.replace("__", "_"): names
             for other, names in _roles(self._variables).items()
             if other.replace("__", "_") == stem
             or names_scheme(other, server.scheme)
             or (server.category is Category.DATABASE and other.endswith(("db", "database")))
-        ]
-        self.has_password = "@" in self._own.value or any("password" in n for n in self._logins)
+        }
+        self.has_password = "@" in self._own.value or any(
+            "password" in n for n in self._logins.values()
+        )
         self.settings = "\n".join(
             f"{name}={variable.value}"
             for name, variable in self._variables.items()
@@ -164,21 +172,40 @@ class _Client:
                 f"{edge.address}:{server.port}": f"$({self._name})",
             }.get(self._own.value, self.address)
 
-    def guesses(self) -> Iterator[tuple[str, Target]]:
-        """Yield the possible targets that the gate's parser accepts."""
+    def guesses(self) -> Iterator[tuple[str, Target, bool]]:
+        """Yield the targets that the gate's parser accepts, with True for the client's own one."""
         plain = f"{self._scheme}://{self.address}"
         urls = [f"$({self._name})"] * (self._name in self._shared and "://" in self._own.value)
-        logins = [{role: f"$({name})" for role, name in names.items()} for names in self._logins]
-        if not self._own.source and (url := _URL.search(self._own.value)):
-            logins.insert(0, {role: word for role, word in url.groupdict().items() if word})
-        urls += (f"{plain}/{login['database']}" for login in logins if "database" in login)
+        logins = {
+            stem: {role: f"$({name})" for role, name in names.items()}
+            for stem, names in self._logins.items()
+        }
+        own = logins.get(self._stem, {})
+        if url := not self._own.source and _URL.search(self._own.value):
+            own = own | {role: word for role, word in url.groupdict().items() if word}
+        # Without a URL, other protocols may have TLS or a virtual host in settings that we miss.
+        is_clear = urls or self._scheme in _SQL or (url and self._scheme != "mongodb")
+        every = (own, *logins.values())
+        if self.address:
+            urls += (f"{plain}/{login.get('database', '')}".rstrip("/") for login in (*every, {}))
         values = {name: self._variables[name].value for name in self._shared}
-        for start, options in product((*urls, plain), ("", *map(self._options, logins))):
-            guess = VARIABLE.sub(self._spelled, start + options)
+        for start, login in product(dict.fromkeys(urls), ({}, *every)):
+            guess = VARIABLE.sub(self._spelled, start + self._options(login))
+            is_own = bool(is_clear) and start == urls[0] and login in ({}, own)
             with suppress(OperatorError):
                 for target in leaves(parse_all([(guess, "")], values, probed=False)):
                     if target.scheme.name == self._scheme:
-                        yield guess, target
+                        yield guess, target, is_own
+
+    def may_create(self, target: Target) -> bool:
+        """Return True if the workload itself may create the login or the database of a target."""
+        is_admin = (target.user or target.text("user")) == _BUILT_IN_USERS.get(self._scheme)
+        return bool(
+            (self._scheme in _SQL and (is_admin or not target.path.strip("/")))
+            or self._workload.kind == "Job"
+            or self._workload.pod.get("initContainers")
+            or _SETUP.search(" ".join((self.settings, *command(self._container))))
+        )
 
     def password(self, target: Target) -> str:
         """Return the password that the gate would send."""
@@ -247,12 +274,16 @@ class _Backend:
         for kind, name in _CREATE.findall(script):
             self._known.add(("database" if kind.lower() == "database" else "user", name))
         self._known.update(("user", name) for name in _USER_OPTION.findall(script))
+        for name, literal in _REQUIRED_PASSWORD.findall(script):
+            self._known.add(("password", variables[name].value if name in variables else literal))
+        self._known.update(("root", v.value) for n, v in variables.items() if "ROOT_USER" in n)
+        self._shows_logins = bool(self._known)
         if user := _BUILT_IN_USERS.get(scheme):
             self._known.add(("user", user))
         settings = "\n".join((script, *(f"{name}={v.value}" for name, v in variables.items())))
         self.obstacle = _obstacle(settings)
         image = text(container, "image").rpartition("/")[2]
-        self._is_original = names_scheme(f"{image} {started}", scheme) and not _PROXY.search(image)
+        self._names, self._is_proxy = f"{image} {started}", bool(_PROXY.search(image))
         self._may_need_password = bool(
             _NEEDS_PASSWORD.search(settings)
             or "password" in dict(self._known)
@@ -260,8 +291,13 @@ class _Backend:
             or any("secret" in volume for volume in parts(workload.pod, "volumes"))
         )
 
-    def accepts(self, target: Target, password: str) -> bool:
-        """Return True if the server has the login and the database of a target."""
+    def accepts(self, target: Target, password: str, *, is_trusted: bool) -> bool:
+        """Return True if the server has the login and the database of a target.
+
+        A trusted password may come from another Secret than the server's.
+        """
+        if not self._shows_logins:
+            return is_trusted
         user, database = target.user or target.text("user"), target.path.strip("/")
         has_database = ("database", database) in self._known
         match target.scheme.name:
@@ -269,7 +305,9 @@ class _Backend:
                 user, has_database = user or "default", True
             case "mongodb":
                 # The path names the database of the user, which only a whole URL shows.
-                has_database = bool(target.password)
+                has_database = bool(target.password) or (
+                    not database and ("root", user) in self._known
+                )
             case "postgresql":
                 database = database or user
                 has_database = database == "postgres" or ("database", database) in self._known
@@ -277,11 +315,15 @@ class _Backend:
                 has_database |= database in ("", "%2F")
             case _:
                 return False
-        return has_database and {("user", user), ("password", password)} <= self._known
+        has_password = is_trusted or ("password", password) in self._known
+        return has_database and has_password and ("user", user) in self._known
 
-    def answers(self, target: Target, *, has_password: bool) -> bool:
+    def answers(self, target: Target, edge: Edge, *, has_password: bool) -> bool:
         """Return True if a target without a login can become ready."""
-        if not self._is_original or target.user or target.path.strip("/"):
+        names = f"{self._names} {edge.scheme} {edge.evidence.name}"
+        if self._is_proxy or not names_scheme(names, target.scheme.name):
+            return False
+        if target.user or target.path.strip("/"):
             return False
         return target.scheme.name in _ANONYMOUS or not (has_password or self._may_need_password)
 
