@@ -208,6 +208,23 @@ def test_logins_of_other_servers(tmp_path: Path) -> None:
     ]
 
 
+@pytest.mark.parametrize(
+    "metadata",
+    [
+        {},
+        {"name": "unrelated"},
+        {"annotations": {"argocd.argoproj.io/sync-wave": "1"}},
+        {"annotations": {"helm.sh/hook": "post-install"}},
+        {"labels": {f"kustomize.toolkit.fluxcd.io/{key}": "late" for key in ("name", "namespace")}},
+    ],
+)
+def test_database_of_an_operator(tmp_path: Path, metadata: Object) -> None:
+    """A workload waits for an operator's database, unless that may be applied later."""
+    cluster = new("Cluster", "db", apiVersion="example.org/v1", metadata={"name": "db"} | metadata)
+    output = suggested(tmp_path, [cluster, pod("shop", LOGIN | {"DB_HOST": "db-rw:5432"})])
+    assert list(gates(output)) == ([] if metadata else ["shop"])
+
+
 def test_unknown_api_version(tmp_path: Path) -> None:
     """No patch replaces the init containers of a kind whose schema kustomize lacks."""
     shop = pod("shop", LOGIN) | {"apiVersion": "v1beta1"}

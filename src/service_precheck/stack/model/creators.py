@@ -16,6 +16,8 @@ from service_precheck.kubernetes.objects import Json, part, text
 from .objects import Object, Stack, once_per_stack
 from .spelling import is_typo
 
+_Creators = defaultdict[tuple[str, str], list[Object]]
+
 _BUILT_IN_GROUP = re.compile(r"\w*|.*\.k8s\.io")
 # Kinds with these endings only configure something. At most, they create Secrets and ConfigMaps.
 _SETTINGS = re.compile(
@@ -31,7 +33,14 @@ def has_creator(kind: str, namespace: str, names: Iterable[object], stack: Stack
     runners, settings = _stems(stack)
     tables = (runners, settings) if kind in ("configmap", "secret") else (runners,)
     phrases = {phrase for name in names for phrase in _phrases(str(name))}
-    return any(phrases & table[namespace] for table in tables)
+    return any((namespace, phrase) in table for table in tables for phrase in phrases)
+
+
+def creators_of(service: str, namespace: str, stack: Stack) -> list[Object]:
+    """Return the custom objects and charts that match the longest part of a Service's name."""
+    runners, _ = _stems(stack)
+    phrases = sorted(_phrases(service), key=len, reverse=True)
+    return next(filter(None, (runners.get((namespace, phrase)) for phrase in phrases)), [])
 
 
 def may_appear(kind: str, namespace: str, names: Iterable[object], stack: Stack) -> bool:
@@ -45,9 +54,9 @@ def may_be_unseen(name: str, near: Iterable[str], stack: Stack) -> bool:
 
 
 @once_per_stack
-def _stems(stack: Stack) -> tuple[dict[str, set[str]], dict[str, set[str]]]:
-    """Return the names of creators by namespace: those that may run pods, and the others."""
-    runners, settings = defaultdict[str, set[str]](set), defaultdict[str, set[str]](set)
+def _stems(stack: Stack) -> tuple[_Creators, _Creators]:
+    """Return creators by namespace and name: those that may run pods, and the others."""
+    runners, settings = _Creators(list), _Creators(list)
     for resource in stack.objects:
         is_custom = not _BUILT_IN_GROUP.fullmatch(resource.reference.group)
         # The objects of a Kustomization are in the stack, unless it has unseen parts.
@@ -55,7 +64,8 @@ def _stems(stack: Stack) -> tuple[dict[str, set[str]], dict[str, set[str]]]:
             spec = part(resource.manifest, "spec")
             target = text(spec, "targetNamespace") or text(spec, "destination", "namespace")
             table = settings if _SETTINGS.fullmatch(resource.kind) else runners
-            table[target or resource.namespace].update(filter(None, _names(resource, spec)))
+            for name in filter(None, _names(resource, spec)):
+                table[target or resource.namespace, name].append(resource)
     return runners, settings
 
 

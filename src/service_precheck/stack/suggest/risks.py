@@ -5,19 +5,21 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from service_precheck.kubernetes.objects import part, text, values_at
+from service_precheck.stack.model.creators import creators_of
 from service_precheck.stack.model.edges import Edge
 from service_precheck.stack.model.evidence import Evidence
 from service_precheck.stack.model.graphs import reachable
-from service_precheck.stack.model.names import lacking_svc, place_of
+from service_precheck.stack.model.names import lacking_svc, place_of, service_at
 from service_precheck.stack.model.objects import (
     HOOK,
+    Object,
     Release,
     Service,
     Stack,
     Workload,
     once_per_stack,
 )
-from service_precheck.stack.model.orders import ARGO_HOOK, release_of
+from service_precheck.stack.model.orders import ARGO_HOOK, WAVE, release_of
 from service_precheck.stack.model.servers import Category, Server, listener, server_of, service_port
 
 from .policies import is_allowed, namespace_labels
@@ -37,10 +39,11 @@ def risks(edge: Edge, server: Server, client: Workload, stack: Stack) -> Iterato
         yield "the port is unknown"
     if _hooks(client) - _LATE_HOOKS:
         yield "this hook may run while the server does not exist"
+    host = edge.service.external_name if edge.service else edge.address
     if edge.service and not edge.service.external_name:
         yield from _of_pods(edge, edge.service, server, client, stack)
         yield from _of_port(edge.service, server.port, client, stack)
-    elif _may_be_inside(edge.service.external_name if edge.service else edge.address, edge, stack):
+    elif _may_be_inside(host, edge, stack) and not _is_created(host, server, client, stack):
         yield "the input does not show this server, or when it starts"
     elif not is_allowed(client, None, server.port, stack):
         yield "a NetworkPolicy may block the connection"
@@ -120,8 +123,28 @@ def _may_be_inside(host: str, edge: Edge, stack: Stack) -> bool:
     return bool(place or lacking_svc(host)) or host.count(".") == 1
 
 
-def _hooks(workload: Workload) -> set[str]:
-    names = (text(workload.annotations, name) for name in (HOOK, ARGO_HOOK))
+def _is_created(host: str, server: Server, client: Workload, stack: Stack) -> bool:
+    """Return True if an operator or a chart creates a store, and not only after the client."""
+    place = place_of(host, client.namespace, stack)
+    if not place or not server.category.is_store or service_at(host, client.namespace, stack):
+        return False
+    creators = creators_of(place.service, place.namespace, stack)
+    release = release_of(client, stack)
+    earlier = _earlier(release, stack) if release else set()
+    return bool(creators) and all(
+        (creator.applied_by == client.applied_by or release_of(creator, stack) in earlier)
+        and not _hooks(creator)
+        and _annotation(creator, WAVE) == _annotation(client, WAVE)
+        for creator in creators
+    )
+
+
+def _annotation(resource: Object, name: str) -> str:
+    return text(resource.manifest, "metadata", "annotations", name)
+
+
+def _hooks(resource: Object) -> set[str]:
+    names = (_annotation(resource, name) for name in (HOOK, ARGO_HOOK))
     return set(" ".join(names).replace(",", " ").split())
 
 
