@@ -217,9 +217,20 @@ def hostile_stack() -> Stack:
     targets = [form.format(name) for name in values for form in ("$({})", "redis://db/$({})#bad")]
     script = "\n".join(f'until curl "${name}"; do sleep 1; done' for name in values)
     first = [GATE | FROM_SECRET | {"args": targets}, shell(script) | FROM_SECRET]
-    return stack_of(
-        FROM_SECRET | MOUNT, settings("Secret", stringData=values), initContainers=first
-    )
+    secret = settings("Secret", stringData=values)
+    # Each of these has no wait and only one address, so `suggest` writes a target for it.
+    ungated = []
+    for index, name in enumerate(values):
+        env = [{"name": name, "valueFrom": {"secretKeyRef": {"name": "settings", "key": name}}}]
+        ungated.append(
+            with_pod(
+                workload(f"web-{index}"),
+                containers=[{"name": "web", "env": env}],
+                initContainers=[],
+            )
+        )
+    db = service("db", ports=[{"port": port} for port in (5432, 5433, 6379)])
+    return stack_of(FROM_SECRET | MOUNT, secret, db, *ungated, initContainers=first)
 
 
 def test_model_has_no_secret() -> None:
@@ -235,7 +246,7 @@ def test_model_has_no_secret() -> None:
     assert not [text for text in map(repr, known) if "hush" in text or "4242" in text]
 
 
-@pytest.mark.parametrize("verb", ["lint", "graph"])
+@pytest.mark.parametrize("verb", ["lint", "graph", "suggest"])
 def test_output_has_no_secret(verb: str) -> None:
     """No verb prints a user, a password or a path from a Secret."""
     manifests = "\n---\n".join(
@@ -247,5 +258,6 @@ def test_output_has_no_secret(verb: str) -> None:
     )
     output = result.stdout + result.stderr
     assert "shop" in output
+    assert verb != "suggest" or "$$(A0_URL)" in output
     assert "hush" not in output
     assert "4242" not in output
