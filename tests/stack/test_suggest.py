@@ -44,6 +44,7 @@ def server(name: str, image: str, port: int, **env: object) -> list[Object]:
 DB = server("db", "postgres", 5432, POSTGRES_USER="app", POSTGRES_DB="shop", PASSWORD=FROM_SECRET)
 SERVERS = [
     *DB,
+    *server("sql", "mysql", 3306, MYSQL_USER="app", MYSQL_DATABASE="shop", PASSWORD=FROM_SECRET),
     *server("cache", "redis", 6379),
     *server("locked", "redis", 6379, REDIS_PASSWORD=FROM_SECRET),
     *server("secure", "redis", 6379, REDIS_TLS_ENABLED="yes"),
@@ -92,6 +93,8 @@ def gates(component: str) -> dict[str, Object]:
         ({"A_HOST": "locked"}, "locked:6379"),
         ({"A_HOST": "locked", "A_PASS": FROM_SECRET}, "redis://locked:6379#password-env=A_PASS"),
         (LOGIN | {"DB_SSLMODE": "require"}, FULL),
+        ({"P": FROM_SECRET, "DSN": "mysql://u:$(P)@a.example.org/a_${B}"}, "a.example.org:3306"),
+        (LOGIN | {"DB_HOST": "", "A_HOST": "sql"}, FULL.replace(ANONYMOUS, "mysql://sql:3306")),
         ({"A_HOST": "secure"}, "secure:6379"),
         ({"A_HOST": "docs"}, "docs:27017"),
     ],

@@ -48,7 +48,8 @@ _LOGIN_VARIABLE = re.compile(
 )
 _WORD = r"(?:[\w.-]+|\$\(\w+\))"
 _URL = re.compile(
-    rf"://(?:(?P<user>{_WORD}?):\$\((?P<password>\w+)\)@)?[^/@]+(?:/(?P<database>{_WORD}))?[^@]*$"
+    rf"://(?:(?P<user>{_WORD}?):\$\((?P<password>\w+)\)@)?[^/@]+"
+    rf"(?:/(?:(?P<database>{_WORD})|/)?)?(?:[?;][^@]*)?$"
 )
 _USER_OPTION = re.compile(r"\s--user(?:name)?[= ](\w[\w.-]*)(?!\S)")
 _CREATE = re.compile(r"""(?i)create (user|role|database) (?:if not exists )?["'`]?([\w-]+)""")
@@ -114,7 +115,7 @@ def _checks(client: _Client, edge: Edge, server: Server, stack: Stack) -> Iterat
         if password := client.password(target):
             is_trusted = is_own and not client.may_create(target)
             if backend.accepts(target, password, is_trusted=is_trusted) if backend else is_trusted:
-                yield client.check(guess, strength=2 + bool(target.path))
+                yield client.check(guess, strength=2 + bool(target.path.strip("/")))
         elif backend and backend.answers(target, edge, has_password=client.has_password):
             yield client.check(guess, limit * client.has_password, strength=1)
 
@@ -184,7 +185,8 @@ class _Client:
         if url := not self._own.source and _URL.search(self._own.value):
             own = own | {role: word for role, word in url.groupdict().items() if word}
         # Without a URL, other protocols may have TLS or a virtual host in settings that we miss.
-        is_clear = urls or self._scheme in _SQL or (url and self._scheme != "mongodb")
+        is_sql_host = self._scheme in _SQL and "://" not in self._own.value
+        is_clear = urls or is_sql_host or (url and self._scheme != "mongodb")
         every = (own, *logins.values())
         if self.address:
             urls += (f"{plain}/{login.get('database', '')}".rstrip("/") for login in (*every, {}))
