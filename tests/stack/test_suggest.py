@@ -95,6 +95,7 @@ def gates(component: str) -> dict[str, Object]:
         (LOGIN | {"DB_SSLMODE": "require"}, FULL),
         ({"P": FROM_SECRET, "DSN": "mysql://u:$(P)@a.example.org/a_${B}"}, "a.example.org:3306"),
         (LOGIN | {"DB_HOST": "", "A_HOST": "sql"}, FULL.replace(ANONYMOUS, "mysql://sql:3306")),
+        ({"A_URL": "amqps://a.example.org"}, "a.example.org:5671"),
         ({"A_HOST": "secure"}, "secure:6379"),
         ({"A_HOST": "docs"}, "docs:27017"),
     ],
@@ -149,6 +150,8 @@ def test_password_file(tmp_path: Path, mode: Object) -> None:
     ("address", "annotations", "reason"),
     [
         ("api:80", {}, "--services"),
+        ("mongodb+srv://a.example.org", {}, "port is unknown"),
+        ("postgres://a.example.org:${PORT}/shop", {}, "port is unknown"),
         ("", {}, "No workload"),
         ({"secretKeyRef": {"name": "sealed", "key": "url"}}, {}, "shop -> A_URL"),
         ("traces:4317", {}, "telemetry"),

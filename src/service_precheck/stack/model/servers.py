@@ -99,11 +99,12 @@ _STORES = (
     _Protocol(Category.QUEUE, "pulsar", (6650,)),
 )
 _WEB_PORTS = {"http": 80, "https": 443}
+_DEFAULT_PORTS = _WEB_PORTS | {"amqps": 5671}
 
 
 def server_of(edge: Edge, stack: Stack) -> Server:
     """Return what an edge leads to. The exporter or the web page of a store is not the store."""
-    port = edge.port or _WEB_PORTS.get(edge.scheme)
+    port = edge.port or _DEFAULT_PORTS.get(edge.scheme)
     # An application may send its traces to a queue. For a collector, this queue is a store.
     if _TELEMETRY.is_in(edge.evidence.name) and not _TELEMETRY.is_in(edge.client.name):
         return _TELEMETRY.at(port)

@@ -108,7 +108,7 @@ def _add_checks(found: Suggestion, edges: list[Edge], server: Server, stack: Sta
         if not reason and (check := strongest(edge, server, found.workload, stack)):
             found.checks[f"{edge.address}:{server.port}"] = check
     if not found.checks:
-        found.reason = reason or "the target would show a part of a Secret"
+        found.reason = reason or "the host is a part of a Secret, or the port is unknown"
 
 
 def _without_deadlocks(

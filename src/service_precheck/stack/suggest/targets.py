@@ -94,7 +94,7 @@ def public_host(edge: Edge, stack: Stack) -> str:
 
 
 def strongest(edge: Edge, server: Server, workload: Workload, stack: Stack) -> Check | None:
-    """Return the check for an edge, or None if it would show a part of a Secret."""
+    """Return the check for an edge, or None if the address is secret or incomplete."""
     client = _Client(edge, server, workload, stack)
     checks = _checks(client, edge, server, stack)
     return max((c for c in checks if c.target), key=lambda check: check.strength, default=None)
@@ -166,7 +166,10 @@ class _Client:
             if name == self._name or (stem and name.lower().startswith(stem))
         )
         host = public_host(edge, stack)
-        self.address = host and f"{host}:{server.port}"
+        # An SRV record or an unknown variable may lead to another port than the default.
+        has_unknown_port = not (edge.port or edge.service) and f"{host}:$" in self._own.value
+        is_direct = host and not has_unknown_port and not edge.scheme.endswith("+srv")
+        self.address = f"{host}:{server.port}" if is_direct else ""
         if edge.evidence.origin is Origin.SECRET and self._name in self._shared:
             self.address = {
                 edge.address: f"$({self._name}):{server.port}",
