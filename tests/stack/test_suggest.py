@@ -96,6 +96,7 @@ def gates(component: str) -> dict[str, Object]:
         ({"P": FROM_SECRET, "DSN": "mysql://u:$(P)@a.example.org/a_${B}"}, "a.example.org:3306"),
         (LOGIN | {"DB_HOST": "", "A_HOST": "sql"}, FULL.replace(ANONYMOUS, "mysql://sql:3306")),
         ({"A_URL": "amqps://a.example.org"}, "a.example.org:5671"),
+        ({"KAFKA_BROKERS": "a.b.org:9092,c.b.org:9092"}, "any(a.b.org:9092, c.b.org:9092)"),
         ({"A_HOST": "secure"}, "secure:6379"),
         ({"A_HOST": "docs"}, "docs:27017"),
     ],

@@ -71,13 +71,16 @@ def _suggestions(workload: Workload, stack: Stack, *, with_services: bool) -> It
     }
     settings = defaultdict[tuple[object, Server, Evidence], list[Edge]](list)
     for edge in address_edges(workload, stack):
-        settings[edge.server or edge.address, server_of(edge, stack), edge.evidence].append(edge)
+        # The unknown hosts in one variable are members of one cluster.
+        is_list = edge.evidence.origin in (Origin.VARIABLE, Origin.SECRET)
+        subject = edge.server or ("" if is_list else edge.address)
+        settings[subject, server_of(edge, stack), edge.evidence].append(edge)
     rivals = defaultdict[object, list[Suggestion]](list)
-    for (subject, server, evidence), edges in settings.items():
+    for (_, server, evidence), edges in settings.items():
         service = edges[0].service
         name = service.name if service else public_host(edges[0], stack) or str(evidence)
         found = Suggestion(workload, name, evidence, {})
-        same = (subject, *(stack.servers(service) if service else ()))
+        same = [service, *stack.servers(service)] if service else [edge.address for edge in edges]
         if wait := next((awaited[other] for other in same if other in awaited), None):
             found.reason = f"the {wait} already checks it"
         elif server.category is Category.TELEMETRY:
