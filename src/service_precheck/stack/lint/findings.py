@@ -42,7 +42,7 @@ class Rule(StrEnum):
 DESCRIPTIONS = {
     Rule.ADDRESSES: "A gate needs more addresses than a Service has.",
     Rule.CYCLE: "Workloads or releases wait for each other.",
-    Rule.MANIFEST: "A manifest cannot be read or rendered.",
+    Rule.MANIFEST: "A manifest is unreadable or invalid.",
     Rule.MISSING: "A dependency is not in the manifests.",
     Rule.NAME_ONLY: "A wait only looks up a name that always resolves.",
     Rule.OFF: "A dependency starts no pods.",
