@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import cProfile
 import io
 from contextlib import redirect_stdout
 from pathlib import Path
@@ -145,6 +146,23 @@ def test_password_file(tmp_path: Path, mode: Object) -> None:
     gate = gates(suggested(tmp_path, [*SERVERS, shop]))["shop"]
     assert ("#password-file=/keys/password" in gate["args"][0]) == (not mode)
     assert ("volumeMounts" in gate) == (not mode)
+
+
+def test_overlapping_cycles(tmp_path: Path) -> None:
+    """Neighbors that call each other wait only for their store, and the cost is linear."""
+
+    def calls(count: int) -> int:
+        objects = server("cache", "redis", 6379)
+        for at in range(count):
+            urls = {"LEFT": f"http://a{at - 1}", "RIGHT": f"http://a{at + 1}"}
+            objects += server(f"a{at}", "api", 80, CACHE="redis://cache", **urls)
+        with cProfile.Profile() as profile:
+            output = suggested(tmp_path, objects, "--services")
+        assert [gate["args"] for gate in gates(output).values()] == [["redis://cache:6379"]] * count
+        return sum(entry.callcount for entry in profile.getstats())
+
+    _imports, few, many = map(calls, (2, 5, 20))
+    assert many < 4.5 * few
 
 
 @pytest.mark.parametrize(

@@ -23,6 +23,7 @@ from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
 
 from .creators import may_appear
+from .graphs import components
 from .names import place_of, set_of
 from .objects import Object, Release, Service, Stack, Workload
 from .orders import Order, health_checks, orders, release_of
@@ -105,6 +106,7 @@ class Startup:
             self._add_release(release)
         for order in orders(stack):
             self._add_order(order)
+        self._users = self._find_users()
         self.reached = self._play()
 
     def cycles(self) -> Iterator[list[Step]]:
@@ -120,11 +122,25 @@ class Startup:
             if node in path:
                 yield list(_steps(path[path.index(node) :]))
 
+    def waits_on_cycles(self) -> Iterator[ContainerWait]:
+        """Yield the waits on all cycles, also on those that overlap."""
+        unmet = {
+            node: [part for part in self._parts(node) if part not in self.reached]
+            for node in self._users
+            if node not in self.reached
+        }
+        component = components(unmet)
+        for node, (first, *_) in unmet.items():
+            # The need of a wait has only one part.
+            reason = node.reason if isinstance(node, Need) else None
+            if isinstance(reason, ContainerWait) and component[node] == component[first]:
+                yield reason
+
     def _parts(self, node: Need | Stage) -> Sequence[Need | Stage]:
         return node.parts if isinstance(node, Need) else self._needs[node]
 
-    def _play(self) -> dict[Need | Stage, list[Need | Stage]]:
-        """Reach all that can be reached. This is Kahn's algorithm, with "some of" for "all of"."""
+    def _find_users(self) -> dict[Need | Stage, list[Need | Stage]]:
+        """Return each stage and need, with those that it is a part of."""
         users: dict[Need | Stage, list[Need | Stage]] = {stage: [] for stage in self._needs}
         pending = list(users)
         while pending:
@@ -132,15 +148,20 @@ class Startup:
                 if part not in users:
                     pending.append(part)
                 users.setdefault(part, []).append(node)
+        return users
+
+    def _play(self) -> dict[Need | Stage, list[Need | Stage]]:
+        """Reach all that can be reached. This is Kahn's algorithm, with "some of" for "all of"."""
         counts = {
-            node: node.count if isinstance(node, Need) else len(self._parts(node)) for node in users
+            node: node.count if isinstance(node, Need) else len(self._parts(node))
+            for node in self._users
         }
         met = defaultdict[Need | Stage, list[Need | Stage]](list)
         queue, reached = deque(node for node, count in counts.items() if not count), {}
         while queue:
             node = queue.popleft()
             reached[node] = met[node][: counts[node]]
-            for user in users[node]:
+            for user in self._users[node]:
                 met[user].append(node)
                 if len(met[user]) == counts[user]:
                     queue.append(user)

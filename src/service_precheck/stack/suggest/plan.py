@@ -15,7 +15,6 @@ from service_precheck.stack.model.objects import Stack, Workload
 from service_precheck.stack.model.servers import Category, Server, server_of
 from service_precheck.stack.model.settings import Meaning, key_named
 from service_precheck.stack.model.startup import Startup
-from service_precheck.stack.model.waits import ContainerWait
 
 from .risks import risks
 from .targets import Check, public_host, strongest
@@ -46,13 +45,7 @@ def plan(stack: Stack, *, with_services: bool = False) -> list[Suggestion]:
         for workload in stack.workloads
         for suggestion in _suggestions(workload, stack, with_services=with_services)
     ]
-    accepted: list[Suggestion] = []
-    pending = [suggestion for suggestion in found if not suggestion.reason]
-    # A dropped target may be safe without the other dropped ones. A second run would add it.
-    while safe := _without_deadlocks(pending, accepted, stack):
-        accepted += (suggestion for suggestion in pending if suggestion in safe)
-        pending = [suggestion for suggestion in pending if suggestion not in safe]
-    for suggestion in pending:
+    for suggestion in _on_cycles([other for other in found if not other.reason], stack):
         suggestion.reason = "waiting for it could cause a deadlock"
     return found
 
@@ -114,15 +107,6 @@ def _add_checks(found: Suggestion, edges: list[Edge], server: Server, stack: Sta
         found.reason = reason or "the host is a part of a Secret, or the port is unknown"
 
 
-def _without_deadlocks(
-    pending: list[Suggestion], accepted: list[Suggestion], stack: Stack
-) -> set[Suggestion]:
-    """Drop all pending suggestions on cycles, until no cycle contains one."""
-    while pending and (looped := _on_cycles([*accepted, *pending], stack).intersection(pending)):
-        pending = [suggestion for suggestion in pending if suggestion not in looped]
-    return set(pending)
-
-
 def _on_cycles(suggestions: list[Suggestion], stack: Stack) -> set[Suggestion]:
     """Play through the start with all these suggestions at once."""
     targets = defaultdict[Workload, list[str]](list)
@@ -134,8 +118,7 @@ def _on_cycles(suggestions: list[Suggestion], stack: Stack) -> set[Suggestion]:
         gate = {"name": _TRIAL, "image": "service-precheck", "args": arguments}
         copy.pod["initContainers"] = [gate, *parts(copy.pod, "initContainers")]
     return {
-        suggestions[int(str(step.reason.node.option("name")))]
-        for cycle in Startup(Stack([*stack.objects, *gated])).cycles()
-        for step in cycle
-        if isinstance(step.reason, ContainerWait) and step.reason.container == _TRIAL
+        suggestions[int(str(wait.node.option("name")))]
+        for wait in Startup(Stack([*stack.objects, *gated])).waits_on_cycles()
+        if wait.container == _TRIAL
     }
