@@ -273,3 +273,12 @@ def test_a_replication_controller() -> None:
     """Older stacks still run their pods with one."""
     server = workload("b", kind="ReplicationController")
     assert_verdict("", workload("a", "b:80"), server, service("b"))
+
+
+@pytest.mark.parametrize(("source", "levels"), [("home", ["warning"]), ("other", [])])
+def test_depends_on_with_unseen_parts(source: str, levels: list[str]) -> None:
+    """Most clusters have a remote resource. Only a fragment may lack its dependencies."""
+    spec = {"dependsOn": [{"name": "db"}], "sourceRef": {"kind": "GitRepository", "name": "home"}}
+    manifests = resource(KUSTOMIZATION, "web", spec=spec), resource("x.io/v1 GitRepository", source)
+    stack = Stack((classified(item, "default") for item in manifests), has_unseen_parts=True)
+    assert [finding.level for finding in findings(Startup(stack))] == levels

@@ -6,9 +6,17 @@ from collections.abc import Iterator
 
 from service_precheck.core.errors import similar
 from service_precheck.kubernetes.kinds import built_in
+from service_precheck.kubernetes.objects import part, text
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.model.creators import has_creator, may_appear, may_be_unseen
-from service_precheck.stack.model.objects import Object, Release, Service, Stack, Workload
+from service_precheck.stack.model.objects import (
+    Object,
+    Release,
+    Service,
+    Stack,
+    Workload,
+    once_per_stack,
+)
 from service_precheck.stack.model.roles import rbac_command
 from service_precheck.stack.model.spelling import WORKLOAD, lookalikes, namesakes
 from service_precheck.stack.model.startup import name_of, object_of
@@ -81,9 +89,18 @@ def check_release(release: Release, stack: Stack) -> Iterator[Finding]:
         named = needed.kind, needed.namespace, needed.name
         if stack.named(*named) or "$" in needed.namespace + needed.name:
             continue
-        action, is_expected = f"depends on {needed.name}", not stack.has_unseen_parts
+        action = f"depends on {needed.name}"
+        is_expected = not stack.has_unseen_parts or _is_cluster(stack)
         if finding := _absent(release, action, named, stack, is_expected=is_expected):
             yield finding
+
+
+@once_per_stack
+def _is_cluster(stack: Stack) -> bool:
+    """Return True if a stack has the sources of most Kustomizations, unlike leftover folders."""
+    sources = (part(release.manifest, "spec", "sourceRef") for release in stack.releases)
+    names = [(text(source, "kind").lower(), text(source, "name")) for source in sources if source]
+    return sum(bool(namesakes(*name, stack)) for name in names) > len(names) / 2
 
 
 def _absent(
