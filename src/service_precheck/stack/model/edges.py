@@ -5,15 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from service_precheck.targets.groups import Node
-from service_precheck.targets.target import Target
-
 from .addresses import endpoints
 from .evidence import Evidence, Origin
 from .names import LOCAL, service_at
 from .objects import Object, Release, Service, Stack, Workload
 from .startup import object_of
-from .waits import waits
+from .waits import waits, wanted_targets
 
 
 @dataclass(frozen=True)
@@ -89,13 +86,3 @@ def address_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:
             endpoint.scheme,
             is_sure=endpoint.is_sure,
         )
-
-
-def wanted_targets(node: Node, *, is_required: bool = True) -> Iterator[tuple[Target, bool]]:
-    """Yield each target that should be ready, with False if it is optional."""
-    is_required = is_required and not node.option("optional")
-    if isinstance(node, Target):
-        yield node, is_required
-    elif node.kind != "not":
-        for member in node.members:
-            yield from wanted_targets(member, is_required=is_required)

@@ -533,8 +533,18 @@ def _is_own(target: Target, stack: Stack, workload: Workload) -> bool:
     return not place.pod or place.pod in (workload.pods or (place.pod,))
 
 
+def wanted_targets(node: Node, *, is_required: bool = True) -> Iterator[tuple[Target, bool]]:
+    """Yield each target that should be ready, with False if it is optional."""
+    is_required = is_required and not node.option("optional")
+    if isinstance(node, Target):
+        yield node, is_required
+    elif node.kind != "not":
+        for member in node.members:
+            yield from wanted_targets(member, is_required=is_required)
+
+
 def targets_of(node: Node) -> Iterator[Target]:
-    """Yield the targets of a group that must all be ready, and no others."""
+    """Yield the targets of a group that have no alternative, also the optional ones."""
     if isinstance(node, Target):
         yield node
     elif node.kind != "not" and node.need == len(node.members):
