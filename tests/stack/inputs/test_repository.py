@@ -146,3 +146,21 @@ def test_an_unused_file_in_a_subfolder() -> None:
     files = {"a/new.yaml": service("new"), "a/old.yaml": service("old"), "b/b.yaml": service("b")}
     inputs = read({"./": {"resources": ["a/new.yaml"]}, **files})
     assert services(inputs) == {".": ["new"], "b/b.yaml": ["b"]}
+
+
+@pytest.mark.parametrize(
+    ("second", "expected"),
+    [
+        (service("db"), {"apps": ["db", "web"]}),
+        (service("web"), {"apps/a": ["web"], "apps/b": ["web"]}),
+        (
+            service("db") | {"metadata": {"name": "db", "namespace": "other"}},
+            {"apps/a": ["web"], "apps/b": ["db"]},
+        ),
+    ],
+)
+def test_sibling_folders(second: object, expected: object) -> None:
+    """They are parts of one stack, unless they repeat an object or have different namespaces."""
+    folders = {f"apps/{name}/": {"resources": ["all.yaml"]} for name in "ab"}
+    files = {**folders, "apps/a/all.yaml": service("web"), "apps/b/all.yaml": second}
+    assert services(read(files)) == expected

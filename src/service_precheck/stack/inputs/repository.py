@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import os
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
 from service_precheck.core.errors import Mistake, OperatorError
-from service_precheck.stack.model.objects import Object, Stack
+from service_precheck.stack.model.objects import Object, Service, Stack, Workload
 from service_precheck.targets.masking import mask
 
 from .environments import Environment, environments
@@ -69,6 +69,14 @@ def _operand(given: str) -> Path:
     return real(path.parent if path.name in KUSTOMIZATIONS else path)
 
 
+def _neighbourhood(folder: Path, content: Content) -> Hashable:
+    """Return one key for sibling folders with the same namespaces. An overlay gets its own."""
+    if content.gaps or not all(path.is_relative_to(folder) for path in content.paths):
+        return folder
+    members = (item for item in content.objects if isinstance(item, (Service, Workload)))
+    return folder.parent, frozenset(member.namespace for member in members)
+
+
 class _Repository:
     """The input. An entry is a file or a kustomize folder that nothing else includes."""
 
@@ -101,17 +109,17 @@ class _Repository:
         applied = {path for content in flux.values() for path in content.paths}
         clusters = set(filter(None, map(cluster_folder, flux)))
         flux_folders = {path.parent for path in flux}
-        groups = defaultdict[Path | str, dict[Path, Content]](dict)
+        groups = defaultdict[Hashable, dict[Path, Content]](dict)
         entries = [path for path in entries if path in flux or path not in applied]
         for path, content in zip(entries, self._render(entries), strict=True):
             cluster = next((top for top in (path, *path.parents) if top in clusters), None)
             if path in self._overlays and path not in flux:
-                groups[cluster or path][path] = content
+                groups[cluster or _neighbourhood(path, content)][path] = content
             elif self._is_unlisted(path, flux.get(path), applied):
                 self.gaps.add(Gap(Unseen.UNLISTED, self._files.name(path)))
             else:
-                group = cluster or ("flux" if path.parent in flux_folders else "plain")
-                groups[group][path] = flux.get(path, content)
+                loose = "flux" if path.parent in flux_folders else "plain"
+                groups[cluster or loose][path] = flux.get(path, content)
         for group, contents in groups.items():
             found = list(environments(contents))
             for environment in found:
