@@ -21,7 +21,7 @@ def test_graph_of_a_namespace(namespace: Namespace) -> None:
         new("ConfigMap", "web", data={"API_URL": "http://api:80"}),
         new("Secret", "web", stringData={"CACHE_URL": "redis://cache"}),
     )
-    until(namespace.pods, namespace.problems)
+    until(lambda: bool(namespace.pods()), namespace.problems)
     user = User.viewer(namespace, everywhere=False)
 
     graph = json.loads(user.precheck("graph", "--cluster", "-o", "json").stdout)
