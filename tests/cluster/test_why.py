@@ -241,8 +241,7 @@ def test_where_permissions_end(stacks: dict[str, Running]) -> None:
 
 
 def test_it_only_reads(cluster: Cluster, stacks: dict[str, Running]) -> None:
-    """In all these stacks, `why` has requested no Secret and no ConfigMap, and has changed
-    nothing."""
+    """In all these stacks, `why` has requested no Secret, and has changed nothing."""
     requests = {
         (event["verb"], event["objectRef"]["resource"])
         for event in cluster.audit()
@@ -254,6 +253,7 @@ def test_it_only_reads(cluster: Cluster, stacks: dict[str, Running]) -> None:
     assert requests == {
         ("get", "pods"),
         *(("list", kind) for kind in (*",".join(KINDS).split(","), "events", "ingresses")),
+        ("list", "configmaps"),
         ("list", "cronjobs"),
         ("list", "replicasets"),
     }

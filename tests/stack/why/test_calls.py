@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.stack.builders import service
-from tests.stack.snapshot import Snapshot
+from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why.test_flux import causes
 
 
@@ -26,6 +26,40 @@ def test_a_broken_service(question: str) -> None:
     assert causes(snapshot, question) == ["selector service/orders"]
     assert "shop  cannot reach orders:80 (variable ORDERS_URL)" in snapshot.text(question)
     assert "hunter2" not in snapshot.text(question)
+
+
+@pytest.mark.parametrize(
+    "use",
+    [
+        {"envFrom": [{"configMapRef": {"name": "app"}}]},
+        {"env": [{"name": "API", "valueFrom": {"configMapKeyRef": {"name": "app", "key": "URL"}}}]},
+        {"volumeMounts": [{"name": "settings", "mountPath": "/etc/shop"}]},
+    ],
+)
+def test_an_address_in_a_config_map(use: Json) -> None:
+    """The answer shows only its host and port, or that the user may not read it."""
+    snapshot = Snapshot.of("48")
+    pod = snapshot.manifest("Deployment", "shop")["spec"]["template"]["spec"]
+    pod["containers"][0] |= use
+    if "volumeMounts" in use:
+        pod["volumes"] = [{"name": "settings", "configMap": {"name": "app"}}]
+    settings = {"kind": "ConfigMap", "metadata": {"name": "app", "namespace": "shop"}}
+    snapshot.objects.append(settings | {"data": {"URL": "http://me:hunter2@orders:80/hunter2"}})
+    assert causes(snapshot, "shop") == []
+    snapshot.manifest("Service", "orders")["spec"]["selector"] = {"app": "order"}
+    assert causes(snapshot, "shop") == ["selector service/orders"]
+    assert "hunter2" not in str(snapshot.document("shop"))
+    snapshot.forbidden = {"configmaps"}
+    assert "You may not read configmaps," in snapshot.text("shop")
+
+
+def test_no_needless_request_for_config_maps() -> None:
+    """The certificate that every pod mounts is not a reason to read them."""
+    snapshot = Snapshot.of("48")
+    pod = snapshot.manifest("Deployment", "shop")["spec"]["template"]["spec"]
+    pod["volumes"] = [{"projected": {"sources": [{"configMap": {"name": "kube-root-ca.crt"}}]}}]
+    snapshot.answer()
+    assert not any("configmaps" in request for request in snapshot.requests)
 
 
 def test_an_address_that_may_be_unused() -> None:

@@ -1089,7 +1089,7 @@ def test_a_loop_that_a_ready_pod_refuses(host: str, is_current: bool, answer: st
 
 @pytest.mark.parametrize(("word", "is_host"), [("$API_HOST", True), ("apis", False)])
 def test_a_loop_that_prints_its_host(word: str, is_host: bool) -> None:
-    """`why` reads no ConfigMaps, but the log may show a variable's value.
+    """`why` takes no waits from ConfigMaps, but the log may show a variable's value.
 
     Other words are only prose.
     """

@@ -221,6 +221,18 @@ def mounted(container: Json, workload: Workload, stack: Stack) -> dict[str, str 
     return found
 
 
+def uses_config_maps(workload: Workload) -> bool:
+    """Return True if a workload refers to a ConfigMap, besides the one that every pod gets."""
+    references: list[Json] = []
+    for volume in parts(workload.pod, "volumes"):
+        sources = parts(volume, "projected", "sources") or [volume]
+        references += (part(source, "configMap") for source in sources)
+    for container in (*parts(workload.pod, "initContainers"), *parts(workload.pod, "containers")):
+        references += (part(source, "configMapRef") for source in parts(container, "envFrom"))
+        references += (part(env, "valueFrom", "configMapKeyRef") for env in parts(container, "env"))
+    return any(text(reference, "name") not in ("", "kube-root-ca.crt") for reference in references)
+
+
 def _in_volume(volume: Json, workload: Workload, stack: Stack) -> dict[str, str | SecretValue]:
     found: dict[str, str | SecretValue] = {}
     for source in parts(volume, "projected", "sources") or [volume]:

@@ -20,7 +20,7 @@ def steps(cluster: Cluster, subject: Subject, *, is_asked: bool) -> list[Step]:
     """
     workload, found, needs_log = subject.workload, list[Step](), is_asked
     telemetry = set()
-    for edge in address_edges(workload, cluster.stack):
+    for edge in address_edges(workload, cluster.with_config_maps(workload)):
         if server_of(edge, cluster.stack).category is Category.TELEMETRY:
             telemetry.add(edge.address)
             continue
@@ -47,7 +47,7 @@ def steps(cluster: Cluster, subject: Subject, *, is_asked: bool) -> list[Step]:
 
 
 def _in_log(cluster: Cluster, subject: Subject) -> list[Step]:
-    """Return the steps from a ready pod's log, which also shows addresses from ConfigMaps."""
+    """Return the steps from a ready pod's log, which also shows addresses from Secrets."""
     pods = [pod for pod in cluster.current_pods(subject.workload) if pod.is_ready(cluster.now)]
     return [
         replace(step, subject=subject, text=f"cannot reach {step.target}", waits=False)

@@ -494,7 +494,7 @@ class ClientErrors:
             namespace, f"describe {spec.kind} {spec.name or selector}".strip()
         )
         if cause == Cause.MISSING_OBJECT and spec.keys:
-            # The search reads no Secrets or ConfigMaps. The gate's quoted line shows which it is.
+            # The search does not look this object up. The gate's quoted line shows which it is.
             sentence = f"{name} is missing, or has no key {listed(spec.keys, 'or')}"
             return Diagnosis(
                 Kind.MISSING, sentence, (resource,), command, "then add it", missing_in=namespace

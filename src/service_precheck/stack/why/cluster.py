@@ -9,6 +9,7 @@ from typing import TypeVar
 from service_precheck.kubernetes.objects import Json, number, part, text
 from service_precheck.net.addresses import is_address
 from service_precheck.stack.inputs.kubectl import Kubectl
+from service_precheck.stack.model.containers import uses_config_maps
 from service_precheck.stack.model.names import Place, place_of
 from service_precheck.stack.model.objects import (
     Ingress,
@@ -61,6 +62,7 @@ class Cluster:
         for pod in sorted(self.pods, key=lambda pod: -pod.created):
             self._pods.setdefault(self._owners[pod], []).append(pod)
         self.stack = Stack([*others, *(pod for pod in self._pods if isinstance(pod, Pod))])
+        self._configured: dict[str, Stack] = {}
         self._with_label: dict[tuple[str, str, object], list[Workload]] = {}
         for workload in (*known.values(), *self.pods):
             for name, value in workload.labels.items():
@@ -91,6 +93,19 @@ class Cluster:
                 resource = Object(item, namespace)
                 by_name.setdefault(resource.name, []).append(resource)
         return self._resources[kind, namespace].get(name, [])
+
+    def with_config_maps(self, workload: Workload) -> Stack:
+        """Return the stack with the ConfigMaps of a workload's namespace, if it uses any.
+
+        Use it only to find addresses. An answer quotes commands and targets, and these must not
+        contain the values of ConfigMaps.
+        """
+        if not uses_config_maps(workload):
+            return self.stack
+        if (namespace := workload.namespace) not in self._configured:
+            found = map(classified, self.requests.get("configmaps", namespace))
+            self._configured[namespace] = Stack([*self.stack.objects, *found])
+        return self._configured[namespace]
 
     def meant_by(self, service: Service) -> Workload | None:
         """Return the workload that a Service without pods is probably for, or None."""

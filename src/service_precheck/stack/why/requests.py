@@ -4,8 +4,8 @@ The search never waits for kubectl. If it needs something that nobody has reques
 empty result, and this module notes the request. `fetch` then makes all these requests at once, and
 the search starts again. So a search needs only a few rounds, however many workloads there are.
 
-Nothing requests Secrets or ConfigMaps. The built-in role `view` allows all other requests, except
-those for ingress classes and for some custom kinds.
+Nothing requests Secrets. The built-in role `view` allows all requests, except those for
+ingress classes and for some custom kinds.
 """
 
 from __future__ import annotations
@@ -173,7 +173,7 @@ class Requests:
         """Yield a sentence for each kind of information that the search has lacked."""
         if self._lacks_log:
             yield "Without --no-logs, this answer may be more precise."
-        for word in ("logs", "events", *self._optional):
+        for word in ("logs", "events", "configmaps", *self._optional):
             replies = [reply for request, reply in self._replies.items() if word in request[:2]]
             if any(reply.is_forbidden for reply in replies):
                 at_home = self._replies.get(_get(word, self.home), _LATER)
