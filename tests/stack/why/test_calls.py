@@ -6,7 +6,7 @@ import pytest
 
 from tests.stack.builders import service
 from tests.stack.snapshot import Json, Snapshot
-from tests.stack.why.test_flux import causes
+from tests.stack.why.test_flux import apply, causes, kustomization
 
 
 def calling(name: str, value: str) -> Snapshot:
@@ -17,10 +17,11 @@ def calling(name: str, value: str) -> Snapshot:
     return snapshot
 
 
-@pytest.mark.parametrize("question", ["", "shop", "orders"])
+@pytest.mark.parametrize("question", ["", "shop", "orders", "ks/apps"])
 def test_a_broken_service(question: str) -> None:
     """The answers about the client and the server both name the client."""
     snapshot = calling("ORDERS_URL", "http://me:hunter2@orders:80")
+    apply(kustomization(snapshot, "apps"), snapshot.manifest("Deployment", "shop"))
     assert causes(snapshot, question) == []
     snapshot.manifest("Service", "orders")["spec"]["selector"] = {"app": "order"}
     assert causes(snapshot, question) == ["selector service/orders"]

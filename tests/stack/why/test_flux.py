@@ -223,6 +223,54 @@ def test_a_change_that_flux_has_not_applied(section: str, change: Json) -> None:
     assert causes(snapshot) == ["flux kustomization/apps"]
 
 
+def test_a_recent_push() -> None:
+    """An old release that queues for the controller is not broken."""
+    snapshot = Snapshot.of("48")
+    kustomization(snapshot, "apps")["status"]["lastAppliedRevision"] = "old"
+    artifact = snapshot.manifest("GitRepository", "fleet")["status"]["artifact"]
+    artifact["lastUpdateTime"] = ago(snapshot, 5)
+    assert causes(snapshot) == ["starting"]
+
+
+def test_a_workload_below_ready_releases() -> None:
+    """The root is not up, although Flux reports no failure. It applies itself, as is usual."""
+    snapshot = Snapshot.of("04")
+    child = apply(add(snapshot, "HelmRelease", "api"), snapshot.manifest("Deployment", "api"))
+    root = apply(kustomization(snapshot, "root", wait=False), child)
+    apply(root, root)
+    assert causes(snapshot, "ks/root") == ["missing secret/api-database"]
+    assert "Still starting" not in snapshot.text("ks/root")
+
+
+@pytest.mark.parametrize("question", ["", "cart", "ks/apps"])
+def test_a_deleted_workload(question: str) -> None:
+    """Flux notices it only at its next interval. A Job may be gone because it has ended."""
+    snapshot, metadata = Snapshot.of("48"), {"name": "cart", "namespace": "shop"}
+    release = kustomization(snapshot, "apps")
+    apply(release, {"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata})
+    assert causes(snapshot) == []
+    apply(release, {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata})
+    assert causes(snapshot, question) == ["missing kustomization/apps"]
+    assert "deployment/cart" in snapshot.text(question)
+
+
+def test_a_dependency_in_another_namespace() -> None:
+    """The advice names the namespace that the reference lacks."""
+    snapshot = Snapshot.of("48")
+    kustomization(snapshot, "base")["metadata"]["namespace"] = "platform"
+    kustomization(snapshot, "apps", "base")
+    assert "it is in platform" in snapshot.text()
+
+
+def test_a_later_release_of_an_unknown_namespace() -> None:
+    """It cannot provide an object that its dependency needs to become healthy."""
+    snapshot = Snapshot.of("04")
+    base = report(kustomization(snapshot, "base"), "HealthCheckFailed")
+    apply(base, snapshot.manifest("Deployment", "api"))
+    kustomization(snapshot, "apps", "base", targetNamespace="")
+    assert "add it to the source of kustomization/base" in snapshot.text()
+
+
 def test_a_retry() -> None:
     """Work in progress is a failure if the same revision has failed before."""
     snapshot = Snapshot.of("48")

@@ -12,9 +12,10 @@ from functools import cache
 
 from service_precheck.kubernetes.masking import masked_message
 from service_precheck.kubernetes.objects import part, parts, text
+from service_precheck.stack.model.graphs import reachable
 from service_precheck.stack.model.objects import RELEASES, Object, Reference, Release, Workload
 
-from . import releases
+from . import calls, releases
 from .answer import MAX_QUOTE_LENGTH, Diagnosis, Kind, Step, Subject, first_few, named
 from .cluster import Cluster
 from .explainer import STUCK
@@ -75,13 +76,57 @@ class Flux:
             for release in self._releases.all
             if release.namespace == home or releases.destinations(release) == {home}
         ]
-        return [step for release in own + self.blocked_in(home) for step in self.steps(release)]
+        found = [step for release in own + self.blocked_in(home) for step in self.steps(release)]
+        return found + [
+            step for release in self.of_namespace(home) for step in self._deleted(release, home)
+        ]
+
+    def deep_steps(self, root: Release) -> list[Step]:
+        """Return what is wrong with a release, or with anything below it.
+
+        Flux checks health only on request and at intervals, so a ready release proves little.
+        """
+        cluster, found = self._cluster, list[Step]()
+        for release in dict.fromkeys((root, *sorted(reachable(root, self._children), key=str))):
+            found += self.steps(release) or self._member_steps(release, releases.inventory(release))
+            for namespace in sorted(releases.destinations(release)):
+                found += self._deleted(release, namespace)
+            for workload in self._workloads.get(release.reference, ()):
+                if cluster.is_up(workload) and cluster.current_pods(workload):
+                    found += calls.steps(cluster, Subject(workload), is_asked=False)
+        return found
+
+    def _children(self, release: Release) -> list[Release | None]:
+        members = releases.inventory(release) if releases.destinations(release) else []
+        return [self._releases.get(item) for item in members if item.group in RELEASES.values()]
+
+    def _deleted(self, release: Release, namespace: str, name: str = "") -> list[Step]:
+        """Return a step if workloads of a ready release are gone, or the one with this name."""
+        cluster = self._cluster
+        gone = [
+            f"{item.kind}/{item.name}"
+            for item in releases.inventory(release)
+            if (item.group, item.namespace) == ("apps", namespace)
+            and item.kind in ("daemonset", "deployment", "statefulset")
+            and name in ("", item.name)
+            and not cluster.stack.named(item.kind, namespace, item.name)
+        ]
+        is_current = self._releases.is_current(release)
+        if not (gone and is_current and cluster.requests.can_read(namespace)):
+            return []
+        verb = "resume" if releases.is_suspended(release) else "reconcile"
+        advice = (
+            f"then run flux {verb} {release.kind.lower()} {release.name} -n {release.namespace}"
+        )
+        advice += " --force" if (verb, release.kind) == ("reconcile", "HelmRelease") else ""
+        state = f"has not restored the deleted {first_few(gone)}"
+        return [self._step(release, Kind.MISSING, state, advice=advice)]
 
     def steps(self, release: Release) -> list[Step]:
         """Return why a release is not ready and up to date. The list is empty if it is."""
         if (found := self._blockers(release)) or self._releases.is_current(release):
             return found
-        found = self.member_steps(release, releases.health_checks(release))
+        found = self._member_steps(release, releases.health_checks(release))
         if text(release.condition("Ready"), "status") != "False":
             return found or [self._in_progress(release)]
         failure = self._failure(release)
@@ -90,7 +135,7 @@ class Flux:
             return [*found, failure]
         return [replace(found[0], quotes=failure.quotes), *found[1:]]
 
-    def member_steps(self, release: Release, members: list[Reference]) -> list[Step]:
+    def _member_steps(self, release: Release, members: list[Reference]) -> list[Step]:
         """Return a step to each of these objects, or of a chart's workloads, that is not up."""
         cluster, down = self._cluster, list[Subject]()
         if not (namespaces := releases.destinations(release)):
@@ -118,6 +163,9 @@ class Flux:
 
     def absent_steps(self, absent: Object) -> list[Step]:
         """Return a step to each blocked release that may contain an object."""
+        for release in self.of_namespace(absent.namespace):
+            if deleted := self._deleted(release, absent.namespace, absent.name):
+                return deleted
         blocked = self.blocked_in(absent.namespace) or self.blocked_in(None)
         likely = [release for release in blocked if absent.name in releases.names(release)]
         state = "has no workloads, but they" if absent.kind == "Namespace" else "is missing, but"
@@ -143,7 +191,8 @@ class Flux:
             return [replace(step, to=Subject.of(release)) for release in suspects]
         unplaced = self.blocked_in(None)
         names = first_few([str(release) for release in blocked or unplaced])
-        if blocked:
+        are_later = all(own in self._releases.upstream(item) - {item} for item in unplaced)
+        if blocked or (unplaced and are_later):
             advice = f"then add it to the source of {own}; Flux applies {names} only later"
         elif unplaced:
             advice = f"it may be in {names}, which Flux cannot apply yet; if not, add it to Git"
@@ -175,7 +224,7 @@ class Flux:
             return self._dependency_steps(release) or [self._retrying(release)]
         # Helm has the same reason for a rejected object as for a workload that stays down.
         is_applied = reason.startswith("HealthCheck") or (
-            reason in ("InstallFailed", "UpgradeFailed") and self.member_steps(release, [])
+            reason in ("InstallFailed", "UpgradeFailed") and self._member_steps(release, [])
         )
         return [] if is_applied else [self._failure(release)]
 
@@ -221,6 +270,10 @@ class Flux:
         sentence = f"there is no {absent.kind} {self._cluster.called(absent)}"
         command = self._cluster.command("", f"get {absent.kind} -A")
         advice = f"then correct the reference in {release}, or add it to Git"
+        if elsewhere := self._releases.namespaces.get((reference.kind, reference.name)):
+            advice = (
+                f"it is in {first_few(elsewhere)}; set that namespace in dependsOn of {release}"
+            )
         return Step(subject, words, Diagnosis(Kind.MISSING, sentence, (release,), command, advice))
 
     def _retrying(self, release: Release) -> Step:
@@ -252,11 +305,14 @@ class Flux:
         message = text(resource.condition("Reconciling") or resource.condition("Ready"), "message")
         return self._step(resource, Kind.STARTING, "is being reconciled", message)
 
-    def _unreconciled(self, resource: Object) -> Step:
+    def _unreconciled(self, resource: Release) -> Step:
         if releases.is_suspended(resource):
             advice = "unless somebody has stopped it on purpose, remove spec.suspend"
             return self._step(resource, Kind.OFF, "is suspended", advice=advice)
         changed = time_of(resource.manifest, "metadata", "creationTimestamp")
+        # After each push, releases queue for the controller.
+        for source in filter(None, map(self._releases.get, self._releases.sources(resource))):
+            changed = max(changed, time_of(source.manifest, "status", "artifact", "lastUpdateTime"))
         kind = Kind.STARTING if self._cluster.now - changed < STUCK else Kind.FLUX
         since = "since the last change" if resource.condition("Ready") else "yet"
         controller = resource.reference.group.partition(".")[0]

@@ -31,6 +31,9 @@ class Releases:
             for item in requests.everywhere(kind, (requests.home, FLUX_NAMESPACE))
         ]
         self._known = {release.reference: release for release in self.all}
+        self.namespaces: dict[tuple[str, str], list[str]] = {}
+        for known in self._known:
+            self.namespaces.setdefault((known.kind, known.name), []).append(known.namespace)
 
     def _list(self, reference: Reference) -> dict[str, Release] | None:
         key = f"{re.sub('y$', 'ie', reference.kind)}s.{reference.group}", reference.namespace

@@ -278,9 +278,7 @@ def _resource_steps(cluster: Cluster, flux: Flux, resource: Object) -> list[Step
         case Absent():
             return flux.absent_steps(resource)
         case Release():
-            # Without health checks, a release is ready even if its workloads are down.
-            members = releases.inventory(resource)
-            found = flux.steps(resource) or flux.member_steps(resource, members)
+            found = flux.deep_steps(resource)
             is_chart = resource.kind == "HelmRelease"
             return found + (flux.update_steps(Subject.of(resource)) if is_chart else [])
         case Service():

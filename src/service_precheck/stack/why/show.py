@@ -61,7 +61,8 @@ def headline(answer: Answer) -> str:
     if count := sum(answer.ready_pods):
         state = f"is only partly up ({_ready(count)})"
     elif not answer.exists:
-        state = "does not exist, and Flux is blocked"
+        is_missing = all(cause.kind == Kind.MISSING for cause in causes)
+        state = "does not exist" if is_missing else "does not exist, and Flux is blocked"
     elif not answer.down:
         state = _ready_state(answer)
     name = answer.name or answer.workloads[0].name
@@ -155,7 +156,8 @@ def _remarks(answer: Answer) -> Iterator[str]:
     partly = [f"{amount.name} ({_ready(count)})" for amount, count in counts if count]
     if partly and len(answer.workloads) > 1:
         yield f"Partly up: {listed(partly)}."
-    if slow := _only_slow(answer):
+    is_about_one = answer.name and len(answer.workloads) == 1
+    if not is_about_one and (slow := _only_slow(answer)):
         yield f"Still starting: {listed(workload.name for workload in slow)}."
 
 
