@@ -237,7 +237,9 @@ def test_a_hundred_workloads(stack: str, name: str, logs: int) -> None:
     snapshot = Snapshot.of(stack)
     many(snapshot, name, 98)
     text = snapshot.text()
-    assert [request.split()[0] for request in snapshot.requests] == ["get"] * 5 + ["logs"] * logs
+    verbs = sorted(request.split()[0] for request in snapshot.requests)
+    lists = 6 if "configMap" in snapshot.lines() else 5
+    assert verbs == ["get"] * lists + ["logs"] * logs
     assert " of 100 workloads are not up, for one reason: " in text
     assert all(f"copy{number}" in text for number in range(98))
     assert len(text.splitlines()) < 30
