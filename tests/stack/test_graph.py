@@ -63,6 +63,16 @@ def test_an_edge_has_all_its_evidence() -> None:
     ]
 
 
+@pytest.mark.parametrize("more", ["", "#optional"])
+def test_a_gate_with_a_url_from_a_secret(more: str) -> None:
+    """We drop the URL's login, but still see the wait if an option requires one."""
+    web = workload("web", f"$$(DB_URL)#role=primary{more}")
+    web["spec"]["template"]["spec"]["initContainers"][0]["envFrom"] = [{"secretRef": {"name": "s"}}]
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}}
+    (edge,) = edges(web, secret | {"stringData": {"DB_URL": "postgresql://u:p@db/shop"}})
+    assert (edge["address"], edge["waits"]) == ("db", not more)
+
+
 def test_optional_dependencies_and_telemetry() -> None:
     """They appear, but nobody waits for them. A target that must be gone is not a dependency."""
     web = app("web", "redis://a#optional", "not(b:80)", OTEL_EXPORTER_OTLP_ENDPOINT="http://c:4317")

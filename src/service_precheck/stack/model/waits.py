@@ -377,6 +377,9 @@ def _with_secrets(
     secrets: dict[str, str],
 ) -> tuple[Node, ...]:
     """Return the target with only those addresses from Secrets that its hosts and ports need."""
+    if (start := VARIABLE.match(target)) and "://" in secrets.get(start[1], ""):
+        # This URL has lost its login, which options such as `#role=` require.
+        target = re.sub(r"#(?!optional)[^#]*", "", target)
     hidden = tuple(name for name in unknown if name not in secrets)
     for name in VARIABLE.findall(target):
         if name in secrets and _with_known_hosts(target, place, values | secrets, (*hidden, name)):
