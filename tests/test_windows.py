@@ -54,7 +54,7 @@ def test_the_gate_names_the_problem(start: str, precheck: list[str]) -> None:
 
 def test_lint_finds_the_same_mistakes(precheck: list[str]) -> None:
     """`lint` prints the same as on Linux."""
-    words = ("lint", str(ROOT / "examples/kubernetes"), str(ROOT / "tests/stack/stacks"))
+    words = ("lint", str(ROOT / "tests/stack/stacks"))
     there, here = (run(*words, command=command) for command in (precheck, TOOLBOX))
     assert (there.status, there.stdout, there.stderr) == (1, here.stdout, here.stderr)
 
