@@ -20,12 +20,12 @@ def with_likely_namespace(stack: Stack) -> tuple[Stack, str]:
         place = place_of(edge.address, edge.client.namespace, stack)
         if not edge.server and place and place.service in homes:
             votes.update({place.namespace, homes[place.service]} - {"default"})
-    for namespace in sorted(votes, key=lambda name: (-votes[name], name))[:1]:
-        objects = (classified(item.manifest, namespace, item.source) for item in stack.objects)
-        moved = Stack(objects, stack.name, has_unseen_parts=stack.has_unseen_parts)
-        if _resolved(_edges(moved)) > _resolved(found):
-            return moved, namespace
-    return stack, ""
+    if not votes:
+        return stack, ""
+    namespace = max(sorted(votes), key=votes.__getitem__)
+    objects = (classified(item.manifest, namespace, item.source) for item in stack.objects)
+    moved = Stack(objects, stack.name, has_unseen_parts=stack.has_unseen_parts)
+    return (moved, namespace) if _resolved(_edges(moved)) > _resolved(found) else (stack, "")
 
 
 def _edges(stack: Stack) -> list[Edge]:
