@@ -126,7 +126,7 @@ def _in_file(namespace: str, content: str, readers: set[Workload], stack: Stack)
     """Return the servers in a file.
 
     A shared file may list a store for each of its readers: `cart-db`, `user-db` and so on. Each
-    then belongs only to the workload after which it is named.
+    then belongs only to the workload with the matching name.
     """
     named: dict[str, Workload | None] = {}
     for reader in readers:

@@ -30,7 +30,7 @@ from service_precheck.targets.target import Target, quoted
 
 from .variables import Variable, revealed, variables_of
 
-# The schemes with which we log in, and the user that each server has by itself.
+# The schemes with which we log in, and the user that each server has by default.
 _BUILT_IN_USERS = {
     "amqp": None,
     "mongodb": None,
@@ -66,7 +66,7 @@ _OBSTACLES = {
 _NEEDS_PASSWORD = re.compile(r"(?i)requirepass|aclfile|\buser default\b")
 _MODES = ("*.defaultMode", "*.items.*.mode", "*.sources.*.*.items.*.mode")
 _REQUIRED_PASSWORD = re.compile(r"""requirepass\s+["']?(?:\$[({]?(\w+)|([^\s"']+))""")
-# The gate negotiates such TLS by itself, and needs no certificate for it.
+# The gate negotiates such TLS on its own, and needs no certificate for it.
 _UNVERIFIED_TLS = re.compile(r"(?i)ssl.?mode=required?\b")
 _SETUP = re.compile(r"(?i)create|prepare|setup")
 _PROXY = re.compile(r"proxy|bouncer|pool")
@@ -257,7 +257,7 @@ class _Client:
 
 
 class _Backend:
-    """The users, passwords and databases that a server creates by itself."""
+    """The users, passwords and databases that a server creates on its own."""
 
     def __init__(self, container: Json, scheme: str, workload: Workload, stack: Stack) -> None:
         started = " ".join(command(container))
