@@ -175,9 +175,11 @@ lock: python ## pin the packages in requirements (ARGS=--upgrade for newer versi
 	done
 	$(LOCK) --python-platform linux --constraints requirements/dev.txt \
 		--output-file requirements/image.txt pyproject.toml
-	$(LOCK) --universal --resolution lowest-direct \
+	$(LOCK) --python-platform linux --constraints requirements/dev.txt --all-extras \
+		--output-file requirements/image-full.txt requirements/image-full.in pyproject.toml
+	$(LOCK) --universal --all-extras --resolution lowest-direct \
 		--output-file requirements/lowest.txt requirements/versions.in pyproject.toml
-	$(LOCK) --universal \
+	$(LOCK) --universal --all-extras \
 		--output-file requirements/newest.txt requirements/versions.in pyproject.toml
 
 .PHONY: clean

@@ -13,6 +13,7 @@ import tarfile
 import tomllib
 import zipfile
 from email.parser import Parser
+from itertools import chain
 from pathlib import Path
 
 import pytest
@@ -20,6 +21,7 @@ from packaging.version import Version
 
 ROOT = Path(__file__).resolve().parent.parent
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+EXTRAS = PROJECT["optional-dependencies"]
 
 
 def canonical(requirement: str) -> str:
@@ -105,7 +107,7 @@ def test_licence_file_matches_the_metadata() -> None:
 def test_dependencies_have_tested_lower_bounds() -> None:
     """Each dependency has only a lower bound, and `make lowest-test` uses exactly that version."""
     lowest = locked("lowest")
-    for requirement in PROJECT["dependencies"]:
+    for requirement in chain(PROJECT["dependencies"], *EXTRAS.values()):
         name, bound = requirement.split(" >=")
         pinned = lowest[canonical(name)].split()[0].partition("==")[2]
         assert Version(pinned) == Version(bound), name
@@ -180,7 +182,8 @@ def test_wheel_metadata_matches_the_project(built: Path) -> None:
     assert fields["Name"] == "service-precheck"
     assert fields["License-Expression"] == "MIT"
     assert fields["Requires-Python"] == ">=3.11"
-    assert fields.get_all("Requires-Dist") == PROJECT["dependencies"]
+    optional = [f'{line} ; extra == "{extra}"' for extra in EXTRAS for line in EXTRAS[extra]]
+    assert fields.get_all("Requires-Dist") == PROJECT["dependencies"] + optional
     assert "service-precheck=service_precheck.cli.start:main" in entry_points.replace(" ", "")
     for name in ("precheck", "kubectl-precheck"):
         assert f"\n{name}=service_precheck.cli.precheck:main" in entry_points.replace(" ", "")

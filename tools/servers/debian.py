@@ -44,11 +44,13 @@ BASE = (
 )
 SERVICES = (
     "curl",
+    "clickhouse-client",
     "clickhouse-server",
     "default-jdk-headless",
     "etcd-client",
     "etcd-server",
     "exim4-daemon-light",
+    "firebird3.0-server",
     "galera-4",
     "influxdb",
     "mariadb-server",
@@ -89,6 +91,7 @@ UNITS = {
     "docker-registry": "docker-registry.service",
     "etcd-server": "etcd.service",
     "exim4-daemon-light": "exim4.service exim4-base.timer",
+    "firebird3.0-server": "firebird3.0.service",
     "haproxy": "haproxy.service",
     "influxdb": "influxdb.service",
     "knot": "knot.service",
