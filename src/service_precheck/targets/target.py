@@ -20,6 +20,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt
 
+from .extras import Requirement
 from .values import DURATION, FLAG, LINE, LINK, NUMBER, TEXT, VARIABLE, Kind, choice
 
 MAX_TARGET_LENGTH = 65_536
@@ -148,6 +149,7 @@ class Scheme:
         parser has already checked the value of each option. The shared options for TLS and logins
         bring their own checks.
     notes: returns sentences about a valid target for the start of the log.
+    requires: returns the packages that the probe needs for a target, beyond a plain install.
     proves: what "ready" means.
     not_proves: completes the sentence "It does not prove ...".
     cost: what an attempt costs the server.
@@ -191,6 +193,7 @@ class Scheme:
     attempt_timeout: float = 5.0
     check: Callable[[Target], tuple[str, ...]] | None = None
     notes: Callable[[Target], tuple[str, ...]] | None = None
+    requires: Callable[[Target], tuple[Requirement, ...]] = lambda _: ()
     watch: Callable[[Target, Attempt], Iterator[Verdict]] | None = None
     plain: str = ""
     common_name: bool = False

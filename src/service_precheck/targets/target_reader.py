@@ -13,7 +13,7 @@ from service_precheck.core.secrets import Secrets
 from service_precheck.net.addresses import is_address, is_name, one_spelling, read_port
 from service_precheck.system.environment import secret_problem
 
-from . import guesses, schemes
+from . import extras, guesses, schemes
 from .logins import precedes_url
 from .option_reader import decode, read_options
 from .problems import Problem, Rejected, rejected
@@ -49,7 +49,8 @@ def read_target(text: str, environment: Mapping[str, str] | None) -> Target:
         raise rejected(message, "report it to the authors of the package") from None
     if environment is None:
         return target
-    if problems := tuple(_missing_secrets(target, environment)):
+    problems = (*extras.missing(scheme.requires(target)), *_missing_secrets(target, environment))
+    if problems:
         raise Rejected(*problems)
     return _note_libpq(target, rest, environment) if scheme.name == "postgresql" else target
 

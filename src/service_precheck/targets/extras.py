@@ -1,0 +1,40 @@
+"""The packages that only some targets need.
+
+The parser works without them, so `lint` and `why` can read every target on every machine.
+"""
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from importlib.util import find_spec
+
+from .problems import Problem
+
+FULL_IMAGE = "service-precheck:full"
+
+
+@dataclass(frozen=True)
+class Requirement:
+    """A package: its name for pip, its top-level module, and whether the image `full` has it."""
+
+    name: str
+    module: str
+    in_full_image: bool = True
+
+
+AWS = Requirement("service-precheck[aws]", "botocore")
+SQL = Requirement("service-precheck[sql]", "sqlalchemy")
+
+
+def missing(requirements: Iterable[Requirement]) -> Iterator[Problem]:
+    """Yield one problem for all packages that are not installed. This imports none of them."""
+    absent = [package for package in requirements if find_spec(package.module) is None]
+    if not absent:
+        return
+    # Shells treat brackets as a pattern.
+    names = (f"'{package.name}'" if "[" in package.name else package.name for package in absent)
+    modules = " and ".join(package.module for package in absent)
+    image = "use" if all(package.in_full_image for package in absent) else "extend"
+    yield Problem(
+        f"this target needs {modules}, which {'are' if absent[1:] else 'is'} not installed",
+        f"run `pip install {' '.join(names)}`, or {image} the image {FULL_IMAGE}",
+    )
