@@ -9,7 +9,7 @@ import sys
 from tools.cluster import hadoop
 from tools.cluster import services as cluster_services
 
-from . import chroot, conda, debian, golang, maven
+from . import chroot, conda, debian, golang, keycloak, maven
 
 
 def base() -> None:
@@ -26,6 +26,7 @@ def services() -> None:
     debian.install(debian.SERVICES)
     maven.install("elasticsearch", "elasticsearch7", "elasticsearch8")
     maven.install("cassandra", "jdbc", "kafka", "opensearch", "opensearch-security", "zookeeper")
+    keycloak.install()
     chroot.install()
     golang.etcd()
     conda.install(conda.SERVICES)

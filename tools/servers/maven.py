@@ -85,6 +85,7 @@ JARS = (
 # A server, its version, and the artifact of its archive.
 ARCHIVES = (
     ("elasticsearch", "5.6.16", "org.elasticsearch.distribution.zip:elasticsearch:5.6.16:zip"),
+    ("keycloak", "26.7.0", "org.keycloak:keycloak-quarkus-dist:26.7.0:zip"),
     (
         "opensearch-security",
         "2.19.4.0",
