@@ -18,6 +18,8 @@ from hypothesis import strategies as st
 
 from service_precheck import CallLimits, OperatorError
 from service_precheck.integrations.django import databases, project
+from service_precheck.integrations.django.services import cache_urls
+from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import leaves
 
 Settings = dict[str, Any]
@@ -151,10 +153,6 @@ def test_passwords(password: str) -> None:
         (cache(REDIS, "redis://a", credential_provider=object()), "credential_provider"),
         (cache(REDIS, "rediss://a", ssl_check_hostname=False), "without its name"),
         (broker(f"sqs://key:{SECRET}@"), "AMQP or Redis"),
-        (
-            broker("sentinel://a", TRANSPORT_OPTIONS={"sentinel_kwargs": {"password": SECRET}}),
-            "different passwords",
-        ),
         (broker("redis://:a%0A@a"), "line break"),
         ({}, "CELERY_BROKER_URL is not set"),
     ],
@@ -213,3 +211,15 @@ def test_mistakes(values: Settings, message: str) -> None:
         read(values)
     assert message in str(caught.value)
     assert SECRET not in str(caught.value)
+
+
+@given(st.text(st.characters(codec="utf-8", exclude_characters="\0"), min_size=1))
+@example("a b:1 #$(X)%2F+&,)@?c=://(")
+def test_login_of_sentinels(password: str) -> None:
+    """The login in SENTINEL_KWARGS reaches the target unchanged, and apart from the primary's."""
+    own = {"username": "watcher", "password": password}
+    hosts, url = [("a", 1), ("b", 2)], f"redis://:{SECRET}@main"
+    config = cache(DJANGO_REDIS, url, SENTINELS=hosts, SENTINEL_KWARGS=own)["CACHES"]["default"]
+    first, _ = leaves(parse(cache_urls(config)[0]))
+    assert (first.password, first.text("sentinel-password")) == (SECRET, password)
+    assert str(first).endswith("#sentinel-user=watcher#sentinel-password=***")

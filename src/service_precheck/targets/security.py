@@ -98,6 +98,7 @@ def _read_user(text: str) -> object:
     return TEXT.read(text)
 
 
+USER = Kind("TEXT", _read_user)
 # The login options of services that have a password, but no users.
 PASSWORD_OPTIONS = (
     Option(
@@ -109,7 +110,7 @@ PASSWORD_OPTIONS = (
     Option("password-env", VARIABLE, "an environment variable that contains the password"),
 )
 LOGIN_OPTIONS = (
-    Option("user", Kind("TEXT", _read_user), "the user to log in as"),
+    Option("user", USER, "the user to log in as"),
     *PASSWORD_OPTIONS,
 )
 ON_AUTH_REFUSED = Option(

@@ -74,7 +74,7 @@ class Option:
         if self.secret or (self.kind is VARIABLE and not is_usual_name(str(value))):
             return "***"
         text = self.kind.write(value)
-        if self.name == "user" and ":" in text:
+        if self.name.endswith("user") and ":" in text:
             # Some people write `user:password` as the value.
             return f"{text.partition(':')[0]}:***"
         return text

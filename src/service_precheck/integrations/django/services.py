@@ -121,9 +121,8 @@ def _redis_url(url: str, options: Mapping[str, Any], sentinels: str = "") -> str
         if verifies and str(given.get("ssl_check_hostname")).lower() == "false":
             raise Unsupported("the probe for Redis cannot check a certificate without its name")
     if sentinels:
-        own_password = (given.get("sentinel_kwargs") or {}).get("password")
-        if own_password and own_password not in (given.get("password"), _password(url)):
-            raise Unsupported("the sentinels and the primary have different passwords")
+        own = given.get("sentinel_kwargs") or {}
+        query |= {f"sentinel_{key}": own[key] for key in ("username", "password") if own.get(key)}
         scheme += "+sentinel"
         query["master_name"] = given["master_name"]
     return f"{scheme}://{login}{sentinels or _host(url)}?{urlencode(query)}"
@@ -150,14 +149,10 @@ def _host(url: str) -> str:
     return with_port(parts.hostname or "localhost", str(parts.port or ""))
 
 
-def _password(url: str) -> str:
-    return unquote(_parts(url).password or "")
-
-
 def _login(url: str, default_user: str | None, default_password: str | None) -> str:
     """Return `USER:PASSWORD@` or "". It is encoded, so that no character counts as our syntax."""
     user = quote(unquote(_parts(url).username or "") or default_user or "", safe="")
-    password = quote(_password(url) or default_password or "", safe="")
+    password = quote(unquote(_parts(url).password or "") or default_password or "", safe="")
     if not unquote(password).isprintable():
         raise Unsupported("its password contains a line break or another control character")
     return f"{user}:{password}@" if user or password else ""

@@ -6,16 +6,19 @@ import re
 from dataclasses import dataclass
 from typing import Self
 
+from service_precheck.core.secrets import keep_secret
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.security import (
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
+    USER,
     check_data_key,
     check_login,
 )
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import FLAG, PATH, TEXT, choice
+from service_precheck.targets.values import FLAG, PATH, SECRET_PATH, TEXT, VARIABLE, Kind, choice
 
+_PASSWORD = Kind("TEXT", keep_secret)
 OPTIONS = (
     *LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
@@ -38,6 +41,10 @@ OPTIONS = (
         TEXT,
         "use the host as a sentinel, and check the primary that it watches under this name",
     ),
+    Option("sentinel-user", USER, "the user to log in to the sentinel as"),
+    Option("sentinel-password-file", SECRET_PATH, "a file with the sentinel's password"),
+    Option("sentinel-password-env", VARIABLE, "a variable with the sentinel's password"),
+    Option("sentinel-password", _PASSWORD, "the sentinel's password itself", secret=True),
     Option("unix-socket", PATH, "a Unix socket to connect to instead of the host"),
 )
 
@@ -78,6 +85,14 @@ class Spec:
         )
 
 
+def sentinel_login(target: Target) -> Target | None:
+    """Return a target whose login is the sentinel's own, or None if the sentinel has none."""
+    names = ("user", "password-file", "password-env")
+    given = tuple((name, value) for name in names if (value := target.text(f"sentinel-{name}")))
+    password = target.text("sentinel-password")
+    return Target(target.scheme, password=password, given=given) if given or password else None
+
+
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     mistakes = [*check_login(target, user_alone=True, password_alone=True)]
@@ -97,6 +112,10 @@ def check(target: Target) -> tuple[str, ...]:
         mistakes += [
             f"{other} does not work with #sentinel=; remove one of them" for other in others
         ]
+    elif sentinel_login(target):
+        mistakes.append("a login for the sentinel needs the primary's name; add #sentinel=NAME")
+    if sum(name.startswith("sentinel-password") for name, _ in target.given) > 1:
+        mistakes.append("the sentinel has more than one password; keep one of them")
     if target.scheme.plain:
         mistakes += check_data_key(target)
         if target.text("unix-socket"):

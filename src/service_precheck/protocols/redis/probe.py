@@ -26,11 +26,15 @@ from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 from . import cluster, errors, state
 from .client import Client, ServerError
 from .login import log_in
-from .options import OPTIONS, Spec, check
+from .options import OPTIONS, Spec, check, sentinel_login
 from .sentinel import find_primary
 
 # The most redirections to follow for one key. A slot that moves between two nodes needs two.
 MAX_REDIRECTIONS = 3
+_SENTINEL_LOGIN = (
+    "set the sentinel's own password with #sentinel-password-file=PATH or "
+    "#sentinel-password-env=NAME, and its user (ACL) with #sentinel-user=NAME"
+)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -40,13 +44,19 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     if not spec.sentinel:
         with connect(target, attempt) as connection:
             return ready(_check_server(target, spec, Client(connection), target.host))
+    login = sentinel_login(target)
+    user = login.text("user") if login else spec.user
     with _connect_to_sentinel(target, attempt) as connection:
         sentinel = Client(connection)
         try:
+            if login:
+                log_in(login, user, sentinel)
             host, port = _find_primary(target, spec, sentinel)
         except ServerError as error:
+            verdict = errors.explain(error, sentinel, user).verdict
+            if verdict.cause in (Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED):
+                verdict = verdict.replace(seen=f"sentinel {verdict.seen}", hint=_SENTINEL_LOGIN)
             # A sentinel that does not know the name proves nothing about the primary.
-            verdict = errors.explain(error, sentinel, spec.user).verdict
             raise NotReady(verdict.replace(inconclusive=True)) from error
     name = printable(spec.sentinel, 60)
     try:
@@ -77,8 +87,8 @@ def _find_primary(target: Target, spec: Spec, client: Client) -> tuple[str, int]
         return find_primary(client, spec.sentinel)
     except ServerError as error:
         # The login is for the primary. Most sentinels need no login, so send it only if the
-        # sentinel requires one.
-        if error.code != "NOAUTH" or not spec.has_login:
+        # sentinel requires one and has none of its own.
+        if error.code != "NOAUTH" or not spec.has_login or sentinel_login(target):
             raise
     log_in(target, spec.user, client)
     return find_primary(client, spec.sentinel)

@@ -20,6 +20,7 @@ HARMLESS = frozenset(
 # The gate's options for these parameters.
 _FILES = {"ssl_ca_certs": "ca", "ssl_certfile": "cert", "ssl_keyfile": "cert-key"}
 _ABOUT_TLS = ("ssl_cert_reqs", "ssl_check_hostname", *_FILES)
+_SENTINEL_LOGIN = {"sentinel_username": "sentinel-user", "sentinel_password": "sentinel-password"}
 
 
 def read(scheme: str, driver: str, url: str) -> Address:
@@ -45,6 +46,9 @@ def read(scheme: str, driver: str, url: str) -> Address:
     else:
         # Only sentinels can have several hosts in one URL.
         address.group = ""
+    for name, option in _SENTINEL_LOGIN.items():
+        if value := given.pop(name, ""):
+            address.options.append(f"{option}={quoted(value, b' $')}")
     address.path = given.pop("db", address.path)
     if scheme == "rediss":
         address.options += _tls(given)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import signal
 from collections.abc import Callable, Iterator
+from pathlib import Path
 
 import pytest
 import redis
@@ -301,6 +302,24 @@ def test_sentinels_with_logins(enter: Enter, ask: Ask, own: tuple[str, ...]) -> 
     verdict = ask(target)
     assert verdict.cause == "forbidden"
     assert verdict.hint == "run ACL SETUSER probe '+sentinel|ckquorum'"
+
+
+@pytest.mark.parametrize("user", ["", "watcher"])
+def test_own_login_of_sentinels(enter: Enter, ask: Ask, tmp_path: Path, user: str) -> None:
+    """The gate and the driver work only if the sentinel and the primary each get their login."""
+    primary = enter(Redis("--requirepass", "pw"))
+    account = f"user {user} on >own +@all" if user else "requirepass own"
+    sentinel = enter(Sentinel(primary, 1, f"sentinel auth-pass {NAME} pw", account))
+    file = tmp_path / "password"
+    options = f"#sentinel={NAME}#sentinel-password-file={file}{user and f'#sentinel-user={user}'}"
+    for password, own in (("pw", "own"), ("pw", "pw"), ("own", "own"), ("own", "pw")):
+        file.write_text(own)
+        verdict = ask(f"redis://:{password}@{sentinel.place}{options}")
+        login = {"username": user, "password": own, "retry": Retry(NoBackoff(), 0)}
+        driver = SentinelClient([("127.0.0.1", sentinel.port)], sentinel_kwargs=login)  # type: ignore[no-untyped-call]
+        assert verdict.ready == writes(driver.master_for(NAME, password=password))  # type: ignore[no-untyped-call]
+        assert verdict.cause == (None if (password, own) == ("pw", "own") else "auth-refused")
+        assert ("#sentinel-password-file=" in verdict.hint) == (own != "own")
 
 
 def test_sentinels_over_tls(enter: Enter, authority: Authority, ask: Ask) -> None:
