@@ -59,6 +59,7 @@ _CLIENT_CERTIFICATE_ALERTS = (
 )
 
 _PLAINTEXT_HINT = "connect without TLS, or use the server's TLS port"
+_SMTP_HINT = "if this is a mail server, write tls://HOST:PORT#starttls=smtp"
 
 
 class TlsClient:
@@ -112,7 +113,8 @@ class TlsClient:
             if data[0] == 0 and data[3:9] == b"\x04\0\0\0\0\0":
                 reply = "it speaks HTTP/2 without TLS"
             seen = f"{self._peer} does not speak TLS: {reply}"
-            raise blocked(Cause.TLS_PLAINTEXT, seen, _PLAINTEXT_HINT)
+            is_smtp = data.startswith((b"220", b"421", b"554"))
+            raise blocked(Cause.TLS_PLAINTEXT, seen, _SMTP_HINT if is_smtp else _PLAINTEXT_HINT)
         self._incoming.write(data)
 
     def take(self) -> bytes:

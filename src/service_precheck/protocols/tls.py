@@ -1,18 +1,20 @@
 """TLS: does a port complete a TLS handshake with a trusted certificate?
 
 See RFC 5246 and RFC 8446, and RFC 6125 for the names in certificates. The probe completes the
-handshake, and closes the connection without sending any data. The handshake costs the server about
+handshake, and closes the connection without sending a request. The handshake costs the server about
 a millisecond of CPU time.
 """
 
 from __future__ import annotations
 
 from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net import smtp
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
 from service_precheck.system import clock
 from service_precheck.targets.security import TLS_OPTIONS, tls_settings, try_tls_files
-from service_precheck.targets.target import Form, Scheme, Target
+from service_precheck.targets.target import Form, Option, Scheme, Target
+from service_precheck.targets.values import choice
 
 # Wait up to this many seconds after the handshake, or longer if the server is slow. In TLS 1.3, a
 # server can refuse the client certificate after the client has finished the handshake. Most servers
@@ -28,6 +30,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     assert target.port is not None
     try_tls_files(target, attempt)
     with connect(target.host, target.port, attempt) as connection:
+        if target.text("starttls"):
+            smtp.request_tls(connection)
         began = clock.monotonic()
         session = connection.upgrade(tls_settings(target), target.host)
         wait = (
@@ -36,12 +40,19 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             else REFUSAL_WAIT_SECONDS
         )
         connection.settle(max(wait, 2 * (clock.monotonic() - began)))
+        if target.text("starttls"):
+            smtp.leave(connection)
     alpn = f" and {session.alpn}" if session.alpn else ""
     protocol = f"{connection.peer} speaks {session.version}{alpn}"
     if target.flag("insecure"):
         return ready(f"{protocol}; its certificate was not checked")
     days = "1 more day" if session.days == 1 else f"{session.days} more days"
     return ready(f"{protocol}; its certificate for {session.name} is valid for {days}")
+
+
+def _notes(target: Target) -> tuple[str, ...]:
+    note = f"port {target.port} usually starts with TLS; use port 587 or 25, or remove #starttls="
+    return (note,) if target.text("starttls") and target.port in (443, 465) else ()
 
 
 SCHEMES = (
@@ -52,7 +63,8 @@ SCHEMES = (
         proves="a TLS handshake succeeds, with a trusted and valid certificate for this name",
         not_proves="that the service works: the gate sends it no request",
         example="tls://ldap.example.org:636#min-days=14",
-        options=TLS_OPTIONS,
+        options=(*TLS_OPTIONS, Option("starttls", choice("smtp"), "the protocol that starts TLS")),
+        notes=_notes,
         port=443,
         floor=0.1,
     ),

@@ -68,6 +68,7 @@ WITHOUT_SCHEME = {
     "oracle": ("{}", 1521),
     "redshift": ("{}", 5439),
     "smtp": ("tcp://{}#expect=220", 25),
+    "smtp+tls": ("tls://{}#starttls=smtp", 587),
     "smtps": ("tls://{}", 465),
     "sqlserver": ("{}", 1433),
     "ssh": ("tcp://{}#expect=SSH", 22),
@@ -98,7 +99,7 @@ SPECIAL = {
 
 def suggest(message: str, service: str, text: str) -> Problem:
     """Return a problem whose advice is the target for a service. `text` is the user's URL."""
-    form, usual = WITHOUT_SCHEME[service]
+    form, usual = WITHOUT_SCHEME["smtp+tls" if re.match(r"smtp:.*:587\b", text) else service]
     # In `jdbc:sqlserver://HOST:PORT;database=shop`, parameters follow the port.
     where = re.split("[/?;]", text.partition("://")[2])[0].rpartition("@")[2]
     targets = []

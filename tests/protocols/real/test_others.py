@@ -9,9 +9,7 @@ from __future__ import annotations
 import os
 import re
 import shlex
-import shutil
 import subprocess
-import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -21,6 +19,7 @@ from service_precheck.core.errors import OperatorError
 from service_precheck.targets import grammar
 from tests.bed.asking import Ask
 from tests.bed.daemon import Daemon
+from tests.bed.exim import exim
 from tests.bed.ports import free_port
 from tests.bed.process import PIP, need, need_cached, run
 from tests.protocols.postgresql.server import PostgreSQL
@@ -93,23 +92,8 @@ def test_a_request_and_its_reply(ask: Ask) -> None:
 @pytest.fixture(scope="module")
 def mail() -> Iterator[int]:
     """Return the port of a mail server, Exim."""
-    port = free_port()
-    with tempfile.TemporaryDirectory(prefix="bed-mail-") as made:
-        folder = Path(made)
-        folder.chmod(0o755)
-        if os.geteuid() == 0:
-            shutil.chown(folder, "nobody", "nogroup")
-        settings = folder / "exim.conf"
-        settings.write_text(
-            f"spool_directory = {folder}\nlog_file_path = {folder}/%s.log\n"
-            f"pid_file_path = {folder}/pid\nprimary_hostname = mail.shop.example\n"
-            "exim_user = nobody\nexim_group = nogroup\n"
-        )
-        exim = need("exim4", "exim4-daemon-light")
-        words = ("-C", str(settings), "-bdf", "-oX", f"127.0.0.1.{port}")
-        with Daemon(exim, *words) as server:
-            server.wait_until(lambda: run(f"127.0.0.1:{port}", "--timeout=1s").status == 0)
-            yield port
+    with exim() as (port, _):
+        yield port
 
 
 def test_mail(mail: int, nats: tuple[int, int], ask: Ask) -> None:
