@@ -37,6 +37,7 @@ BASE = (
     "python3",
     "runc",
     "strace",
+    "tinyproxy-bin",
     "tmux",
     "unbound",
     "util-linux",

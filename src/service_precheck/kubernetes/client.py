@@ -53,9 +53,15 @@ class Client:
     methods raise NotReady. Use the client in a `with` block.
     """
 
-    def __init__(self, access: Access, attempt: Attempt) -> None:
+    def __init__(
+        self,
+        access: Access,
+        attempt: Attempt,
+        dial: Callable[[str, int, Attempt], Stream] = connect,
+    ) -> None:
         self.access = access
         self._attempt = attempt
+        self._dial = dial
         self._stream: Stream | None = None
         self._token = ""
 
@@ -206,7 +212,7 @@ class Client:
 
     def _connect(self) -> Stream:
         access = self.access
-        connection = connect(access.host, access.port, self._attempt)
+        connection = self._dial(access.host, access.port, self._attempt)
         try:
             if access.settings is not None:
                 connection.upgrade(access.settings, access.host)

@@ -24,7 +24,9 @@ from service_precheck.core.secrets import printable
 from service_precheck.core.text import seconds
 
 from . import unexpected
-from .addresses import host_port, plain_host
+from .addresses import Proxy, host_port, plain_host
+from .attempt import Attempt
+from .connect import connect
 from .stream import Stream
 
 PORTS = {"http": 80, "https": 443}
@@ -175,10 +177,56 @@ def request(
 
     `tls_hint` is the advice to show if the server replies in TLS.
     """
+    if stream.origin:
+        headers = (*headers, ("Cache-Control", "no-cache"))
+    if stream.proxy and stream.proxy.login:
+        headers = (*headers, ("Proxy-Authorization", stream.proxy.login))
     exchange = _Exchange(stream)
-    exchange.send(method, target, headers)
-    exchange.check_protocol(tls_hint)
-    return Response(exchange.read_head(), exchange)
+    exchange.send(method, stream.origin + target, headers)
+    exchange.check_protocol("use the proxy's port for plain HTTP" if stream.proxy else tls_hint)
+    response = Response(exchange.read_head(), exchange)
+    if stream.proxy and response.status == 407:
+        cause = Cause.AUTH_REFUSED if stream.proxy.login else Cause.AUTH_REQUIRED
+        hint = "write the proxy's URL with its login: http://USER:PASSWORD@HOST:PORT"
+        raise blocked(cause, f"the proxy returned {response}", hint)
+    if stream.proxy and response.status >= 300 and (method == "CONNECT" or _is_by_proxy(response)):
+        seen = f"{stream.peer} returned {response} to {method} {printable(stream.origin or target)}"
+        hint = "check that the server is up, and that the proxy allows this host, port and login"
+        raise blocked(Cause.UNREACHABLE, seen, hint)
+    return response
+
+
+def _is_by_proxy(response: Response) -> bool:
+    """Return True if a proxy has marked a response as its own (see also RFC 9209)."""
+    is_signed = response.header("server").startswith(("squid", "tinyproxy"))
+    return is_signed or "error=" in response.header("proxy-status")
+
+
+def connect_through(proxy: Proxy, server: Location, attempt: Attempt) -> Stream:
+    """Return a stream that leads to a server through a proxy. Raises NotReady.
+
+    Plain HTTP/1.1 uses no tunnel, because many proxies allow tunnels only to port 443.
+    """
+    if proxy.login:
+        attempt.sends_login = lambda: True
+    try:
+        stream = connect(proxy.host, proxy.port, attempt)
+    except NotReady as error:
+        seen = f"cannot connect to the proxy: {error.verdict.seen}"
+        # A proxy that is down proves nothing about the server.
+        raise NotReady(error.verdict.replace(seen=seen, inconclusive=True)) from error
+    stream.proxy, stream.peer = proxy, f"the proxy {stream.peer}"
+    if server.scheme == "http":
+        stream.origin = f"http://{server.authority}"
+        return stream
+    try:
+        request(stream, "CONNECT", server.tunnel, [("Host", server.tunnel)])
+    except BaseException:
+        stream.close()
+        raise
+    stream.proxy, stream.received = None, False
+    stream.peer = f"{printable(server.tunnel)} (through {stream.peer})"
+    return stream
 
 
 def check_header(name: str, value: str) -> str:
@@ -300,7 +348,11 @@ class _Exchange:
             raise self._invalid(f"more than {MAX_HEADERS} headers")
         if LONG_WHITE_SPACE.search(unparsed[-2 * _READ_BYTES :]):
             raise self._invalid("a header with too much white space")
-        data = self._stream.read_some(_READ_BYTES)
+        if self._stream.proxy and not self._stream.origin:
+            # Do not read beyond the reply to CONNECT. The next bytes belong to the tunnel.
+            data = self._stream.read_until(b"\n", _READ_BYTES, "a header")
+        else:
+            data = self._stream.read_some(_READ_BYTES)
         self._head_bytes += len(data)
         self._h11.receive_data(data)
 

@@ -19,6 +19,7 @@ from service_precheck.core.secrets import printable
 from service_precheck.system import clock, polling
 
 from . import mesh, sockets
+from .addresses import Proxy
 from .attempt import CANCEL_CHECK_SECONDS, Attempt, Cancelled
 from .tls_settings import Session, Settings
 
@@ -71,6 +72,9 @@ class Stream:
         self.opened = clock.monotonic()
         self.peer = peer
         self.ended = False
+        # If the peer is a proxy that reads our requests: the proxy, and the start of their URLs.
+        self.proxy: Proxy | None = None
+        self.origin = ""
 
     def __enter__(self) -> Self:
         return self

@@ -17,6 +17,7 @@ from service_precheck.net.connect import connect_unix
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import Settings
 
+from . import proxies
 from .target import Option, Scheme, Target, enclosed
 from .values import COUNT, FLAG, PATH, SECRET_PATH, TEXT, VARIABLE, Kind, choice
 
@@ -280,10 +281,15 @@ def connect(
         # Compare the last two labels.
         if full.lower().split(".")[-3:] == target.host.lower().split(".")[-3:]:
             host = full
+    port = port or target.port or 0
+    tls = wants_tls(target) if tls is None else tls
     if not host and target.scheme.option("unix-socket") and target.text("unix-socket"):
         connection = connect_unix(target.text("unix-socket"), attempt)
+    elif proxies.PROXY in target.scheme.options:
+        scheme = "https" if tls else "h2c" if alpn == "h2" else "http"
+        proxy = target.text("proxy")
+        connection = proxies.connect(proxy, host or target.host, port, attempt, scheme=scheme)
     else:
-        port = port or target.port or 0
         assert port, "the target has no port"
         connection = connect_tcp(host or target.host, port, attempt, listed=bool(listed_by))
         if listed_by and attempt.sends_login():
@@ -291,7 +297,7 @@ def connect(
             at = "" if where == connection.peer else f" at {connection.peer}"
             attempt.note(f"{listed_by} lists {where}{at}, which may get the login")
     try:
-        if wants_tls(target) if tls is None else tls:
+        if tls:
             start_tls(connection, target, host or target.host, alpn)
     except BaseException:
         connection.close()

@@ -71,7 +71,8 @@ class Option:
 
     def shown(self, value: object) -> str:
         """Return a value as text, with its secrets masked."""
-        if self.secret or (self.kind is VARIABLE and not is_usual_name(str(value))):
+        is_secret = self.secret and (self.name, value) != ("proxy", "env")
+        if is_secret or (self.kind is VARIABLE and not is_usual_name(str(value))):
             return "***"
         text = self.kind.write(value)
         if self.name.endswith("user") and ":" in text:

@@ -8,18 +8,18 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
-from service_precheck.core.errors import origin
+from service_precheck.core.errors import origin, split_advice
 from service_precheck.core.secrets import Secrets
 from service_precheck.net.addresses import is_address, is_name, one_spelling, read_port
 from service_precheck.system.environment import secret_problem
 
-from . import extras, guesses, schemes
+from . import extras, guesses, proxies, schemes
 from .logins import precedes_url
 from .option_reader import decode, read_options
 from .problems import Problem, Rejected, rejected
 from .security import ENCODE_LOGIN, UNENCODED_LOGIN, wants_tls
 from .target import IN_PATH, Form, Scheme, Target, cut_password, is_usual_name, password_start
-from .values import VARIABLE
+from .values import VARIABLE, Wrong
 
 
 def read_target(text: str, environment: Mapping[str, str] | None) -> Target:
@@ -52,6 +52,12 @@ def read_target(text: str, environment: Mapping[str, str] | None) -> Target:
     problems = (*extras.missing(scheme.requires(target)), *_missing_secrets(target, environment))
     if problems:
         raise Rejected(*problems)
+    if proxies.PROXY in scheme.options:
+        try:
+            for host, port in target.hosts:
+                proxies.choose(target.text("proxy"), environment, host, port, wants_tls(target))
+        except Wrong as error:
+            raise rejected(*split_advice(str(error)), "#proxy=") from None
     return _note_libpq(target, rest, environment) if scheme.name == "postgresql" else target
 
 

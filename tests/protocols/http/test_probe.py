@@ -1119,7 +1119,9 @@ def test_fault_68_echoed_secrets_are_masked(
     def echo(request: Request) -> bytes:
         raw = request.raw
         words = [base64.b64decode(word) for word in raw.split() if word.startswith(b"bWU6")]
-        return page(500, b" ".join((*words, *raw.replace(b"\r\n", b" ").split())))
+        return page(
+            500, b" ".join((*words, *raw.replace(b"\r\n", b" ").split())), ("Via", "1.1 proxy")
+        )
 
     pages.on("*", echo)
     filled = text.format(address=pages.address, folder=tmp_path)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Self
 
+from service_precheck.targets.proxies import PROXY
 from service_precheck.targets.security import (
     COLON_IN_USER,
     LOGIN_OPTIONS,
@@ -21,6 +22,7 @@ OPTIONS = (
     Option("api-key-file", SECRET_PATH, "a file that contains the encoded API key to log in with"),
     Option("token-file", SECRET_PATH, "a file with the bearer token to log in with"),
     ON_AUTH_REFUSED,
+    PROXY,
     Option(
         "status",
         choice("yellow", "green"),

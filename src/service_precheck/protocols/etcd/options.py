@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Self
 
+from service_precheck.targets.proxies import PROXY
 from service_precheck.targets.security import (
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
@@ -27,6 +28,7 @@ OPTIONS = (
     Option("key", TEXT, "a key that must exist"),
     *LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
+    PROXY,
     TLS,
     *TLS_OPTIONS_BESIDE_KEY,
 )

@@ -10,6 +10,7 @@ from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import keep_secret
 from service_precheck.net.grpc import Metadata
 from service_precheck.system.files import read_secret
+from service_precheck.targets.proxies import PROXY
 from service_precheck.targets.security import ON_AUTH_REFUSED, mask_header
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import SECRET_PATH, TEXT, Kind, Wrong, read_secret_path
@@ -62,6 +63,7 @@ OPTIONS = (
     ),
     Option("token-file", SECRET_PATH, "a file with a bearer token to log in with"),
     ON_AUTH_REFUSED,
+    PROXY,
 )
 
 

@@ -19,6 +19,7 @@ from service_precheck.core.secrets import printable
 from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
+from service_precheck.targets.proxies import PROXY
 from service_precheck.targets.security import (
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
@@ -145,6 +146,7 @@ SCHEMES = (
             *LOGIN_OPTIONS,
             *(row for row in options.OPTIONS if row.name == "token-file"),
             ON_AUTH_REFUSED,
+            PROXY,
             TLS,
             *TLS_OPTIONS,
         ),

@@ -9,13 +9,12 @@ from typing import Self, cast
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
-from service_precheck.core.secrets import keep_secret
 from service_precheck.net import http1
 from service_precheck.net.http1 import Location
-from service_precheck.net.location import follow
 from service_precheck.system.files import read_secret
 from service_precheck.targets import credentials
 from service_precheck.targets.json_option import JSON
+from service_precheck.targets.proxies import PROXY
 from service_precheck.targets.security import (
     COLON_IN_USER,
     HARMLESS_HEADERS,
@@ -24,7 +23,7 @@ from service_precheck.targets.security import (
     check_login,
     mask_header,
 )
-from service_precheck.targets.target import MAX_UNMASKED_LENGTH, Option, Target
+from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import (
     PATH,
     SECRET_PATH,
@@ -106,15 +105,6 @@ def _read_header_file(text: str) -> str:
     return text
 
 
-def _read_proxy(text: str) -> str:
-    user, _, password = text.rpartition("@")[0].split("//", 1)[-1].partition(":")
-    # A user without a password may be a token. A short one would mask ordinary words.
-    keep_secret(password or (user if len(user) > MAX_UNMASKED_LENGTH else ""))
-    if _proxy_location(text) is None:
-        raise Wrong("it is not the URL of an HTTP proxy; use http://HOST:PORT")
-    return text
-
-
 OPTIONS = (
     Option(
         "status",
@@ -154,12 +144,7 @@ OPTIONS = (
         "which redirects to follow (at most ten); credentials go only to the target's own origin",
         Redirects.SAME_ORIGIN.value,
     ),
-    Option(
-        "proxy",
-        Kind("http://HOST:PORT", _read_proxy),
-        "a proxy to send the request through; proxy variables in the environment are ignored",
-        secret=True,
-    ),
+    PROXY,
     Option("unix-socket", PATH, "a Unix socket to connect to instead of the host"),
 )
 
@@ -174,8 +159,7 @@ class Spec:
     contains: tuple[str, ...]
     json: tuple[str, ...]
     redirects: Redirects
-    proxy: Location | None
-    proxy_login: str = field(repr=False)
+    proxy: str = field(repr=False)
     unix_socket: str
     # The hints if the port requires TLS, and if it does not speak TLS.
     tls_hint: str = "use https://"
@@ -186,7 +170,6 @@ class Spec:
         """Return the requirements of a target."""
         assert target.port is not None
         query = f"?{target.query}" if target.query else ""
-        proxy = target.text("proxy")
         return cls(
             location=Location(target.scheme.name, target.host, target.port, target.path + query),
             method=target.text("method"),
@@ -194,8 +177,7 @@ class Spec:
             contains=target.texts("contains"),
             json=target.texts("json"),
             redirects=Redirects(target.text("redirects")),
-            proxy=_proxy_location(proxy) if proxy else None,
-            proxy_login=proxy.removeprefix("http://").rpartition("@")[0],
+            proxy=target.text("proxy"),
             unix_socket=target.text("unix-socket"),
         )
 
@@ -207,15 +189,6 @@ class Spec:
         """Return the expected statuses as a part of a sentence, such as `200, 3xx or 404`."""
         *others, last = map(_write_status, self.statuses)
         return f"{', '.join(others)} or {last}" if others else last
-
-
-def _proxy_location(text: str) -> Location | None:
-    """Return the location of a proxy, or None if `text` is not the URL of an HTTP proxy."""
-    if not text.startswith("http://"):
-        return None
-    # Remove the login first. A `/` or `?` in the password would turn the user into the host.
-    address = text.removeprefix("http://").rpartition("@")[2]
-    return follow(Location("http", "", 80, "/"), f"http://{address}")
 
 
 def extra_headers(target: Target) -> list[tuple[str, str]]:

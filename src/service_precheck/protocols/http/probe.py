@@ -5,8 +5,7 @@ redirect that it follows. Each request has its own connection with `Connection: 
 server as much as any other request for the page.
 
 The probe sends credentials (headers, user, token and client certificate) only to the origin that
-the target names, even if a redirect leads to another one. It ignores proxy settings in the
-environment, such as `HTTP_PROXY`.
+the target names, even if a redirect leads to another one.
 """
 
 from __future__ import annotations
@@ -15,17 +14,16 @@ import shlex
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
-from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import http1
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.connect import connect, connect_unix
+from service_precheck.net.connect import connect_unix
 from service_precheck.net.http1 import Location, Response
 from service_precheck.net.location import follow
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import Settings
 from service_precheck.system import clock
-from service_precheck.targets import credentials
+from service_precheck.targets import proxies
 from service_precheck.targets.security import TLS_OPTIONS, tls_settings, try_tls_files
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
@@ -70,9 +68,7 @@ def check_page(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
         # redirect leads back. Such a detour may be an attack.
         if redirect.origin != spec.location.origin:
             trusted = False
-            # A proxy still gets its own login.
-            if not spec.proxy:
-                attempt.sends_login = lambda: False
+            attempt.sends_login = lambda: False
         if response.status == 303 or (response.status in (301, 302) and method == "POST"):
             method = "HEAD" if method == "HEAD" else "GET"
         if (method, redirect) in visited:
@@ -88,32 +84,14 @@ def check_page(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
 def _connect(spec: Spec, attempt: Attempt, location: Location, trusted: bool) -> Stream:
     if spec.unix_socket:
         return connect_unix(spec.unix_socket, attempt)
-    if not spec.proxy:
-        return connect(location.host, location.port, attempt, listed=not trusted)
-    try:
-        connection = connect(spec.proxy.host, spec.proxy.port, attempt, listed=not trusted)
-    except NotReady as error:
-        seen = f"cannot connect to the proxy: {error.verdict.seen}"
-        # A proxy that is down proves nothing about the page.
-        raise NotReady(error.verdict.replace(seen=seen, inconclusive=True)) from error
-    connection.peer = f"the proxy {connection.peer}"
-    return connection
+    host, port, scheme = location.host, location.port, location.scheme
+    return proxies.connect(spec.proxy, host, port, attempt, scheme=scheme, listed=not trusted)
 
 
 def _start_tls(
     target: Target, spec: Spec, connection: Stream, location: Location, trusted: bool
 ) -> None:
-    """Start TLS with the server, through a tunnel if there is a proxy. Raises NotReady."""
-    if spec.proxy:
-        headers = [("Host", location.tunnel), *_proxy_login(spec)]
-        response = http1.request(connection, "CONNECT", location.tunnel, headers)
-        if response.status == 407:
-            raise _proxy_refusal(spec, response)
-        tunnel = printable(location.tunnel)
-        if not 200 <= response.status < 300:
-            seen = f"{connection.peer} returned {response} to CONNECT {tunnel}"
-            raise blocked(Cause.UNREACHABLE, seen)
-        connection.peer = f"{tunnel} (through {connection.peer})"
+    """Start TLS with the server. Raises NotReady."""
     try:
         connection.upgrade(_tls_settings(target, trusted), location.host)
     except NotReady as error:
@@ -151,28 +129,7 @@ def _request(
     ]
     replaced = {name.lower() for name, _ in extra}
     headers = [header for header in headers if header[0].lower() not in replaced]
-    path = location.path
-    if spec.proxy and location.scheme == "http":
-        path = f"http://{location.authority}{location.path}"
-        headers += _proxy_login(spec)
-    return http1.request(connection, method, path, [*headers, *extra], spec.tls_hint)
-
-
-def _proxy_login(spec: Spec) -> list[tuple[str, str]]:
-    """Return the header that logs in to the proxy.
-
-    If the target has no login for the proxy, return no header.
-    """
-    if not spec.proxy_login:
-        return []
-    user, _, password = spec.proxy_login.partition(":")
-    return [("Proxy-Authorization", credentials.basic(user, password))]
-
-
-def _proxy_refusal(spec: Spec, response: Response) -> NotReady:
-    cause = Cause.AUTH_REFUSED if spec.proxy_login else Cause.AUTH_REQUIRED
-    hint = "log in to the proxy with #proxy=http://USER:PASSWORD@HOST:PORT"
-    return blocked(cause, f"the proxy returned {response}", hint)
+    return http1.request(connection, method, location.path, [*headers, *extra], spec.tls_hint)
 
 
 def _redirect(spec: Spec, response: Response, location: Location, request: str) -> Location | None:
@@ -209,10 +166,14 @@ def _judge(
 
     Raises NotReady.
     """
+    # A proxy adds Via to the responses that it forwards (RFC 9110 section 7.6.3).
+    is_doubtful = connection.proxy is not None and not response.header("via")
     if not spec.expects(response.status):
-        if response.status == 407 and spec.proxy:
-            raise _proxy_refusal(spec, response)
-        raise errors.explain(connection, response, request, spec, logged_in)
+        verdict = errors.explain(connection, response, request, spec, logged_in).verdict
+        raise NotReady(verdict.replace(inconclusive=is_doubtful))
+    if is_doubtful and response.status >= 400 and response.status not in (401, 404):
+        seen = f"{request} returned {response}, which may come from {connection.peer} itself"
+        raise blocked(Cause.UNREACHABLE, seen, "check the server, or let the proxy send Via")
     if spec.contains or spec.json:
         found = page.check(response, request, spec)
         return ready(f"{request} returned {response.status}, {found}")

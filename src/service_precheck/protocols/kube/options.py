@@ -12,6 +12,7 @@ from service_precheck.kubernetes.rules import has_rule
 from service_precheck.kubernetes.selector import check_selector
 from service_precheck.targets import values
 from service_precheck.targets.json_option import JSON
+from service_precheck.targets.proxies import PROXY
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import FLAG, NUMBER, PATH, TEXT, Wrong, choice
 
@@ -74,6 +75,7 @@ OPTIONS = (
         "fail: a failed job, or a deployment past its progress deadline, ends the gate; wait: "
         "keep waiting (default: fail for jobs, wait for deployments)",
     ),
+    PROXY,
     Option("kubeconfig", PATH, "the kubeconfig file to use instead of the files that kubectl uses"),
     Option(
         "context", TEXT, "the context to use instead of the current context of the kubeconfig file"

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator
+from functools import partial
 
 from service_precheck.core.causes import TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady, blocked
@@ -29,6 +30,7 @@ from service_precheck.kubernetes.locate import locate
 from service_precheck.kubernetes.objects import part, text
 from service_precheck.net.attempt import Attempt
 from service_precheck.system import clock
+from service_precheck.targets import proxies
 from service_precheck.targets.target import Form, Scheme, Target
 
 from .history import History
@@ -42,7 +44,7 @@ MIN_WATCH_INTERVAL_SECONDS = 1.0
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """List the objects once, and return whether they are ready."""
-    with _locate(target, attempt) as access, Client(access, attempt) as client:
+    with _locate(target, attempt) as access, _client(target, access, attempt) as client:
         objects = _Objects(target, access.namespace, attempt)
         try:
             objects.list(client)
@@ -65,7 +67,7 @@ def watch(target: Target, attempt: Attempt) -> Iterator[Verdict]:
                 clock.sleep(max(0.0, began + MIN_WATCH_INTERVAL_SECONDS - clock.monotonic()))
                 began = clock.monotonic()
                 attempt.restart()
-                with Client(access, attempt) as client:
+                with _client(target, access, attempt) as client:
                     if not objects.version:
                         objects.list(client)
                         yield from objects.changed_verdict()
@@ -83,6 +85,11 @@ def watch(target: Target, attempt: Attempt) -> Iterator[Verdict]:
                 objects.version = ""
             except NotReady as error:
                 raise objects.explain(error) from error
+
+
+def _client(target: Target, access: Access, attempt: Attempt) -> Client:
+    scheme = "https" if access.settings else "http"
+    return Client(access, attempt, partial(proxies.connect, target.text("proxy"), scheme=scheme))
 
 
 def _locate(target: Target, attempt: Attempt) -> Access:

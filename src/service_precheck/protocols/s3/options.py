@@ -7,6 +7,7 @@ from typing import Self
 
 from service_precheck.core.text import percent_decoded
 from service_precheck.net.addresses import plain_host
+from service_precheck.targets.proxies import PROXY
 from service_precheck.targets.security import LOGIN_OPTIONS, ON_AUTH_REFUSED, check_login
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import VARIABLE
@@ -19,6 +20,7 @@ OPTIONS = (
         "an environment variable that contains the session token of temporary keys",
     ),
     ON_AUTH_REFUSED,
+    PROXY,
 )
 
 
