@@ -89,7 +89,7 @@ or(db, cache)                           all, any
 http://api#statis=200                   #status=
 http://api#status:200                   #status=
 http://api#expect-status-code=200       #status=
-http://api#body=ok                      #contains=TEXT
+http://api#expect-body=ok               #contains=TEXT
 tcp://api:1#body=ok                     #expect=TEXT
 https://api#skip-verify                 #insecure
 http://api#ssl                          https://

@@ -172,8 +172,9 @@ def request(
     target: str,
     headers: Iterable[tuple[str, str]],
     tls_hint: str = "use https://",
+    body: bytes = b"",
 ) -> Response:
-    """Send a request without a body, and return the final response. Raises NotReady.
+    """Send a request, and return the final response. Raises NotReady.
 
     `tls_hint` is the advice to show if the server replies in TLS.
     """
@@ -182,7 +183,7 @@ def request(
     if stream.proxy and stream.proxy.login:
         headers = (*headers, ("Proxy-Authorization", stream.proxy.login))
     exchange = _Exchange(stream)
-    exchange.send(method, stream.origin + target, headers)
+    exchange.send(method, stream.origin + target, headers, body)
     exchange.check_protocol("use the proxy's port for plain HTTP" if stream.proxy else tls_hint)
     response = Response(exchange.read_head(), exchange)
     if stream.proxy and response.status == 407:
@@ -280,10 +281,12 @@ class _Exchange:
         """True if the response has ended, nothing follows it, and the connection stays open."""
         return self._h11.their_state is h11.DONE and self._h11.trailing_data == (b"", False)
 
-    def send(self, method: str, target: str, headers: Iterable[tuple[str, str]]) -> None:
+    def send(
+        self, method: str, target: str, headers: Iterable[tuple[str, str]], body: bytes
+    ) -> None:
         """Send the request."""
-        if method in ("POST", "PUT", "PATCH"):
-            headers = (*headers, ("Content-Length", "0"))
+        if body or method in ("POST", "PUT", "PATCH"):
+            headers = (*headers, ("Content-Length", str(len(body))))
         try:
             head = h11.Request(
                 method=method,
@@ -293,7 +296,8 @@ class _Exchange:
                     for name, value in headers
                 ],
             )
-            data = self._h11.send(head) + self._h11.send(h11.EndOfMessage())
+            data = self._h11.send(head) + self._h11.send(h11.Data(body))
+            data += self._h11.send(h11.EndOfMessage())
         except (h11.LocalProtocolError, ValueError):
             hint = "send only one Host header, and neither Content-Length nor Transfer-Encoding"
             raise blocked(Cause.LOCAL, "the headers of the request are invalid", hint) from None

@@ -44,6 +44,14 @@ def read_text(path: str) -> str:
 def read_whole(path: str, max_bytes: int) -> str:
     """Return the text of a file that has at most `max_bytes` bytes."""
     try:
+        return read_bytes(path, max_bytes).decode()
+    except UnicodeDecodeError as error:
+        raise blocked(Cause.LOCAL, f"{path} is not valid UTF-8") from error
+
+
+def read_bytes(path: str, max_bytes: int) -> bytes:
+    """Return the content of a file that has at most `max_bytes` bytes."""
+    try:
         with open_nonblocking(path) as file:
             status = os.fstat(file.fileno())
             if stat.S_ISFIFO(status.st_mode):
@@ -54,15 +62,12 @@ def read_whole(path: str, max_bytes: int) -> str:
                 raise blocked(Cause.LOCAL, f"{path} is a pipe, which can be read only once", hint)
             # Allocate no more memory than the file needs. Files in /proc do not report a size.
             raw = os.read(file.fileno(), min(max(MAX_SECRET_BYTES, status.st_size), max_bytes) + 1)
-        text = raw.decode()
     except OSError as error:
         why = os.strerror(error.errno or 0)
         raise blocked(Cause.LOCAL, f"{path} cannot be read: {why}") from error
-    except UnicodeDecodeError as error:
-        raise blocked(Cause.LOCAL, f"{path} is not valid UTF-8") from error
     if len(raw) > max_bytes:
         raise blocked(Cause.LOCAL, f"{path} is longer than {max_bytes >> 10} KiB")
-    return text
+    return raw
 
 
 def secret_from_environment(name: str) -> str:

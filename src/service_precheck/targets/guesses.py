@@ -65,7 +65,7 @@ _SYNONYMS = {
     "ca": "cacert cafile sslrootcert",
     "cert": "certfile clientcert sslcert tlscert",
     "cert-key": "keyfile sslkey tlskey",
-    "contains": "body bodyregex match regex text",
+    "contains": "bodyregex match regex text",
     "expect": "body contains match text",
     "insecure": "allowinsecure insecureskiptlsverify insecureskipverify k noverify skipverify",
     "interval": "delay period",
@@ -185,7 +185,8 @@ def unknown_option(text: str, table: Mapping[str, Option], scheme: Scheme | None
 
 def _option_advice(name: str, table: Mapping[str, Option], scheme: Scheme | None) -> str:
     """Return what to write instead of an unknown option, or "" if it resembles nothing."""
-    name = re.sub("^(expect|expected|request)-", "", name.lower().replace("_", "-"))
+    name = re.sub("^expect(ed)?[-_]body$", "match", name.lower())
+    name = re.sub("^(expect|expected|request)-", "", name.replace("_", "-"))
     names = [name]
     names += (ours for ours, words in _SYNONYMS.items() if name.replace("-", "") in words.split())
     meant = next((known for known in names if known in table), "")

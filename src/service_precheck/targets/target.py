@@ -274,7 +274,7 @@ class Target:
     notes: tuple[str, ...] = field(default=(), compare=False)
 
     def __post_init__(self) -> None:
-        secrets = {*self.secrets, self.password, *_secrets_in(self.query, self.scheme.query)}
+        secrets = {*self.secrets, self.password, *query_secrets(self.query, self.scheme.query)}
         if len(self.user) > MAX_UNMASKED_LENGTH and not self.has_password():
             secrets.add(self.user)
         object.__setattr__(self, "secrets", tuple(secrets - {""}))
@@ -438,7 +438,7 @@ def _is_like_target(word: str) -> bool:
     )
 
 
-def _secrets_in(query: str, harmless: Collection[str]) -> Iterator[str]:
+def query_secrets(query: str, harmless: Collection[str]) -> Iterator[str]:
     """Yield the values in a URL's query, as written and decoded, except the `harmless` ones."""
     for pair in query.split("&"):
         key, equals, value = pair.partition("=")

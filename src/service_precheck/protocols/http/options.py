@@ -9,9 +9,10 @@ from typing import Self, cast
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
+from service_precheck.core.secrets import keep_secret
 from service_precheck.net import http1
 from service_precheck.net.http1 import Location
-from service_precheck.system.files import read_secret
+from service_precheck.system.files import MAX_SECRET_BYTES, read_bytes, read_secret
 from service_precheck.targets import credentials
 from service_precheck.targets.json_option import JSON
 from service_precheck.targets.proxies import PROXY
@@ -23,7 +24,7 @@ from service_precheck.targets.security import (
     check_login,
     mask_header,
 )
-from service_precheck.targets.target import Option, Target
+from service_precheck.targets.target import Option, Target, enclosed, query_secrets
 from service_precheck.targets.values import (
     PATH,
     SECRET_PATH,
@@ -114,6 +115,8 @@ OPTIONS = (
         many=True,
     ),
     Option("method", Kind("METHOD", _read_method), "the request method", "GET"),
+    Option("body", TEXT, "the body to send, with a method such as POST", secret=True),
+    Option("body-file", SECRET_PATH, "a file with the body to send (at most 64 KiB)"),
     Option(
         "header",
         Kind("NAME: VALUE", _read_header),
@@ -213,6 +216,26 @@ def extra_headers(target: Target) -> list[tuple[str, str]]:
     return headers
 
 
+def read_body(target: Target) -> bytes:
+    """Return the body of the request, and mask the values in it. Raises NotReady (`local`)."""
+    path = target.text("body-file")
+    body = read_bytes(path, MAX_SECRET_BYTES) if path else target.text("body").encode()
+    text = body.decode("utf-8", "replace").strip()
+    for value in (*query_secrets(text, ()), *enclosed(text)):
+        keep_secret(value)
+    return body
+
+
+def _check_body(target: Target) -> tuple[str, ...]:
+    if target.text("body") and target.text("body-file"):
+        return ("the target has #body= and #body-file=; keep one of them",)
+    method = target.text("method")
+    if (target.text("body") or target.text("body-file")) and method in ("GET", "HEAD"):
+        advice = "write #contains=TEXT to check the page, or #method=POST to send a body"
+        return (f"a {method} request has no body; {advice}",)
+    return ()
+
+
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option.
 
@@ -221,7 +244,7 @@ def check(target: Target) -> tuple[str, ...]:
     if not target.query and target.path.endswith((",", ";", "'", '"')):
         last = target.path[-1]
         return (f"the path ends with {last!r}; remove it, or write %{ord(last):02X}",)
-    mistakes = []
+    mistakes = [*_check_body(target)]
     names = [text.partition("=")[0].lower() for text in target.texts("header-file")]
     for text in target.texts("header"):
         name, colon, value = text.partition(":")

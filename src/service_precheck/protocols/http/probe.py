@@ -4,8 +4,8 @@ See RFC 9110 and RFC 9112 (HTTP/1.1). An attempt sends one request, and another 
 redirect that it follows. Each request has its own connection with `Connection: close`. It costs the
 server as much as any other request for the page.
 
-The probe sends credentials (headers, user, token and client certificate) only to the origin that
-the target names, even if a redirect leads to another one.
+The probe sends credentials (headers, body, user, token and client certificate) only to the origin
+that the target names, even if a redirect leads to another one.
 """
 
 from __future__ import annotations
@@ -28,8 +28,9 @@ from service_precheck.targets.security import TLS_OPTIONS, tls_settings, try_tls
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors, page
-from .options import OPTIONS, Redirects, Spec, check, extra_headers, is_secret
+from .options import OPTIONS, Redirects, Spec, check, extra_headers, is_secret, read_body
 
+Headers = list[tuple[str, str]]
 MAX_REDIRECTS = 10
 # Even if only the status matters, read at most this many bytes of the page, for at most this many
 # seconds. If the probe closed the connection earlier, it would reset the connection, and servers
@@ -49,7 +50,7 @@ def check_page(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
     """Check the page in `spec`, with the login and the TLS options of `target`. Raises NotReady."""
     try_tls_files(target, attempt, "http/1.1")
     location, method = spec.location, spec.method
-    headers = extra_headers(target)
+    headers, body = extra_headers(target), read_body(target)
     trusted = True
     visited: set[tuple[str, Location]] = set()
     while True:
@@ -59,7 +60,9 @@ def check_page(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
         with _connect(spec, attempt, location, trusted) as connection:
             if location.scheme == "https":
                 _start_tls(target, spec, connection, location, trusted)
-            response = _request(spec, connection, method, location, headers if trusted else [])
+            response = _request(
+                spec, connection, method, location, headers if trusted else [], body
+            )
             redirect = _redirect(spec, response, location, request)
             if redirect is None:
                 logged_in = trusted and any(is_secret(name) for name, _ in headers)
@@ -71,6 +74,10 @@ def check_page(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
             attempt.sends_login = lambda: False
         if response.status == 303 or (response.status in (301, 302) and method == "POST"):
             method = "HEAD" if method == "HEAD" else "GET"
+            body = b""
+        if body and not trusted:
+            seen = f"{request} returned {response}, but the body must not go to another origin"
+            raise blocked(Cause.REDIRECT, seen, f"use {shlex.quote(str(redirect))} as the target")
         if (method, redirect) in visited:
             raise blocked(
                 Cause.REDIRECT, f"the redirects form a loop: {request} leads back to {redirect}"
@@ -118,7 +125,7 @@ def _tls_settings(target: Target, trusted: bool) -> Settings:
 
 
 def _request(
-    spec: Spec, connection: Stream, method: str, location: Location, extra: list[tuple[str, str]]
+    spec: Spec, connection: Stream, method: str, location: Location, extra: Headers, body: bytes
 ) -> Response:
     headers = [
         ("Host", location.authority),
@@ -127,9 +134,12 @@ def _request(
         ("Accept-Encoding", "identity"),
         ("Connection", "close"),
     ]
+    if body:
+        kind = "json" if body.lstrip().startswith((b"{", b"[")) else "x-www-form-urlencoded"
+        headers.append(("Content-Type", f"application/{kind}"))
     replaced = {name.lower() for name, _ in extra}
     headers = [header for header in headers if header[0].lower() not in replaced]
-    return http1.request(connection, method, location.path, [*headers, *extra], spec.tls_hint)
+    return http1.request(connection, method, location.path, [*headers, *extra], spec.tls_hint, body)
 
 
 def _redirect(spec: Spec, response: Response, location: Location, request: str) -> Location | None:

@@ -1,0 +1,84 @@
+"""`#body=` and `#body-file=`."""
+
+from pathlib import Path
+
+import pytest
+
+from service_precheck.targets import grammar
+from tests.bed.asking import Ask
+from tests.bed.fixtures import Enter
+from tests.bed.pages import ScriptedHTTP, page, redirect
+from tests.bed.process import run
+
+
+@pytest.mark.parametrize(
+    ("body", "options", "kind"),
+    [
+        ("{}", "", "application/json"),
+        ('[{"to": "zoë@example.org", "url": "http://a/"}]', "", "application/json"),
+        ("a=1&b=2", "", "application/x-www-form-urlencoded"),
+        ("<a/>", "#header=content-type: text/xml", "text/xml"),
+    ],
+)
+def test_body(pages: ScriptedHTTP, ask: Ask, body: str, options: str, kind: str) -> None:
+    """The server gets the body with a fitting type, which a header can replace."""
+    pages.on("*", page())
+    assert ask(f"{pages.url}/#method=POST#body={body}{options}").ready
+    assert pages.requests[0].body == body.encode()
+    assert pages.requests[0].header("Content-Type") == kind
+
+
+def test_file(pages: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
+    """Each attempt sends the file's exact bytes, unless it is missing or too long."""
+    pages.on("*", page())
+    file = tmp_path / "body"
+    target = f"{pages.url}/#method=DELETE#body-file={file}"
+    assert ask(target).cause == "local"
+    file.write_bytes(b"\xff\0\r\n")
+    assert ask(target).ready
+    assert pages.requests[0].body == file.read_bytes()
+    file.write_bytes(bytes(65_537))
+    assert ask(target).cause == "local"
+
+
+@pytest.mark.parametrize("status", [301, 302, 303, 307, 308])
+def test_redirects(enter: Enter, pages: ScriptedHTTP, ask: Ask, status: int) -> None:
+    """Only 307 and 308 repeat a POST, and another origin never gets the body."""
+    other = enter(ScriptedHTTP())
+    other.on("*", page())
+    pages.on("/near", redirect("/end", status))
+    pages.on("/far", redirect(other.url, status))
+    pages.on("/end", page())
+    options = "#method=POST#body={}#redirects=any"
+    assert ask(f"{pages.url}/near{options}").ready
+    last = pages.requests[-1]
+    assert (last.method, last.body) == (("POST", b"{}") if status > 303 else ("GET", b""))
+    assert ask(f"{pages.url}/far{options}").cause == ("redirect" if status > 303 else None)
+    assert not any(request.body for request in other.requests)
+
+
+@pytest.mark.parametrize("body", ["c4nary-v4lue", "a=1&key=c4nary-v4lue", '{"key":"c4nary-v4lue"}'])
+def test_secrets(pages: ScriptedHTTP, ask: Ask, tmp_path: Path, body: str) -> None:
+    """No output shows a value from the body, even if the server repeats it."""
+    pages.on("*", page(400, b"unknown: c4nary-v4lue"))
+    (tmp_path / "body").write_text(body)
+    for option in (f"body={body}", f"body-file={tmp_path}/body"):
+        target = f"{pages.url}/#method=POST#{option}"
+        assert "(unknown: ***)" in ask(target).seen
+        assert "c4nary-v4lue" not in str(grammar.parse(target))
+
+
+@pytest.mark.parametrize(
+    ("options", "advice"),
+    [
+        ("#body=c4nary", "#contains="),
+        ("#method=HEAD#body-file=/a", "#contains="),
+        ("#method=POST#body=c4nary#body-file=/a", "keep one"),
+    ],
+)
+def test_mistakes(options: str, advice: str) -> None:
+    """GET and HEAD have no body, and no request has two."""
+    done = run(f"http://127.0.0.1:1/{options}")
+    assert done.status == 2
+    assert advice in done.stderr
+    assert "c4nary" not in done.stderr
