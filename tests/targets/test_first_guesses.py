@@ -67,8 +67,6 @@ zk-0:2181,zk-1:2181/kafka               zookeeper://zk-0:2181,zk-1:2181/kafka
 rabbit://app:secret@mq                  did you mean amqp://?
 mongo://m                               mongodb://m
 PLAINTEXT://kafka:9092                  kafka://kafka:9092
-mssql://sql                             sql:1433 to check only the port
-mssql+pyodbc://app:secret@sql           HOST:1433 to check only the port
 clickhouse://clickhouse:9000            http://clickhouse:8123/ping
 smtp://mail:587                         tcp://mail:587#expect=220
 nats://a,b                              any(http://a:8222/healthz, http://b:8222/healthz)

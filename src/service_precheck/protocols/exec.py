@@ -15,7 +15,6 @@ from service_precheck.core.errors import NotReady, blocked, suggestion
 from service_precheck.core.secrets import Secrets, keep_secret, printable, redacted
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
-from service_precheck.system.clock import monotonic
 from service_precheck.system.command import SECRET_WORDS, Command, keep_variables
 from service_precheck.system.environment import child_environment
 from service_precheck.targets.masking import secrets_in
@@ -23,8 +22,6 @@ from service_precheck.targets.target import Form, Option, Scheme, Target, passwo
 from service_precheck.targets.values import TEXT
 
 MAX_LINE_CHARACTERS = 300
-# While a command runs, check at this interval, in seconds, whether anybody still needs its result.
-ABANDON_CHECK_SECONDS = 0.25
 # Shells and programs such as `timeout` use the statuses from here on if they could not run a
 # command, or if a time limit or a signal ended it.
 MIN_UNFINISHED_STATUS = 124
@@ -85,9 +82,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     variables = child_environment()
     command = Command(path, target.texts("arg"), variables, attempt.deadline)
     try:
-        ended = False
-        while not ended and monotonic() < attempt.deadline and not attempt.is_abandoned():
-            ended = command.wait(min(attempt.deadline, monotonic() + ABANDON_CHECK_SECONDS))
+        ended = command.wait(attempt.deadline, attempt.is_abandoned)
     finally:
         status = command.end()
     if command.output:

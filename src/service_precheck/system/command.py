@@ -17,7 +17,7 @@ import signal
 import socket
 import subprocess
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from urllib.parse import unquote
@@ -116,7 +116,7 @@ class Command:
         words = [path, *arguments]
         try:
             _preload(path)
-            if signals.owns_children or not (interpreter := _find_interpreter()):
+            if signals.owns_children or not (interpreter := find_interpreter()):
                 self._start(words, environment, subprocess.DEVNULL, separate_errors)
                 return
             self._channel, other_end = socket.socketpair()
@@ -141,9 +141,9 @@ class Command:
         """The last part of the program's standard error so far."""
         return self._outputs[-1].lines()
 
-    def wait(self, deadline: float) -> bool:
-        """Read the output until the program ends. Return False if the deadline passes first."""
-        while (now := clock.monotonic()) < deadline:
+    def wait(self, deadline: float, is_abandoned: Callable[[], bool] = lambda: False) -> bool:
+        """Read the output until the program ends. Return False if the wait ends first."""
+        while (now := clock.monotonic()) < deadline and not is_abandoned():
             pipes = [output.file for output in self._outputs if output.is_open]
             polling.wait(pipes, (), min(deadline, now + supervisor.POLL_SECONDS))
             # Check this first: once the program has ended, the pipes contain all that it wrote.
@@ -235,13 +235,13 @@ class Command:
         return True
 
 
-def _find_interpreter() -> str | None:
+def find_interpreter(prefix: str = sys.base_exec_prefix) -> str | None:
     """Return a Python that can run the supervisor. A frozen or zipped application has none."""
     if getattr(sys, "frozen", False) or not Path(supervisor.__file__).is_file():
         return None
     name = f"python{sys.version_info.major}.{sys.version_info.minor}"
     # In an embedded Python, such as that of uWSGI, `sys.executable` can be the server.
-    for path in (Path(sys.base_exec_prefix, "bin", name), Path(sys.executable or "")):
+    for path in (Path(prefix, "bin", name), Path(sys.executable or "")):
         if path.name.startswith("python") and os.access(path, os.X_OK):
             return str(path)
     return None

@@ -20,6 +20,8 @@ from .security import CUT_LOGIN, TLS_OPTIONS, check_unknown_tls
 from .target import cut_password, quoted, second_query, unknown_notes
 from .values import Wrong
 
+SQL_SERVER = ("jdbc:sqlserver://", "sqlserver://")
+
 
 @dataclass(repr=False)
 class Address:
@@ -105,7 +107,7 @@ _ESCAPE = "%$%"
 
 def as_value(text: str) -> str:
     """Encode a text for a connection string, so that none of its characters counts as syntax."""
-    return quoted(text, b" '\"\\;=&?@$()").replace("//", "%2F%2F").replace("%", _ESCAPE)
+    return quoted(text, b" '\"\\;=&?@$(){}").replace("//", "%2F%2F").replace("%", _ESCAPE)
 
 
 def ends_in_value(text: str) -> bool:
@@ -144,6 +146,9 @@ def translate(text: str) -> tuple[str, list[str]]:
     The target is "" if the text is not for a known driver. Raises Rejected.
     """
     url, *given = text.split("#")
+    if url.startswith((*SQL_SERVER, "jdbc:oracle:")):
+        target, notes = import_module("service_precheck.protocols.sql.urls").read(url, given)
+        return "#".join((target, *given)), list(notes)
     driver, name, rest = _driver(url)
     if name not in schemes.DRIVERS or not _is_for_driver(url):
         return "", []

@@ -10,6 +10,10 @@ from importlib.util import find_spec
 from .problems import Problem
 
 FULL_IMAGE = "service-precheck:full"
+INSTALL_DIALECT = (
+    "run `pip install 'service-precheck[sql]'` with the packages of the dialect and its driver, "
+    f"or extend the image {FULL_IMAGE}"
+)
 
 
 @dataclass(frozen=True)

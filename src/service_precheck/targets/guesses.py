@@ -5,10 +5,12 @@ Nothing here decides whether a text is valid. Messages repeat only words that re
 
 import re
 from collections.abc import Mapping
+from dataclasses import replace
 
 from service_precheck.core.errors import MistakeKind, closest
 
-from . import schemes, services
+from . import dialects, schemes, services
+from .extras import INSTALL_DIALECT
 from .groups import GroupKind
 from .masking import mask
 from .problems import Problem
@@ -113,8 +115,6 @@ def without_scheme(address: str) -> Problem | None:
     """Return the problem of an invalid address without `://`, if it is a common first guess."""
     if problem := _habit(address):
         return problem
-    if address.startswith("jdbc:oracle:"):
-        return services.suggest("there is no scheme for Oracle", "oracle", address)
     if found := re.fullmatch(r"(?:/dev/tcp/)?(\w[\w.-]*+)(?=.*/)[:/](\d+)(?:/tcp)?", address):
         corrected = f"{found[1]}:{found[2]}"
         return Problem("a port takes no slash", "write HOST:PORT", corrected=corrected)
@@ -149,21 +149,23 @@ def unknown_scheme(address: str) -> Problem:
     )
     if name in services.SPECIAL:
         return Problem(message, services.SPECIAL[name])
-    # In `mssql+pyodbc://`, the second word names a driver.
+    # In `redshift+psycopg2://`, the second word names a driver.
     service = name if name in services.WITHOUT_SCHEME else name.partition("+")[0]
+    for_sql = f". For a SQLAlchemy dialect, {INSTALL_DIALECT}"
     if service in services.WITHOUT_SCHEME:
-        return services.suggest(message, service, address)
+        problem = services.suggest(message, service, address)
+        return problem if service == name else replace(problem, remark=problem.remark + for_sql)
     if re.fullmatch(_KINDS, name):
         return Problem(message, f"write kube://{name}/NAME", corrected=f"kube://{name}/{rest}")
     names = schemes.names()
     swapped = next((known for known in names if sorted(known) == sorted(name)), "")
     meant = services.RENAMED.get(name) or swapped or closest(name, (*names, *schemes.ALIASES), 0.78)
-    if meant := schemes.canonical(meant):
+    if meant := schemes.canonical(meant) or closest(name, dialects.KNOWN, 0.9):
         remark = services.caveat(services.NOT_IMPLIED.get(name, ""))
         advice = f"did you mean {meant}://?"
         return Problem(message, advice, corrected=f"{meant}://{rest}", remark=remark)
     return Problem(
-        message, f"write HOST:PORT{services.ONLY_PORT}, or use one of {', '.join(names)}"
+        message, f"write HOST:PORT{services.ONLY_PORT}, or use one of {', '.join(names)}{for_sql}"
     )
 
 

@@ -46,9 +46,10 @@ def check_unambiguous(text: str) -> tuple[str, ...]:
         advice = "write one login, before the first host; in a password, write @ as %40"
         raise rejected("the URL seems to contain a login for each of several hosts", advice, "@")
     # Java's drivers usually get the login in parameters.
-    if name not in _WITH_DRIVERS or prefix.startswith("jdbc"):
+    is_dialect = name not in _WITH_DRIVERS and schemes.is_dialect(start)
+    if not (is_dialect or name in _WITH_DRIVERS) or prefix.startswith("jdbc"):
         return ()
-    if name in _SQL and (driver or start.startswith("db+")):
+    if is_dialect or (name in _SQL and (driver or start.startswith("db+"))):
         differs = _login_for_sqlalchemy(url) != login
     else:
         # MongoDB's drivers reject such a login.

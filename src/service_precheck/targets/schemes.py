@@ -6,9 +6,11 @@ the group `service_precheck.schemes`. They are searched only for a scheme that i
 
 from __future__ import annotations
 
+from dataclasses import replace
 from importlib import import_module
 from typing import TYPE_CHECKING
 
+from . import dialects
 from .target import Scheme
 
 if TYPE_CHECKING:
@@ -90,7 +92,19 @@ def canonical(name: str) -> str:
 
 def load(name: str) -> Scheme | None:
     """Return the scheme with this name, or None if there is none. Raises Unusable."""
-    return built_in(name) or _from_entry_points(name)
+    scheme = built_in(name) or _from_entry_points(name)
+    if scheme is None and is_dialect(name):
+        scheme = replace(import_module("service_precheck.protocols.sql.probe").SCHEME, name=name)
+    return scheme
+
+
+def is_dialect(name: str) -> bool:
+    """Return True for a well-known or installed dialect of SQLAlchemy without a probe of ours."""
+    if canonical(name) in BUILT_IN or canonical(name.partition("+")[0]) in DRIVERS:
+        return False
+    return name in dialects.KNOWN or any(
+        entry.name.replace(".", "+") == name for entry in _entry_points("sqlalchemy.dialects")
+    )
 
 
 def built_in(name: str) -> Scheme | None:
@@ -105,7 +119,7 @@ def built_in(name: str) -> Scheme | None:
 
 def names() -> tuple[str, ...]:
     """Return the names of all schemes, those of installed packages included."""
-    return (*BUILT_IN, *sorted(entry.name for entry in _entry_points()))
+    return (*BUILT_IN, "mssql", "oracle", *sorted(entry.name for entry in _entry_points()))
 
 
 def package_of(name: str) -> str:
@@ -114,10 +128,10 @@ def package_of(name: str) -> str:
     return entry.dist.name if entry.dist is not None else entry.module
 
 
-def _entry_points() -> tuple[EntryPoint, ...]:
+def _entry_points(group: str = ENTRY_POINTS) -> tuple[EntryPoint, ...]:
     from importlib.metadata import entry_points  # noqa: PLC0415 only for other packages
 
-    return tuple(entry_points(group=ENTRY_POINTS))
+    return tuple(entry_points(group=group))
 
 
 def _from_entry_points(name: str) -> Scheme | None:

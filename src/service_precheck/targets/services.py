@@ -60,17 +60,14 @@ WITHOUT_SCHEME = {
         1883,
     ),
     "mqtts": ("tls://{}", 8883),
-    "mssql": ("{}", 1433),
     "mysqlx": ("{}", 33060),
     "nats": ("http://{}:8222/healthz", 0),
     "neo4j": ("http://{}:7474/", 0),
     "neo4j+s": ("tls://{}", 7687),
-    "oracle": ("{}", 1521),
     "redshift": ("{}", 5439),
     "smtp": ("tcp://{}#expect=220", 25),
     "smtp+tls": ("tls://{}#starttls=smtp", 587),
     "smtps": ("tls://{}", 465),
-    "sqlserver": ("{}", 1433),
     "ssh": ("tcp://{}#expect=SSH", 22),
     "vault": ("http://{}/v1/sys/health", 8200),
 }
@@ -91,7 +88,6 @@ SPECIAL = {
         "the gate cannot check a UDP port; write dns://NAME#server=ADDRESS for a DNS server, "
         "or run a client with exec://"
     ),
-    "sqlite": "write file:///PATH to wait for the file, because SQLite has no server",
     "sentinel": "write redis+sentinel://HOST:26379/NAME, with the name of the primary",
     "redis-sentinel": "write redis+sentinel://HOST:26379/NAME, with the name of the primary",
 }
@@ -100,7 +96,7 @@ SPECIAL = {
 def suggest(message: str, service: str, text: str) -> Problem:
     """Return a problem whose advice is the target for a service. `text` is the user's URL."""
     form, usual = WITHOUT_SCHEME["smtp+tls" if re.match(r"smtp:.*:587\b", text) else service]
-    # In `jdbc:sqlserver://HOST:PORT;database=shop`, parameters follow the port.
+    # In `jdbc:redshift://HOST:PORT;database=shop`, parameters follow the port.
     where = re.split("[/?;]", text.partition("://")[2])[0].rpartition("@")[2]
     targets = []
     for place in ("HOST", *where.split(",")):

@@ -156,7 +156,8 @@ class Scheme:
     cost: what an attempt costs the server.
     floor: the shortest delay after an attempt that reached the server, in seconds. The higher the
         `cost`, the longer it is.
-    port: the default port. Without one, a target must have a port.
+    port: the default port. Without one, a target must have a port. With 0, a driver finds the
+        server: the port and the host are optional, and the host may name an instance.
     logins: the supported login methods, by the protocol's own names.
     causes: the causes that the probe can report, in addition to those of a connection.
     gone: the causes that prove that the target is gone, which `not(...)` waits for. For a scheme
@@ -351,7 +352,8 @@ class Target:
 
         Commas separate several hosts.
         """
-        return ",".join(host_port(*place) for place in self.hosts) or self.host
+        alone = f"[{self.host}]" if ":" in self.host else self.host
+        return ",".join(host_port(*place) for place in self.hosts) or alone
 
     def address(self) -> str:
         """Return the target without its options, with its secrets masked."""

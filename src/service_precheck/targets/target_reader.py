@@ -42,7 +42,7 @@ def read_target(text: str, environment: Mapping[str, str] | None) -> Target:
     try:
         target = _read_parts(Target(scheme, bare=not separator), rest, options)
     except Exception as error:
-        if isinstance(error, Rejected) or scheme.name in schemes.BUILT_IN:
+        if isinstance(error, Rejected) or scheme.name in schemes.BUILT_IN or scheme.port == 0:
             raise
         package = schemes.package_of(name.lower())
         message = f"the package {package}, which adds {name}://, has a defect: {origin(error)}"
@@ -179,6 +179,8 @@ def _host_and_port(target: Target, where: str) -> tuple[str, int]:
     """Return a host with its port or the scheme's default. The port of a name look-up is 0."""
     scheme = target.scheme
     expected = "write HOST:PORT" if target.bare else guesses.expected_form(scheme)
+    if scheme.port == 0 and (found := re.fullmatch(r"|([\w.-]+\\\w+)(?::(\d{1,5}))?", where)):
+        return found[1] or "", int(found[2] or 0)
     host, after = _split_ipv6(where) if where.startswith("[") else _split_host(where, expected)
     if scheme.form == Form.NAME:
         if after:

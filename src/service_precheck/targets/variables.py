@@ -16,7 +16,7 @@ from service_precheck.net.addresses import is_address
 from service_precheck.system.environment import secret_problem
 
 from . import schemes
-from .drivers import as_value, ends_in_value
+from .drivers import SQL_SERVER, as_value, ends_in_value
 from .groups import GROUP_START, as_member
 from .problems import Problem, Rejected, rejected
 from .target import IN_PATH, MAX_TARGET_LENGTH, Form, password_start, quoted
@@ -231,6 +231,10 @@ def _is_in_string(before: str, after: str) -> bool:
     """Return True if a variable at this place is in a value that its driver does not decode."""
     if "#" in before:
         return False
+    if before.startswith(SQL_SERVER):
+        return ";" in before
+    if before.startswith("jdbc:oracle:"):
+        return "@" not in before or "?" in before
     if "://" in before:
         parameter = before.partition("?")[2].rpartition("&")[2]
         return before.startswith("jdbc:mariadb:") and "=" in parameter

@@ -139,7 +139,6 @@ def test_a_connection_string_in_a_variable() -> None:
         ("host=db user=app dbname='a password = hunter22 port=1'", "inside the value of another"),
         ("host=db user=app;password=hunter22", "inside the value of another"),
         ("a=b", "the host name is not valid"),
-        ("jdbc:oracle:thin:@//db:1521/x", "write HOST:1521 to check only the port"),
         ("jdbc:h2:mem:x", "a part of the application"),
         (
             "Host=db;Port=5432;Database=x;Username=app;Password=hunter22",

@@ -1,0 +1,154 @@
+"""Any SQL database: does its driver log in, and does the dialect's ping succeed?"""
+
+import json
+import os
+import re
+import sys
+from contextlib import suppress
+from dataclasses import replace
+from urllib.parse import unquote_plus
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import blocked
+from service_precheck.core.secrets import keep_secret, printable, redacted
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net.attempt import Attempt
+from service_precheck.net.connect import connect
+from service_precheck.system.clock import monotonic
+from service_precheck.system.command import Command, find_interpreter
+from service_precheck.targets import credentials, dialects
+from service_precheck.targets.extras import INSTALL_DIALECT, SQL, Requirement
+from service_precheck.targets.masking import secrets_in
+from service_precheck.targets.security import LOGIN, LOGIN_OPTIONS, ON_AUTH_REFUSED, check_login
+from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target, password_start
+from service_precheck.targets.values import LINE, TEXT, Kind, Wrong
+
+_PORTS = {"mssql": 1433, "oracle": 1521, "firebird": 3050}
+_QUOTED = re.compile(r"""'[^']*'|"[^"]*"|`[^`]*`|\[[^][]*]|--[^\r\n]*|/\*.*?(\*/|$)""", re.DOTALL)
+# A rollback is not enough: DDL may commit, and SQL Server needs no ; between statements.
+_WRITING = re.compile(
+    r";|(?<![a-z_$.])(alter|begin|commit|create|delete|drop|exec|execute|grant|insert|into|merge"
+    r"|revoke|rollback|shutdown|truncate|update)\b"
+)
+
+
+def _read_query(text: str) -> str:
+    text = text.strip().removesuffix(";")
+    code = _QUOTED.sub(" ", text).lower()
+    if not re.match(r"[\s(]*(select|show|values|with)\b", code) or _WRITING.search(code):
+        raise Wrong("the query may write; use a single SELECT, and quote names that are keywords")
+    return text
+
+
+def _driver(target: Target) -> str:
+    """Return `DIALECT+DRIVER`. Unlike SQLAlchemy, prefer the drivers that need no C library."""
+    is_odbc = any(name.lower() in ("driver", "odbc_connect") for name, _ in target.parameters)
+    defaults = {"mssql": f"mssql+{'pyodbc' if is_odbc else 'pymssql'}", "oracle": "oracle+oracledb"}
+    return defaults.get(target.scheme.name, target.scheme.name)
+
+
+def _requires(target: Target) -> tuple[Requirement, ...]:
+    return tuple(dict.fromkeys((SQL, dialects.KNOWN.get(_driver(target), SQL))))
+
+
+def _check(target: Target) -> tuple[str, ...]:
+    if target.text("ca") and _driver(target) != "mssql+pymssql":
+        return ("#ca= is only for pymssql; use the driver's own parameters for TLS",)
+    return check_login(target, user_alone=True, password_alone=True)
+
+
+def _port(target: Target) -> int | None:
+    """Return the server's port, or None if only the driver can find the server."""
+    names = dict(target.parameters).keys()
+    if not target.host or "\\" in target.host or names & {"host", "port", "https_proxy"}:
+        return None
+    # Without a database, the host may be an alias of Oracle or a data source of ODBC.
+    is_host = target.path != "/" or "service_name" in names or "pymssql" in _driver(target)
+    return target.port or (_PORTS.get(target.scheme.name.partition("+")[0]) if is_host else None)
+
+
+def _url(target: Target) -> str:
+    """Return the URL for SQLAlchemy, with the current password."""
+    for parameter in filter(password_start, map(unquote_plus, target.query.split("&"))):
+        for secret in secrets_in(parameter):
+            keep_secret(secret)
+    return replace(
+        target,
+        scheme=replace(target.scheme, name=_driver(target)),
+        user=target.text("user") or target.user,
+        password=credentials.password(target),
+        path="" if target.path == "/" else target.path,
+        given=(),
+    ).spelled()
+
+
+def _run_driver(request: dict[str, object], attempt: Attempt) -> tuple[Cause | None, str]:
+    """Return the reply of `worker`. It is a process, because nobody can end a thread that hangs."""
+    ignored = ("PYTHON",) if sys.flags.ignore_environment else ()
+    variables = {name: value for name, value in os.environ.items() if not name.startswith(ignored)}
+    variables["PYTHONPATH"] = os.pathsep.join(map(str, sys.path))
+    variables["SQL_REQUEST"] = json.dumps(request)
+    python = find_interpreter(sys.exec_prefix) or "python3"
+    command = Command(python, ("-Pm", f"{__package__}.worker"), variables, attempt.deadline)
+    try:
+        if not command.wait(attempt.deadline, attempt.is_abandoned):
+            hint = "check the port; for a slow server or CPU, raise #attempt-timeout"
+            raise blocked(Cause.NO_REPLY, f"the driver did not finish in {attempt.limit()}", hint)
+    finally:
+        status = command.end()
+    with suppress(ValueError, IndexError):
+        cause, message = json.loads(command.output.splitlines()[-1])
+        return cause and Cause(cause), message
+    hint = "check the memory limit, and that SQLAlchemy 2 and the driver work"
+    raise blocked(Cause.NOT_READY, f"the driver's process ended with status {status}", hint)
+
+
+def probe(target: Target, attempt: Attempt) -> Verdict:
+    """Return ready if the driver logs in, and the ping, the tables and the query succeed."""
+    tables, query = target.texts("table"), target.text("query")
+    request = {"url": _url(target), "ca": target.text("ca"), "tables": tables, "query": query}
+    if port := _port(target):
+        # This finds the exact cause, and needs no driver while the server is down.
+        connect(target.host, port, attempt).close()
+    cause, message = _run_driver({**request, "timeout": attempt.deadline - monotonic()}, attempt)
+    if cause is None:
+        proofs = [f"{target.where() or 'the database'} answers the driver's ping"]
+        proofs += (f"has the table {table}" for table in tables)
+        return ready(", ".join([*proofs, "returns a row for the query"] if query else proofs))
+    seen = printable(" ".join(redacted(message).split()))
+    if cause == Cause.AUTH_REFUSED and not target.has_login():
+        return Verdict(Cause.AUTH_REQUIRED, seen, f"add {LOGIN}", urgent=True)
+    is_missing = cause == Cause.LOCAL
+    return Verdict(cause, seen, INSTALL_DIALECT if is_missing else "", final=is_missing)
+
+
+# Each dialect gets a copy with its own name.
+SCHEME = Scheme(
+    "mssql",
+    Form.URL,
+    probe,
+    proves="the driver logs in, and the dialect's ping and the checks in the options succeed",
+    not_proves="that the database takes writes",
+    example="mssql://app@db.shop.svc/orders#password-file=/run/secrets/db",
+    cost="two connections and one login",
+    options=(
+        *LOGIN_OPTIONS,
+        ON_AUTH_REFUSED,
+        Option("table", TEXT, "a table or view that the user can read: [SCHEMA.]NAME", many=True),
+        Option(
+            "query",
+            Kind("SQL", _read_query),
+            "a query that must return a row; a single NULL, false or 0 does not count",
+        ),
+        Option("ca", LINE, "for pymssql: require TLS, and trust this CA file, or `system`"),
+    ),
+    gone=(*NOBODY, Cause.MISSING_OBJECT),
+    objects=("table",),
+    query=("charset", "driver", "encryption", "service_name"),
+    port=0,
+    databases=True,
+    floor=1.0,
+    attempt_timeout=10.0,
+    check=_check,
+    requires=_requires,
+)

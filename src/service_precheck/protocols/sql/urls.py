@@ -1,0 +1,93 @@
+"""Rewrite the URLs of SQL Server and Oracle as SQLAlchemy's. The functions raise Rejected.
+
+Sources: "Building the connection URL" for Microsoft's JDBC driver, and "Data Sources and URLs" in
+Oracle's JDBC Developer's Guide.
+"""
+
+import re
+from urllib.parse import parse_qsl, quote, unquote, urlencode
+
+from service_precheck.targets.drivers import literal, with_port
+from service_precheck.targets.problems import rejected
+from service_precheck.targets.target import unknown_notes
+
+_PROPERTY = re.compile(r";([\w. ]++)= *+(?:\{((?:[^}]|\}\})*+)\} *|(?!\{)([^;]*))(?=;|$)")
+_SYNONYMS = {"databasename": "database", "username": "user", "portnumber": "port"}
+_ORACLE = re.compile(r'jdbc:oracle:(?:thin|oci8?):(?:([^/@]*)(?:/(?:"(.*)"|(.*)))?)@([^@]+)')
+_ORACLE_PARAMETERS = {"tns_admin": "config_dir", "wallet_location": "wallet_location"}
+_EASY_CONNECT = re.compile(r"([\w.-]+|\[[\w:]+\])(?::(\d+))?+(?::([\w.$-]+)|/([\w.$-]+))")
+
+
+def read(url: str, options: list[str]) -> tuple[str, tuple[str, ...]]:
+    """Return the target for a URL that these options follow, and notes for the log."""
+    if url.startswith("jdbc:oracle:"):
+        return _oracle(url)
+    return _sql_server(url, any(option.startswith("ca=") for option in options))
+
+
+def _sql_server(url: str, has_ca: bool) -> tuple[str, tuple[str, ...]]:
+    given = _properties(url.partition("://")[2])
+    host, _, instance = given.pop("servername", "").partition("\\")
+    instance, port = given.pop("instancename", instance), given.pop("port", "")
+    if not host:
+        raise rejected("the host is missing", "write jdbc:sqlserver://HOST:PORT;NAME=VALUE")
+    where = f"{host}\\{instance}" if instance and not port else with_port(host, port or "1433")
+    target = _url("mssql+pymssql", given, where, given.pop("database", ""))
+    trust = given.pop("trustservercertificate", "").lower()
+    encrypt = given.pop("encrypt", "true" if trust or has_ca else "").lower()
+    notes = unknown_notes(given.keys() - {"applicationname", "logintimeout"}, url.lower())
+    if encrypt in ("true", "yes", "mandatory"):
+        target += "?encryption=require" + ("" if trust == "true" or has_ca else "#ca=system")
+    elif not encrypt:
+        notes += ("the gate does not require TLS, unlike newer drivers; add encrypt=true",)
+    elif encrypt not in ("false", "no", "optional", "disable"):
+        raise rejected("pymssql lacks this mode of encryption", "write encrypt=true", "encrypt")
+    return target, notes
+
+
+def _properties(text: str) -> dict[str, str]:
+    """Read `HOST:PORT;NAME=VALUE`, or Go's `USER:PASSWORD@HOST/INSTANCE?NAME=VALUE`."""
+    address = text.partition(";")[0]
+    properties = literal(text.removeprefix(address))
+    found = re.fullmatch(
+        r"(?:(?P<user>[^:/?]*)(?::(?P<password>[^/?]*))?@)?(?P<servername>\[[\w:]+\]|[\w.\\%-]*)"
+        r"(?::(?P<port>\d+))?(?:/(?P<instancename>\w*))?(?:\?(?P<query>[^@=]*=.*))?",
+        address,
+    )
+    if not found or _PROPERTY.sub("", properties).strip("; "):
+        advice = "write jdbc:sqlserver://HOST:PORT;NAME=VALUE, with { } around a value with a ;"
+        raise rejected("this is not a URL of SQL Server", advice)
+    parts = found.groupdict("")
+    pairs = parse_qsl(parts.pop("query"))
+    pairs += ((name, unquote(value)) for name, value in parts.items() if value)
+    for name, braced, plain in _PROPERTY.findall(properties):
+        pairs.append((name.strip(), unquote(braced.replace("}}", "}") or plain.strip())))
+    return {_SYNONYMS.get(name.lower(), name.lower()): value for name, value in pairs}
+
+
+def _oracle(url: str) -> tuple[str, tuple[str, ...]]:
+    if not (found := _ORACLE.fullmatch(literal(url))):
+        advice = "write jdbc:oracle:thin:USER/PASSWORD@//HOST:PORT/SERVICE"
+        raise rejected("this is not a URL of Oracle", advice)
+    user, in_quotes, password, rest = map(unquote, found.groups(""))
+    address, _, tail = rest.removeprefix("tcp:").removeprefix("//").partition("?")
+    given = {"user": user, "password": in_quotes or password}
+    given |= {name.lower(): value for name, value in parse_qsl(tail.replace("+", "%2B"))}
+    query = {ours: given.pop(name) for name, ours in _ORACLE_PARAMETERS.items() if name in given}
+    where = sid = ""
+    if easy := _EASY_CONNECT.fullmatch(address):
+        host, port, sid, service = easy.groups("")
+        where = with_port(host, port or "1521")
+        query |= {"service_name": service} if service else {}
+    else:
+        # The driver reads descriptors, aliases, lists of hosts and tcps://.
+        query["dsn"] = address
+    target = _url("oracle+oracledb", given, where, sid)
+    return f"{target}?{urlencode(query)}", unknown_notes(given, url.lower())
+
+
+def _url(scheme: str, given: dict[str, str], where: str, database: str) -> str:
+    """Return a URL without a query. This removes the login from `given`."""
+    user, password = (quote(given.pop(name, ""), safe="") for name in ("user", "password"))
+    where = quote(where, safe=":[]\\")
+    return f"{scheme}://{user}:{password}@{where}/{quote(database)}"

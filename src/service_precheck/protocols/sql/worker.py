@@ -1,0 +1,127 @@
+"""The child process that runs the driver once, and prints a cause and a message as JSON."""
+
+import asyncio
+import json
+import os
+import re
+import signal
+import ssl
+from pathlib import Path
+
+import sqlalchemy as sa
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.net.sql import check_row
+
+from .errors import explain
+
+MAX_MESSAGE_CHARACTERS = 4096
+_WRITING_PARAMETER = re.compile("auto_?commit|isolation_level|(auto_?)?create", re.IGNORECASE)
+
+
+def main() -> None:
+    """Make the attempt in SQL_REQUEST. Discard all that the driver prints."""
+    request = json.loads(os.environ.pop("SQL_REQUEST"))
+    # The alarm ends a driver that hangs, even after SIGKILL has ended the gate.
+    signal.alarm(int(request.pop("timeout")) + 2)
+    with open(os.dup(1), "w") as reply:
+        for output in (1, 2):
+            os.dup2(os.open(os.devnull, os.O_WRONLY), output)
+        cause, message = _attempt(**request)
+        print("\n" + json.dumps([cause, message[:MAX_MESSAGE_CHARACTERS]]), file=reply)
+    # Do not wait for the driver's threads.
+    os._exit(0)
+
+
+def _attempt(url: str, ca: str, tables: list[str], query: str) -> tuple[Cause | None, str]:
+    try:
+        if ca:
+            _configure_freetds(ca)
+        engine = _engine(sa.make_url(url))
+        if engine.dialect.is_async:
+            asyncio.run(_check_async(engine, tables, query))
+        else:
+            with engine.connect() as connection:
+                _check(connection, tables, query)
+    except NotReady as error:
+        return error.verdict.cause, error.verdict.seen
+    except (ImportError, sa.exc.NoSuchModuleError) as error:
+        return Cause.LOCAL, f"the driver does not load: {error}"
+    except Exception as error:
+        return explain(getattr(error, "orig", None) or error)
+    return None, ""
+
+
+def _engine(url: sa.URL) -> sa.Engine:
+    """Return an engine that neither creates a database nor commits by itself."""
+    url = url.difference_update_query(list(filter(_WRITING_PARAMETER.match, url.query)))
+    backend, arguments = url.get_backend_name(), {}
+    has_server = url.host or url.query.keys() & {"host", "server", "dsn", "odbc_connect"}
+    if url.database and url.database != ":memory:" and (backend == "duckdb" or not has_server):
+        file = Path(url.database.removeprefix("file:" if "uri" in url.query else "")).resolve()
+        if not file.exists():
+            raise blocked(Cause.NO_SUCH_DATABASE, f"{file} does not exist")
+        if backend == "sqlite":
+            url = url.set(database=file.as_uri()).update_query_dict({"uri": "true", "mode": "ro"})
+        elif backend == "duckdb":
+            arguments["read_only"] = True
+    return sa.create_engine(url, poolclass=sa.NullPool, connect_args=arguments)
+
+
+def _configure_freetds(ca: str) -> None:
+    """Make pymssql check certificates, for which it has no parameter."""
+    if not os.path.isdir("/proc/self/fd"):
+        raise blocked(Cause.UNSUPPORTED, "checking a certificate with pymssql needs Linux's /proc")
+    # Its own copy of OpenSSL does not know where this system keeps its authorities.
+    paths = ssl.get_default_verify_paths()
+    os.environ.update(SSL_CERT_FILE=paths.cafile or "", SSL_CERT_DIR=paths.capath or "")
+    # A container may have no writable folder.
+    file = os.memfd_create("freetds.conf")
+    os.pwrite(file, f"[global]\nencryption = require\nca file = {ca}\n".encode(), 0)
+    os.environ["FREETDSCONF"] = f"/proc/self/fd/{file}"
+
+
+async def _check_async(engine: sa.Engine, tables: list[str], query: str) -> None:
+    from sqlalchemy.ext.asyncio import AsyncEngine  # noqa: PLC0415 needs greenlet
+
+    async with AsyncEngine(engine).connect() as connection:
+        await connection.run_sync(_check, tables, query)
+
+
+def _check(connection: sa.Connection, tables: list[str], query: str) -> None:
+    """Run the ping and the checks. SQLAlchemy rolls back when the connection closes."""
+    assert connection.connection.dbapi_connection is not None
+    if connection.dialect.do_ping(connection.connection.dbapi_connection) is False:
+        raise blocked(Cause.NOT_READY, "the dialect's ping failed")
+    if connection.engine.url.get_backend_name() == "sqlite":
+        # The ping does not read the file.
+        connection.exec_driver_sql("PRAGMA schema_version").close()
+    for table in tables:
+        _check_table(connection, table)
+    if query:
+        row = connection.exec_driver_sql(query, None, {"no_parameters": True}).first()
+        check_row("the database", None if row is None else tuple(map(_as_text, row)))
+
+
+def _check_table(connection: sa.Connection, table: str) -> None:
+    schema, _, name = table.rpartition(".")
+    source = sa.table(name, schema=schema or None)
+    try:
+        connection.execute(sa.select(sa.text("*")).select_from(source).where(sa.text("1=0"))).all()
+    except sa.exc.DBAPIError:
+        connection.rollback()
+        if sa.inspect(connection).has_table(name, source.schema):
+            raise
+        raise blocked(Cause.MISSING_OBJECT, f"the table {table} does not exist") from None
+
+
+def _as_text(value: object) -> str | None:
+    if isinstance(value, bytes):
+        return value.decode("latin-1")
+    # Python writes some zeros as 0E-8.
+    return None if value is None else "0" if value == 0 else str(value)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,23 @@
+"""SQLAlchemy's dialects: which schemes name one, and which packages they need."""
+
+from .extras import SQL, Requirement
+
+# The package and the module that each well-known scheme needs. The parser accepts these schemes on
+# every machine, and others only if their dialect is installed.
+KNOWN = {
+    name: Requirement(package, module, in_full_image=package in ("pymssql", "oracledb"))
+    for names, package, module in (
+        ("mssql mssql+pymssql", "pymssql", "pymssql"),
+        ("mssql+pyodbc", "pyodbc", "pyodbc"),
+        ("mssql+aioodbc", "aioodbc", "aioodbc"),
+        ("mssql+mssqlpython", "mssql-python", "mssql_python"),
+        ("oracle oracle+oracledb oracle+oracledb_async", "oracledb", "oracledb"),
+        ("oracle+cx_oracle", "cx_Oracle", "cx_Oracle"),
+        ("sqlite+aiosqlite", "aiosqlite", "aiosqlite"),
+        ("db2 db2+ibm_db", "ibm-db-sa", "ibm_db_sa"),
+        ("duckdb", "duckdb-engine", "duckdb_engine"),
+        ("firebird firebird+firebird", "sqlalchemy-firebird", "sqlalchemy_firebird"),
+        ("snowflake", "snowflake-sqlalchemy", "snowflake"),
+    )
+    for name in names.split()
+} | dict.fromkeys(("sqlite", "sqlite+pysqlite"), SQL)
