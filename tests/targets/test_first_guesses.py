@@ -69,7 +69,7 @@ mongo://m                               mongodb://m
 PLAINTEXT://kafka:9092                  kafka://kafka:9092
 clickhouse://clickhouse:9000            http://clickhouse:8123/ping
 smtp://mail:587                         tcp://mail:587#expect=220
-nats://a,b                              any(http://a:8222/healthz, http://b:8222/healthz)
+bolt://a,b                              any(http://a:7474/, http://b:7474/)
 postgresql://db/shop                    add #user=NAME#password-env=VARIABLE
 grpc://h:1/my.Service                   #service=NAME
 DATABASE_URL=postgres://db/shop         remove the name and the =

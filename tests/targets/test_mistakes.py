@@ -151,7 +151,7 @@ def test_a_possible_secret_stays_masked(text: str, secret: str) -> None:
     [
         ("ldap://app:hidden@dir/dc=shop", "a login, or what the path names"),
         ("ldaps://dir", "the protocol inside TLS"),
-        ("nats://hidden@a:4222,b:4222", "the port that clients use"),
+        ("bolt://hidden@a:7687,b:7687", "the port that clients use"),
         ("smtp+tls://app:hidden@mail:587", "TLS, a login"),
         ("jdbc:redshift://db;databaseName=shop;password=hidden", "a login or a database"),
         ("stomp://app:hidden@queue:61613/orders", "a login"),

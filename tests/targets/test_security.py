@@ -213,7 +213,8 @@ def test_a_user_without_a_password(name: str, text: str) -> None:
     if scheme.option("user") is None:
         return
     text = text.format(("a" if scheme.port else "a:1") + path_of(name))
-    if facts_of(name).user_alone:
+    # In NATS, only a token before the host needs no password.
+    if facts_of(name).user_alone and not (name == "nats" and "#user=" in text):
         parse(f"{name}://{text}")
         return
     with pytest.raises(OperatorError) as caught:

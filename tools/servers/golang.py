@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 
 COREDNS = "v1.12.4"
 ETCD = "v3.6.6"
+NATS = "v2.15.3"
 KUSTOMIZE_CONTROLLER = "v1.9.5"
 SOURCE_CONTROLLER = "v1.9.0"
 # Flux's custom resource definitions. The controller watches all of these kinds.
@@ -41,6 +42,11 @@ def etcd() -> None:
     _build("etcd", ETCD, "a minute or two", _etcd)
 
 
+def nats() -> None:
+    """Build the NATS server."""
+    _build("nats-server", NATS, "a minute", _nats)
+
+
 def flux() -> None:
     """Build Flux's kustomize-controller, and get the custom resource definitions that it needs."""
     _build("kustomize-controller", KUSTOMIZE_CONTROLLER, "some minutes", _kustomize_controller)
@@ -61,6 +67,10 @@ def flux() -> None:
 
 def _coredns(go: str, work: Path, _: str) -> None:
     _run(go, work, "install", f"github.com/coredns/coredns@{COREDNS}")
+
+
+def _nats(go: str, work: Path, _: str) -> None:
+    _run(go, work, "install", f"github.com/nats-io/nats-server/v2@{NATS}")
 
 
 def _etcd(go: str, work: Path, name: str) -> None:

@@ -54,16 +54,17 @@ class Message:
 
 def number(field: int, value: int) -> bytes:
     """Encode a field with a non-negative number, a flag or an enumeration."""
-    return _varint(field << 3 | _VARINT) + _varint(value)
+    return varint(field << 3 | _VARINT) + varint(value)
 
 
 def text(field: int, value: str) -> bytes:
     """Encode a text field."""
     raw = value.encode("utf-8", "surrogateescape")
-    return _varint(field << 3 | _BYTES) + _varint(len(raw)) + raw
+    return varint(field << 3 | _BYTES) + varint(len(raw)) + raw
 
 
-def _varint(value: int) -> bytes:
+def varint(value: int) -> bytes:
+    """Encode a number in groups of seven bits. MQTT writes lengths in the same way."""
     digits = bytearray()
     while value >= 0x80:
         digits.append(value & 0x7F | 0x80)

@@ -135,6 +135,8 @@ def _is_for_driver(url: str) -> bool:
         return name.startswith("jdbc:") or ("(" in name and " " not in name.partition("(")[0])
     if ":" in name or "+" in name:
         return True
+    if name.lower() == "nats":
+        return precedes_url(rest)
     if name.lower() in schemes.OF_KOMBU:
         return "://" not in rest
     return any(mark in rest for mark in "?,(") and not precedes_url(rest)

@@ -54,14 +54,7 @@ WITHOUT_SCHEME = {
     ),
     "ldaps": ("tls://{}", 636),
     "memcached": ("tcp://{}#send=version\\r\\n#expect=VERSION", 11211),
-    # CONNECT without a user, and a CONNACK that accepts the connection (MQTT 3.1.1 section 3.2).
-    "mqtt": (
-        "tcp://{}#send=\\x10\\x0c\\0\\x04MQTT\\x04\\x02\\0\\0\\0\\0#expect=\\x20\\x02\\0\\0",
-        1883,
-    ),
-    "mqtts": ("tls://{}", 8883),
     "mysqlx": ("{}", 33060),
-    "nats": ("http://{}:8222/healthz", 0),
     "neo4j": ("http://{}:7474/", 0),
     "neo4j+s": ("tls://{}", 7687),
     "redshift": ("{}", 5439),

@@ -49,33 +49,6 @@ def here(address: str, port: int) -> tuple[str, str]:
     return address, f"127.0.0.1:{port}"
 
 
-@pytest.fixture(scope="module")
-def nats() -> Iterator[tuple[int, int]]:
-    """Return two ports of a NATS server: the one for clients, and the one for monitoring."""
-    port, monitoring = free_port(), free_port()
-    words = ("-a", "127.0.0.1", "-p", str(port), "-m", str(monitoring))
-    with Daemon(need("nats-server", "nats-server"), *words) as server:
-        server.wait_until(lambda: run(f"127.0.0.1:{monitoring}", "--timeout=1s").status == 0)
-        yield port, monitoring
-
-
-def test_the_health_page_of_nats(nats: tuple[int, int], ask: Ask) -> None:
-    """The health page of NATS has the content that the example expects."""
-    _, monitoring = nats
-    verdict = ask(example(here("nats.shop.svc:8222", monitoring)))
-    assert verdict.ready, verdict
-    refused = ask(f"http://127.0.0.1:{monitoring}/healthz#json=status:down")
-    assert refused.cause == "unexpected-body"
-
-
-def test_a_greeting(nats: tuple[int, int], ask: Ask) -> None:
-    """NATS sends a greeting on its port for clients, but not on its monitoring port."""
-    port, monitoring = nats
-    verdict = ask(example(here("nats.shop.svc:4222", port)))
-    assert verdict.ready, verdict
-    assert ask(example(here("nats.shop.svc:4222", monitoring)), timeout=0.5).cause == "no-reply"
-
-
 def test_a_request_and_its_reply(ask: Ask) -> None:
     """The example for Memcached is ready only while the server runs and replies."""
     port = free_port()
@@ -96,12 +69,10 @@ def mail() -> Iterator[int]:
         yield port
 
 
-def test_mail(mail: int, nats: tuple[int, int], ask: Ask) -> None:
-    """A mail server sends the greeting that the example expects. Another server does not."""
+def test_mail(mail: int, ask: Ask) -> None:
+    """A mail server sends the greeting that the example expects."""
     verdict = ask(example(("tcp://mail.shop.svc:25", f"tcp://127.0.0.1:{mail}")))
     assert verdict.ready, verdict
-    other = example(("tcp://mail.shop.svc:25", f"tcp://127.0.0.1:{nats[0]}"))
-    assert ask(other, timeout=0.5).cause == "unexpected-body"
 
 
 def test_ssh(mail: int, tmp_path: Path, ask: Ask) -> None:
@@ -175,11 +146,9 @@ def suggested(url: str, *swap: object) -> str:
     return text
 
 
-def test_suggestions_for_nats_and_mail(nats: tuple[int, int], mail: int, ask: Ask) -> None:
-    """The suggested targets are ready if these servers run."""
-    assert ask(suggested(f"nats://127.0.0.1:{nats[0]}", 8222, nats[1])).ready
+def test_suggestion_for_mail(mail: int, ask: Ask) -> None:
+    """The suggested target is ready if the server runs."""
     assert ask(suggested(f"smtp://127.0.0.1:{mail}")).ready
-    assert ask(suggested(f"smtp://127.0.0.1:{nats[0]}"), timeout=3).cause == "unexpected-body"
 
 
 def test_suggestion_for_memcached(ask: Ask) -> None:
@@ -192,23 +161,6 @@ def test_suggestion_for_memcached(ask: Ask) -> None:
         server.pause()
         assert ask(text, timeout=0.5).cause == "no-reply"
         server.resume()
-
-
-def test_suggestion_for_mqtt(ask: Ask, tmp_path: Path) -> None:
-    """The suggested target is ready if the broker accepts clients, and not if it requires a
-    login."""
-    port, guarded = free_port(), free_port()
-    settings = tmp_path / "mosquitto.conf"
-    settings.write_text(
-        f"per_listener_settings true\nuser root\nlistener {port} 127.0.0.1\nallow_anonymous true\n"
-        f"listener {guarded} 127.0.0.1\nallow_anonymous false\n"
-    )
-    text = suggested(f"mqtt://127.0.0.1:{port}")
-    assert ask(text).cause == "refused"
-    with Daemon(need("mosquitto", "mosquitto"), "-c", str(settings)) as server:
-        server.wait_until(lambda: ask(text).ready)
-        verdict = ask(suggested(f"mqtt://127.0.0.1:{guarded}"))
-        assert verdict.cause == "unexpected-body"
 
 
 def test_suggestion_for_ldap(ask: Ask, tmp_path: Path) -> None:
@@ -271,8 +223,11 @@ def test_suggestion_for_vault(ask: Ask, tmp_path: Path) -> None:
         keys = operator("init", "-key-shares=1", "-key-threshold=1")
         assert ask(text).cause == "not-ready"
         (key,) = re.findall("Unseal Key 1: (.+)", keys)
+        page = example(("vault.shop.svc:8200", address))
+        assert not ask(page).ready
         operator("unseal", key)
         server.wait_until(lambda: ask(text).ready)
+        assert ask(page).ready
 
 
 def test_suggestion_for_consul(ask: Ask, tmp_path: Path) -> None:

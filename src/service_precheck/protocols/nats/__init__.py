@@ -1,0 +1,1 @@
+"""The client protocol of NATS, and the API of JetStream."""

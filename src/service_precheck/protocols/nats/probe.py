@@ -1,0 +1,130 @@
+"""NATS: does a server accept the login, and do JetStream and its streams have leaders?"""
+
+import re
+from functools import partial
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import keep_secret
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net.attempt import Attempt
+from service_precheck.net.stream import Stream
+from service_precheck.system.files import read_secret
+from service_precheck.targets import credentials, hosts, security
+from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
+from service_precheck.targets.values import FLAG, LINE, SECRET_PATH
+
+from . import jetstream
+from .client import Client
+
+# If several servers are not ready, the verdict has the cause that comes first here.
+_CAUSES = (
+    *(Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN, Cause.MISSING_OBJECT),
+    *(Cause.NO_QUORUM, Cause.NO_LEADER, Cause.OVERLOADED, Cause.NOT_READY, Cause.UNSUPPORTED),
+)
+
+
+def probe(target: Target, attempt: Attempt) -> Verdict:
+    """Return ready if one of the servers meets all requirements."""
+    security.try_tls_files(target, attempt)
+    _login(target, nonce="")  # Report unusable files even before a server is up.
+    return hosts.first(target, attempt, partial(_check_host, target), priority=_CAUSES)
+
+
+def _check_host(target: Target, host: str, port: int, attempt: Attempt) -> Verdict:
+    with security.connect(target, attempt, host, port, tls=False) as connection:
+        client = _open(target, connection, host)
+        login = _login(target, str(client.info.get("nonce", "")))
+        has_login = bool(login or target.text("cert"))
+        try:
+            client.log_in(login)
+        except NotReady as error:
+            if has_login or error.verdict.cause != Cause.AUTH_REFUSED:
+                raise
+            hint = f"add {security.LOGIN}, #token-file=PATH or #creds-file=PATH"
+            raise blocked(Cause.AUTH_REQUIRED, f"{client.peer} requires a login", hint) from error
+        proven = ["the login" if has_login else f"clients ({security.NO_LOGIN})"]
+        if target.flag("jetstream") or target.texts("stream"):
+            jetstream.check_leader(client)
+            proven.append("JetStream has a leader")
+        for name in target.texts("stream"):
+            jetstream.check_stream(client, name)
+            proven.append(f"the stream {name} has a leader")
+    if client.info.get("ldm"):
+        raise blocked(Cause.NOT_READY, f"{client.peer} is shutting down (lame duck mode)")
+    return ready(f"{client.peer} accepts {'; '.join(proven)}")
+
+
+def _open(target: Target, connection: Stream, host: str) -> Client:
+    """Read the greeting, and start TLS if the server or the target requires it."""
+    try:
+        if target.flag("tls-first"):
+            security.start_tls(connection, target, host)
+        client = Client(connection)
+    except NotReady as error:
+        if error.verdict.cause not in (Cause.NO_REPLY, Cause.CLOSED_EARLY, Cause.TLS_PLAINTEXT):
+            raise
+        hint = "use the port for clients; #tls-first must match the server's handshake_first"
+        raise NotReady(error.verdict.replace(hint=hint)) from error
+    if not connection.session and (client.info.get("tls_required") or security.wants_tls(target)):
+        security.start_tls(connection, target, host)
+    return client
+
+
+def _login(target: Target, nonce: str) -> dict[str, str]:
+    """Return the fields of CONNECT. As for other clients, a URL's user alone is a token."""
+    login = {}
+    if target.has_password():
+        login = {"user": target.text("user") or target.user, "pass": credentials.password(target)}
+    elif target.user:
+        login = {"auth_token": keep_secret(target.user)}
+    elif path := target.text("token-file"):
+        login = {"auth_token": read_secret(path)}
+    if path := target.text("creds-file"):
+        from . import nkeys  # noqa: PLC0415 it loads cryptography
+
+        login |= nkeys.sign(path, nonce)
+    return login
+
+
+def _check(target: Target) -> tuple[str, ...]:
+    mistakes = list(security.check_login(target, user_alone=bool(target.user)))
+    if target.text("token-file") and (target.user or target.text("user")):
+        mistakes.append("the target has more than one login; remove #token-file= or the other one")
+    if target.path != "/" or target.query:
+        mistakes.append("NATS has no paths or parameters; use #stream=NAME to check a stream")
+    if any(re.search(r"[\s.*>/\\]", name) for name in target.texts("stream")):
+        mistakes.append("#stream= contains a space or one of .*>/\\; write a name, not a subject")
+    return tuple(mistakes)
+
+
+SCHEMES = (
+    Scheme(
+        "nats",
+        Form.HOSTS,
+        probe,
+        proves="a server accepts the login on its port for clients",
+        not_proves="that JetStream works, unless you set `jetstream` or `stream`",
+        example="nats://nats.shop.svc#stream=ORDERS",
+        cost="one login, and one request each for JetStream and for every stream",
+        logins=("password", "token", "NKey", "JWT", "client certificate"),
+        causes=_CAUSES,
+        gone=(*NOBODY, Cause.MISSING_OBJECT),
+        objects=("stream",),
+        options=(
+            Option("jetstream", FLAG, "JetStream must have a leader; `stream` implies this", False),
+            Option("stream", LINE, "a stream that must exist and have a leader", many=True),
+            *security.LOGIN_OPTIONS,
+            Option("token-file", SECRET_PATH, "a file that contains the token"),
+            Option("creds-file", SECRET_PATH, "a .creds file, or a file with an NKey seed"),
+            security.ON_AUTH_REFUSED,
+            security.TLS,
+            Option("tls-first", FLAG, "start TLS before the server's greeting", False),
+            *security.TLS_OPTIONS,
+        ),
+        port=4222,
+        floor=0.05,
+        attempt_timeout=3.0,
+        check=_check,
+    ),
+)

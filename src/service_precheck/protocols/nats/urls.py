@@ -1,0 +1,17 @@
+"""Read a list of servers as NATS clients write it: `nats://a:4222,nats://b:4222`."""
+
+import re
+
+from service_precheck.targets.drivers import Address, split
+from service_precheck.targets.values import Wrong
+
+
+def read(_scheme: str, _driver: str, url: str) -> Address:
+    """Return one address with the hosts of all URLs. Raises Wrong."""
+    servers = [split(part) for part in re.split(", *nats:(?=//)", url)]
+    if "?" in url or any(server.path or not server.hosts for server in servers):
+        raise Wrong("the list of servers is not valid; write nats://HOST:PORT,nats://HOST:PORT")
+    if len({(server.user, server.password) for server in servers}) > 1:
+        raise Wrong("the servers have different logins; write any(A, B) with a target for each")
+    hosts = [host for server in servers for host in server.hosts]
+    return Address(hosts, servers[0].user, servers[0].password, group="")

@@ -1,0 +1,118 @@
+"""The MQTT probe against Mosquitto, compared with the client paho-mqtt."""
+
+import re
+import signal
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+from paho.mqtt.client import Client
+from paho.mqtt.enums import CallbackAPIVersion
+
+from tests.bed.asking import Ask
+from tests.bed.brokers import PASSWORD, USER, Mosquitto
+from tests.bed.facts import check_version
+from tests.bed.fixtures import Enter
+from tests.bed.opening import opened
+from tests.bed.process import Gate
+from tests.bed.tls import Authority
+
+
+@contextmanager
+def connected(broker: Mosquitto, user: str = USER, password: str = PASSWORD) -> Iterator[Client]:
+    """Return a client with a lasting session, after the broker has replied to its login."""
+    client = Client(CallbackAPIVersion.VERSION2, "application", clean_session=False)
+    client.username_pw_set(user, password)
+    client.connect("127.0.0.1", broker.port)
+    broker.wait_until(lambda: bool(client.loop()) or client.is_connected())
+    yield client
+    client.disconnect()
+
+
+def publishes(client: Client) -> bool:
+    """Return True if the broker confirms a message."""
+    message = client.publish("orders", qos=1)
+    while not message.rc and not client.loop():
+        if message.is_published():
+            return True
+    return False
+
+
+def works(broker: Mosquitto, user: str = USER, password: str = PASSWORD) -> bool:
+    """Return True if a new client can publish."""
+    try:
+        with connected(broker, user, password) as client:
+            return publishes(client)
+    except OSError:
+        return False
+
+
+def test_start_and_new_account(tmp_path: Path, enter: Enter) -> None:
+    """The gate opens when the client works: once the account exists, and after a restart."""
+    broker = Mosquitto(tmp_path)
+    target = f"mqtt://late:{PASSWORD}@{broker.place}"
+    with Gate("--output=json", target) as gate:
+        gate.wait_output('"refused"')
+        enter(broker)
+        gate.wait_output('"auth-refused"')
+        assert not works(broker, "late")
+        broker.add_user("late")
+        broker.signal(signal.SIGHUP)
+        opened(gate, lambda: works(broker, "late"))
+    broker.stop(signal.SIGKILL)
+    with Gate("--output=json", target) as gate:
+        gate.wait_output('"refused"')
+        broker.start()
+        opened(gate, lambda: works(broker, "late"))
+    check_version("mqtt", "Mosquitto " + re.findall(r"version (\S+)", broker.log)[0])
+
+
+def test_wrong_and_missing_logins(tmp_path: Path, enter: Enter, ask: Ask) -> None:
+    """A wrong login fails as it does for the client. Only some brokers require a login."""
+    broker = enter(Mosquitto(tmp_path)).wait_listening()
+    for password in ("wrong", "long" * 5000):
+        assert not works(broker, password=password)
+        assert ask(f"mqtt://{USER}:{password}@{broker.place}").cause == "auth-refused"
+    assert ask(f"mqtt://{broker.place}").cause == "auth-required"
+    public = enter(Mosquitto(tmp_path, "allow_anonymous true")).wait_listening()
+    assert ask(f"mqtt://{public.place}").ready
+
+
+def test_leaves_nothing_behind(tmp_path: Path, enter: Enter, ask: Ask) -> None:
+    """Each attempt has its own ID and no will, disconnects cleanly, and leaves no session."""
+    lines = ("persistence true", f"persistence_location {tmp_path}/")
+    broker = enter(Mosquitto(tmp_path, *lines)).wait_listening()
+    for _ in range(3):
+        assert ask(f"mqtt://{USER}:{PASSWORD}@{broker.place}").ready
+    broker.wait_until(lambda: len(set(re.findall(r"DISCONNECT from (\w+)", broker.log))) == 3)
+    assert broker.log.count("No will message specified") == 3
+    assert works(broker)
+    broker.stop()
+    sessions = (tmp_path / "mosquitto.db").read_bytes()
+    assert b"application" in sessions
+    assert b"precheck" not in sessions
+
+
+@pytest.mark.parametrize(
+    ("by_user", "user", "survives"),
+    [("false", USER, True), ("true", "gate", True), ("true", USER, False)],
+)
+def test_displacement(by_user: str, user: str, survives: bool, tmp_path: Path, ask: Ask) -> None:
+    """A client stays connected, unless the broker takes a shared user's name as the ID."""
+    broker = Mosquitto(tmp_path, f"use_username_as_clientid {by_user}")
+    broker.add_user("gate")
+    with broker, connected(broker.wait_listening()) as client:
+        assert ask(f"mqtt://{user}:{PASSWORD}@{broker.place}").ready
+        assert publishes(client) == survives
+
+
+def test_tls(tmp_path: Path, authority: Authority, ask: Ask) -> None:
+    """The gate checks the broker's certificate, and logs in with its own."""
+    line, own = "use_identity_as_username true", authority.client()
+    with Mosquitto(tmp_path, line, certificate=authority.issue(), demand=authority) as broker:
+        target = f"mqtts://{broker.wait_listening().place}"
+        assert ask(f"{target}#ca={authority.file}#cert={own.chain}#key={own.key}").ready
+        assert ask(f"{target}#ca={authority.file}").cause == "tls-client-cert"
+        assert ask(target).cause == "tls-untrusted"
+        assert "mqtts://" in ask(f"mqtt://{broker.place}").hint

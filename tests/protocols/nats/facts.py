@@ -1,0 +1,14 @@
+"""Facts about NATS, for the shared tests."""
+
+from tests.bed.facts import Facts, Lie
+
+FACTS = Facts(
+    tested=("NATS 2.9", "NATS 2.15"),
+    lies={
+        "nats": (
+            Lie(b'"num_replicas":1', b'"num_replicas":3', "no-leader"),
+            Lie(b"PONG\r\n", b"-ERR\r\n", "protocol"),
+        )
+    },
+    user_alone=True,
+)

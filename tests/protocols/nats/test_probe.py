@@ -1,0 +1,91 @@
+"""NATS targets, and replies that a real server does not send on demand."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from service_precheck.core.errors import OperatorError
+from service_precheck.targets.grammar import parse
+from tests.bed.asking import Ask
+from tests.bed.sockets import Server, flood, say
+
+GREETING = b'INFO {"headers":true,"cluster":"shop"}\r\n'
+
+
+def message(value: object) -> bytes:
+    """Return a reply to a request."""
+    body = json.dumps(value).encode()
+    return b"MSG _INBOX.1 1 %d\r\n%s\r\n" % (len(body), body)
+
+
+def stream(leader: str, *followers: dict[str, bool]) -> bytes:
+    """Return the reply about a stream with several replicas."""
+    cluster = {"leader": leader, "replicas": followers}
+    return message({"config": {"num_replicas": len(followers) + 1}, "cluster": cluster})
+
+
+@pytest.mark.parametrize("login", ["", "t0ken@", "app:p%40ss@"])
+@pytest.mark.parametrize("comma", [",", ", "])
+def test_list_of_urls(login: str, comma: str) -> None:
+    """A client's list of URLs is one target with several hosts."""
+    listed = parse(f"nats://{login}a:1{comma}nats://{login}[::1]#jetstream")
+    assert listed == parse(f"nats://{login}a:1,[::1]:4222#jetstream")
+
+
+@pytest.mark.parametrize(
+    ("text", "advice"),
+    [
+        ("nats://hidden@a,nats://other@b", "different logins"),
+        ("nats://a,tls://hidden@b", "nats://HOST:PORT"),
+        ("nats://a,nats://b?tls=true", "nats://HOST:PORT"),
+        ("nats://a/ORDERS", "#stream=NAME"),
+        ("nats://a#stream=orders.new", "not a subject"),
+        ("nats://a#user=app", "needs a password"),
+        ("nats://hidden@a#token-file=/token", "more than one login"),
+    ],
+)
+def test_mistakes(text: str, advice: str) -> None:
+    """An invalid target gets advice that does not repeat its token."""
+    with pytest.raises(OperatorError, match=advice) as caught:
+        parse(text)
+    assert "hidden" not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    ("reply", "cause"),
+    [
+        (b"+OK\r\nPING\r\nINFO {}\r\n" + stream("a", {"current": True}, {}), None),
+        (stream("a", {"current": True, "offline": True}, {}), "no-quorum"),
+        (stream("a", {"current": False}), "no-quorum"),
+        (stream("", {"current": True}, {"current": True}), "no-leader"),
+        (message({"error": {"err_code": 10118, "description": "offline"}}), "no-leader"),
+        (message({"error": {"err_code": 1, "description": "t0ken"}}), "not-ready"),
+        (b"", "no-leader"),
+        (b'INFO {"ldm":true}\r\n' + stream("a"), "not-ready"),
+        (b"-ERR 'User Authentication Expired'\r\n", "auth-refused"),
+        (b"-ERR 'bad t0ken'\r\n", "not-ready"),
+        (b"MSG _INBOX.1 1 999999999\r\n", "protocol"),
+    ],
+)
+def test_replies_about_a_stream(reply: bytes, cause: str | None, ask: Ask) -> None:
+    """Only a leader with a majority opens the gate. No verdict repeats the token."""
+    with Server(say(GREETING + b"PONG\r\n" + message({"streams": 1}) + reply)) as server:
+        verdict = ask(f"nats://t0ken@{server.address}#stream=ORDERS", timeout=2)
+    assert verdict.cause == cause
+    assert "t0ken" not in verdict.seen
+
+
+def test_endless_updates(ask: Ask) -> None:
+    """The deadline holds if the server sends only updates."""
+    with Server(flood(GREETING * 100)) as server:
+        assert ask(f"nats://{server.address}", timeout=0.3).cause == "no-reply"
+
+
+@pytest.mark.parametrize("text", ["hidden", "SU" + "A" * 56], ids=["text", "checksum"])
+def test_invalid_seed(text: str, tmp_path: Path, ask: Ask) -> None:
+    """The gate reports a missing or damaged seed before it connects."""
+    (tmp_path / "seed").write_text(text)
+    verdict = ask(f"nats://127.0.0.1:1#creds-file={tmp_path}/seed")
+    assert verdict.cause == "local"
+    assert text not in verdict.seen
