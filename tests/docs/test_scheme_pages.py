@@ -22,7 +22,7 @@ PATTERN = re.compile(r"\b[A-Z]{4,}\b|\.\.\.|…")
 # The first targets are examples of mistakes. The last one needs the package in
 # examples/custom-scheme.
 INVALID = {
-    *("kube://pod/A_b", "clickhouse://clickhouse:9000", "s3://uploads", "s3://uploads/orders/"),
+    *("kube://pod/A_b", "neo4j://graph:7687", "s3://uploads", "s3://uploads/orders/"),
     "smtp://mail.shop.svc:25",
 }
 

@@ -67,7 +67,7 @@ zk-0:2181,zk-1:2181/kafka               zookeeper://zk-0:2181,zk-1:2181/kafka
 rabbit://app:secret@mq                  did you mean amqp://?
 mongo://m                               mongodb://m
 PLAINTEXT://kafka:9092                  kafka://kafka:9092
-clickhouse://clickhouse:9000            http://clickhouse:8123/ping
+neo4j://graph:7687                      http://graph:7474/
 smtp://mail:587                         tcp://mail:587#expect=220
 bolt://a,b                              any(http://a:7474/, http://b:7474/)
 postgresql://db/shop                    add #user=NAME#password-env=VARIABLE

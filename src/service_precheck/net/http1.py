@@ -91,6 +91,7 @@ class Response:
 
     def __init__(self, head: h11.Response | h11.InformationalResponse, exchange: _Exchange) -> None:
         self._exchange = exchange
+        self.peer = exchange.stream.peer
         self.status = head.status_code
         self.reason = head.reason.decode("latin-1").strip()
         self.headers = [(name.decode(), value.decode("latin-1")) for name, value in head.headers]
@@ -270,7 +271,7 @@ class _Exchange:
     """
 
     def __init__(self, stream: Stream) -> None:
-        self._stream = stream
+        self.stream = stream
         self._h11 = h11.Connection(h11.CLIENT, max_incomplete_event_size=2 * MAX_HEAD_BYTES)
         # The bytes that have arrived since the start of the response, or the last piece of its
         # body.
@@ -301,11 +302,11 @@ class _Exchange:
         except (h11.LocalProtocolError, ValueError):
             hint = "send only one Host header, and neither Content-Length nor Transfer-Encoding"
             raise blocked(Cause.LOCAL, "the headers of the request are invalid", hint) from None
-        self._stream.write(data)
+        self.stream.write(data)
 
     def check_protocol(self, tls_hint: str) -> None:
         """Recognize another protocol by its first bytes. h11 would wait for an empty line."""
-        stream, start = self._stream, b""
+        stream, start = self.stream, b""
         while start != _RESPONSE_START:
             more = stream.read_some(len(_RESPONSE_START) - len(start))
             if not more:
@@ -333,7 +334,7 @@ class _Exchange:
         except h11.RemoteProtocolError as error:
             _, is_closed = self._h11.trailing_data
             if is_closed:
-                seen = f"{self._stream.peer} closed the connection before it sent {awaited}"
+                seen = f"{self.stream.peer} closed the connection before it sent {awaited}"
                 raise blocked(Cause.CLOSED_EARLY, seen) from None
             reason = re.sub(r"bytearray\(b(.*)\)", r"\1", str(error), count=1)
             raise self._invalid(
@@ -352,13 +353,13 @@ class _Exchange:
             raise self._invalid(f"more than {MAX_HEADERS} headers")
         if LONG_WHITE_SPACE.search(unparsed[-2 * _READ_BYTES :]):
             raise self._invalid("a header with too much white space")
-        if self._stream.proxy and not self._stream.origin:
+        if self.stream.proxy and not self.stream.origin:
             # Do not read beyond the reply to CONNECT. The next bytes belong to the tunnel.
-            data = self._stream.read_until(b"\n", _READ_BYTES, "a header")
+            data = self.stream.read_until(b"\n", _READ_BYTES, "a header")
         else:
-            data = self._stream.read_some(_READ_BYTES)
+            data = self.stream.read_some(_READ_BYTES)
         self._head_bytes += len(data)
         self._h11.receive_data(data)
 
     def _invalid(self, what: str) -> NotReady:
-        return blocked(Cause.PROTOCOL, f"{self._stream.peer} sent {what}")
+        return blocked(Cause.PROTOCOL, f"{self.stream.peer} sent {what}")

@@ -137,7 +137,7 @@ def _is_for_driver(url: str) -> bool:
         return True
     if name.lower() == "nats":
         return precedes_url(rest)
-    if name.lower() in schemes.OF_KOMBU:
+    if name.lower() in schemes.OF_KOMBU or schemes.canonical(name.lower()) == "clickhouse":
         return "://" not in rest
     return any(mark in rest for mark in "?,(") and not precedes_url(rest)
 

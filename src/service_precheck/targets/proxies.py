@@ -18,8 +18,6 @@ from . import credentials
 from .target import MAX_UNMASKED_LENGTH, Option
 from .values import Kind, Wrong
 
-ENV = "env"
-
 
 def _parse(url: str, source: str = "the value") -> Proxy:
     """Return the proxy in a decoded URL, and mask its login. Raises Wrong."""
@@ -37,7 +35,7 @@ def _parse(url: str, source: str = "the value") -> Proxy:
 
 
 def _read(text: str) -> str:
-    if text != ENV:
+    if text != "env":
         _parse(text)
     return text
 
@@ -75,7 +73,7 @@ def choose(
     option: str, environment: Mapping[str, str], host: str, port: int, tls: bool
 ) -> Proxy | None:
     """Return the proxy that the value of `#proxy` selects for a server, if any. Raises Wrong."""
-    if option != ENV:
+    if option != "env":
         return _parse(option) if option else None
     if not (name := _variable(environment, host, port, tls)):
         return None

@@ -43,6 +43,7 @@ BUILT_IN = {
     "mqtts": "mqtt",
     "elasticsearch": "elasticsearch.probe",
     "influxdb": "http.influxdb",
+    "clickhouse": "http.clickhouse",
     "s3": "s3.probe",
     "s3s": "s3.probe",
     "grpc": "grpc.probe",
@@ -62,6 +63,8 @@ ALIASES = {
     "mariadb": "mysql",
     "valkey": "redis",
     "valkeys": "rediss",
+    "ch": "clickhouse",
+    "clickhousedb": "clickhouse",
     "opensearch": "elasticsearch",
     # Celery calls AMQP by the names of its drivers.
     "pyamqp": "amqp",
@@ -72,6 +75,7 @@ OF_KOMBU = ("librabbitmq", "pyamqp")
 # The modules under `protocols` that read the URLs of drivers.
 DRIVERS = {
     **dict.fromkeys(OF_KOMBU, "amqp.urls"),
+    "clickhouse": "http.clickhouse",
     "mongodb+srv": "mongodb.urls",
     "mysql": "mysql.urls",
     "nats": "nats.urls",

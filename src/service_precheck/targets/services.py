@@ -18,6 +18,7 @@ RENAMED = {
     "s3a": "s3",
     "es": "elasticsearch",
     "elastic": "elasticsearch",
+    "clickhouses": "clickhouse",
     "cql": "cassandra",
     "scylla": "cassandra",
     "scylladb": "cassandra",
@@ -41,7 +42,6 @@ RENAMED = {
 WITHOUT_SCHEME = {
     "bolt": ("http://{}:7474/", 0),
     "bolt+s": ("tls://{}", 7687),
-    "clickhouse": ("http://{}:8123/ping", 0),
     "cockroachdb": ("http://{}:8080/health?ready=1", 0),
     "consul": ("http://{}/v1/status/leader#contains=:", 8500),
     # An anonymous login, and the result code 0 (RFC 4511 section 4.2).
@@ -66,6 +66,7 @@ WITHOUT_SCHEME = {
 }
 # What our scheme in `RENAMED` checks only with further options, or never.
 NOT_IMPLIED = {
+    "clickhouses": "TLS, unless you add #tls",
     "redis-cluster": "the state of the cluster, unless you add #cluster",
     "sasl_plaintext": "the login, unless the target has one",
     "ssl": "a login, or the protocol inside TLS",

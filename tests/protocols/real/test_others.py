@@ -179,28 +179,6 @@ def test_suggestion_for_ldap(ask: Ask, tmp_path: Path) -> None:
             assert verdict.cause == cause, verdict
 
 
-def test_suggestion_for_clickhouse(ask: Ask, tmp_path: Path) -> None:
-    """The suggested target uses the port for HTTP, although the URL contains the other port."""
-    port, native = free_port(), free_port()
-    (tmp_path / "users.xml").write_text(
-        "<yandex><profiles><default/></profiles><quotas><default/></quotas><users><default>"
-        "<password/><networks><ip>::/0</ip></networks><profile>default</profile>"
-        "<quota>default</quota></default></users></yandex>"
-    )
-    settings = tmp_path / "config.xml"
-    settings.write_text(
-        f"<yandex><logger><console>1</console></logger><listen_host>127.0.0.1</listen_host>"
-        f"<http_port>{port}</http_port><tcp_port>{native}</tcp_port><path>{tmp_path}/data/</path>"
-        f"<tmp_path>{tmp_path}/tmp/</tmp_path><mark_cache_size>1000000</mark_cache_size>"
-        "<users_config>users.xml</users_config><default_profile>default</default_profile></yandex>"
-    )
-    text = suggested(f"clickhouse://127.0.0.1:{native}/shop", 8123, port)
-    assert ask(text).cause == "refused"
-    words = (need("clickhouse-server", "clickhouse-server"), f"--config-file={settings}")
-    with Daemon(*words) as server:
-        server.wait_until(lambda: ask(text).ready)
-
-
 def test_suggestion_for_vault(ask: Ask, tmp_path: Path) -> None:
     """The suggested target is ready only after somebody has initialized and unsealed Vault."""
     address = f"127.0.0.1:{free_port()}"

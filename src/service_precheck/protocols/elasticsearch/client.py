@@ -6,14 +6,15 @@ documentation.
 
 from __future__ import annotations
 
+from functools import partial
 from urllib.parse import quote
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
-from service_precheck.net import http1, json
+from service_precheck.core.errors import blocked
+from service_precheck.net import json
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.http1 import Response
-from service_precheck.targets.security import connect, wants_tls
+from service_precheck.targets.fetch import fetch
 from service_precheck.targets.target import Target
 
 Headers = tuple[tuple[str, str], ...]
@@ -56,9 +57,9 @@ class Client:
     """
 
     def __init__(self, target: Target, attempt: Attempt, login: Headers) -> None:
-        self._target = target
-        self._attempt = attempt
-        self._login = login
+        self._fetch = partial(fetch, target, attempt)
+        self._root = target.path.rstrip("/")
+        self._headers = (("Accept", "application/json"), *login)
         self.peer = ""
 
     def check_http(self) -> None:
@@ -66,11 +67,13 @@ class Client:
 
         Any status will do, and the request contains no login.
         """
-        self._send("OPTIONS", "/_cluster/health", (), MAX_REPLY_BYTES)
+        self._fetch("OPTIONS", f"{self._root}/_cluster/health", (), _TLS_HINT)
 
     def get(self, path: str, max_bytes: int = MAX_REPLY_BYTES) -> Json:
         """Return the JSON object at a path of the REST API. Raises ServerError, NotReady."""
-        response, body, whole = self._send("GET", path, self._login, max_bytes)
+        url = self._root + path
+        response, body, whole = self._fetch("GET", url, self._headers, _TLS_HINT, max_bytes)
+        self.peer = response.peer
         name = path.partition("?")[0]
         if not whole or sum(map(body.count, (b",", b"{", b"["))) > MAX_VALUES:
             size = f"{MAX_VALUES} values" if whole else f"{max_bytes >> 10} KiB"
@@ -86,33 +89,6 @@ class Client:
         ):
             return reply
         raise ServerError(self.peer, name, response, reply, body)
-
-    def _send(
-        self, method: str, path: str, login: Headers, max_bytes: int
-    ) -> tuple[Response, bytes, bool]:
-        """Return the head and the body of the reply, and whether the body is complete."""
-        target = self._target
-        assert target.port is not None
-        tls = wants_tls(target)
-        location = http1.Location("https" if tls else "http", target.host, target.port, target.path)
-        headers = (
-            ("Host", location.authority),
-            ("User-Agent", "service-precheck"),
-            ("Accept", "application/json"),
-            ("Accept-Encoding", "identity"),
-            ("Connection", "close"),
-            *login,
-        )
-        with connect(target, self._attempt, alpn="http/1.1") as connection:
-            self.peer = connection.peer
-            try:
-                url = location.path.rstrip("/") + path
-                response = http1.request(connection, method, url, headers, _TLS_HINT)
-                return response, *response.read_body(max_bytes)
-            except NotReady as error:
-                if tls or error.verdict.cause != Cause.CLOSED_EARLY:
-                    raise
-                raise NotReady(error.verdict.replace(hint=_TLS_HINT)) from error
 
 
 def quoted(name: str) -> str:

@@ -8,18 +8,14 @@ from __future__ import annotations
 
 from urllib.parse import quote
 
-from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady
 from service_precheck.net import http1
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.http1 import Response
-from service_precheck.targets.security import connect
+from service_precheck.targets.fetch import fetch
 from service_precheck.targets.target import Target
 
 from .login import Keys, sign
 
-# The most bytes that the client reads of a reply. A list of all buckets may be longer.
-MAX_REPLY_BYTES = 65_536
 _TLS_HINT = "if the server requires TLS, use s3s://"
 
 
@@ -75,22 +71,10 @@ class Client:
         tls = bool(target.scheme.plain)
         url = f"{quoted(path)}?{query}" if query else quoted(path)
         location = http1.Location("https" if tls else "http", target.host, target.port, url)
-        headers = (
-            ("Host", location.authority),
-            ("User-Agent", "service-precheck"),
-            ("Accept-Encoding", "identity"),
-            ("Connection", "close"),
-            *(sign(self.keys, self.region, method, location) if self.keys and signed else ()),
-        )
-        with connect(target, self._attempt, alpn="http/1.1") as connection:
-            self.peer = connection.peer
-            try:
-                response = http1.request(connection, method, location.path, headers, _TLS_HINT)
-                return response, response.read_body(MAX_REPLY_BYTES)[0]
-            except NotReady as error:
-                if tls or error.verdict.cause != Cause.CLOSED_EARLY:
-                    raise
-                raise NotReady(error.verdict.replace(hint=_TLS_HINT)) from error
+        headers = sign(self.keys, self.region, method, location) if self.keys and signed else ()
+        response, body, _ = fetch(target, self._attempt, method, url, headers, _TLS_HINT)
+        self.peer = response.peer
+        return response, body
 
 
 def is_s3(response: Response) -> bool:

@@ -1,0 +1,137 @@
+"""ClickHouse: run queries over HTTP. See "HTTP interface" in its documentation.
+
+The server checks the login and the database before each query. GET makes a query read-only without
+any setting, which a user with a read-only profile could not change.
+"""
+
+import re
+from contextlib import suppress
+from urllib.parse import quote
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
+from service_precheck.core.text import percent_decoded
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net import http1, json, sql
+from service_precheck.net.attempt import Attempt
+from service_precheck.targets import credentials, drivers, security
+from service_precheck.targets.fetch import fetch
+from service_precheck.targets.proxies import PROXY
+from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
+from service_precheck.targets.values import TEXT
+
+_PORTS = "use the HTTP port (8123, or 8443 with #tls), not the native port (9000 or 9440)"
+# From src/Common/ErrorCodes.cpp. Current versions report most failed logins as 516.
+_CAUSES = {
+    60: Cause.MISSING_OBJECT,
+    81: Cause.NO_SUCH_DATABASE,
+    **dict.fromkeys((192, 193, 194, 516), Cause.AUTH_REFUSED),
+    **dict.fromkeys((164, 195, 291, 497), Cause.FORBIDDEN),
+    **dict.fromkeys((201, 202, 241), Cause.OVERLOADED),
+}
+
+
+def probe(target: Target, attempt: Attempt) -> Verdict:
+    """Return ready if the login, the database, the tables and the query work. Raises NotReady."""
+    security.try_tls_files(target, attempt, "http/1.1")
+    for table in target.texts("table"):
+        name = table.replace("\\", "\\\\").replace("`", "\\`").replace(".", "`.`", 1)
+        _query(target, attempt, f"SELECT 1 FROM `{name}` LIMIT 0")  # noqa: S608 quoted above
+    peer, row = _query(target, attempt, target.text("query") or "SELECT 1")
+    sql.check_row(peer, tuple(None if value is None else str(value) for value in row) or None)
+    database = printable(percent_decoded(target.path[1:]))
+    return ready(f"{peer} answers queries{database and f' in the database {database}'}")
+
+
+def _query(target: Target, attempt: Attempt, query: str) -> tuple[str, list[object]]:
+    """Return the server's address and the first row, which may be empty. Raises NotReady."""
+    user, password = target.text("user") or target.user, credentials.password(target)
+    login = [("Authorization", credentials.basic(user or "default", password))]
+    path = f"/?default_format=JSONCompact&query={quote(query)}"
+    if database := percent_decoded(target.path[1:]):
+        path += f"&database={quote(database)}"
+    response, body, is_whole = fetch(target, attempt, "GET", path, login, _PORTS)
+    with suppress(ValueError):
+        match json.parse(body):
+            case {"meta": [_, *_], "data": [] | [[_, *_], *_] as rows, **rest}:
+                # A query can fail after the server has sent the status and some rows.
+                if response.status == 200 and is_whole and "exception" not in rest:
+                    return response.peer, rows[0] if rows else []
+    raise _explain(response, body, logged_in=bool(user or password))
+
+
+def _explain(response: http1.Response, body: bytes, *, logged_in: bool) -> NotReady:
+    seen = f"{response.peer} returned {response}"
+    # Old versions and late errors have no header with the code.
+    if error := re.search(rb"Code: (\d{1,4})[.,] .*", body):
+        cause = _CAUSES.get(int(error[1]), Cause.NOT_READY)
+        seen = f"{response.peer} returned {http1.first_line(error[0])}"
+        if cause == Cause.AUTH_REFUSED and not logged_in:
+            return blocked(Cause.AUTH_REQUIRED, seen, f"add {security.LOGIN}")
+        return blocked(cause, seen)
+    if response.status == 200 and response.header("x-clickhouse-server-display-name"):
+        hint = "write a SELECT without FORMAT that returns less than 64 KiB"
+        return blocked(Cause.NOT_READY, f"{seen} without a usable result", hint)
+    if (known := http1.cause_of(response.status, logged_in=logged_in)) or response.status >= 500:
+        return response.blocked(known or Cause.NOT_READY, seen)
+    return NotReady(Verdict(Cause.PROTOCOL, f"{seen} instead of a result", _PORTS, urgent=True))
+
+
+def read(_scheme: str, driver: str, url: str) -> drivers.Address:
+    """Return what a driver's URL requires. `url` may start with `https:`. Raises Wrong."""
+    protocol, _, rest = url.partition("//")
+    address = drivers.split(rest)
+    given = {name.lower(): value for name, value in drivers.pairs(rest)}
+    address.user = given.pop("user", given.pop("username", address.user))
+    address.password = given.pop("password", address.password)
+    address.path = given.pop("database", address.path)
+    protocols = (driver, protocol, given.pop("protocol", ""), given.pop("interface", ""))
+    flags = {given.pop(name, "false").lower() for name in ("secure", "ssl")}
+    if (
+        any(name.lower().startswith(("https", "tcps", "grpcs", "r2dbcs")) for name in protocols)
+        or flags - {"false", "0", "no", "off"}
+        # clickhouse-connect, too, chooses TLS by the port.
+        or any(host.endswith((":443", ":8443", ":9440")) for host in address.hosts)
+    ):
+        address.options.append("tls")
+        address.hosts = [drivers.with_port(host, "8443") for host in address.hosts]
+    address.unknown = list(given)
+    return address
+
+
+def check(target: Target) -> tuple[str, ...]:
+    """Return the mistakes in a target. The parser has already checked the value of each option."""
+    if ":" in (target.text("user") or target.user):
+        return (security.COLON_IN_USER,)
+    return security.check_login(target, user_alone=True, password_alone=True)
+
+
+SCHEMES = (
+    Scheme(
+        "clickhouse",
+        Form.URL,
+        probe,
+        proves="the server accepts the login, and answers queries in the database over HTTP",
+        not_proves="that the native port works, or that tables accept writes",
+        example="clickhouse://app@clickhouse.shop.svc/shop#password-file=/run/secrets/clickhouse",
+        cost="one request with a query, and one more for each table",
+        logins=("password",),
+        causes=(*dict.fromkeys(_CAUSES.values()), Cause.AUTH_REQUIRED, Cause.NOT_READY),
+        gone=(*NOBODY, Cause.MISSING_OBJECT),
+        options=(
+            Option("table", TEXT, "a table that the user can read: [DATABASE.]NAME", many=True),
+            Option("query", TEXT, "a query that must return a row, but not only NULL, false or 0"),
+            *security.LOGIN_OPTIONS,
+            security.ON_AUTH_REFUSED,
+            PROXY,
+            security.TLS,
+            *security.TLS_OPTIONS,
+        ),
+        port=8123,
+        floor=0.1,
+        check=check,
+        databases=True,
+        objects=("table",),
+    ),
+)

@@ -1,0 +1,40 @@
+"""Send one request, on a new connection, to a service that speaks HTTP/1.1."""
+
+from collections.abc import Iterable
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady
+from service_precheck.net import http1
+from service_precheck.net.attempt import Attempt
+
+from .security import connect, wants_tls
+from .target import Target
+
+
+def fetch(
+    target: Target,
+    attempt: Attempt,
+    method: str,
+    path: str,
+    headers: Iterable[tuple[str, str]],
+    tls_hint: str,
+    max_bytes: int = 65_536,
+) -> tuple[http1.Response, bytes, bool]:
+    """Return the response, the start of its body, and whether that is all. Raises NotReady."""
+    tls = wants_tls(target)
+    location = http1.Location("https" if tls else "http", target.host, target.port or 0, path)
+    headers = (
+        ("Host", location.authority),
+        ("User-Agent", "service-precheck"),
+        ("Accept-Encoding", "identity"),
+        ("Connection", "close"),
+        *headers,
+    )
+    with connect(target, attempt, alpn="http/1.1") as stream:
+        try:
+            response = http1.request(stream, method, path, headers, tls_hint)
+            return response, *response.read_body(max_bytes)
+        except NotReady as error:
+            if tls or error.verdict.cause != Cause.CLOSED_EARLY:
+                raise
+            raise NotReady(error.verdict.replace(hint=tls_hint)) from error
