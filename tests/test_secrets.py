@@ -203,9 +203,11 @@ SECRET = {
     "NAME=PATH": "x-key={secret}",
     "NAME": "THE_PASSWORD",
     "NAME: VALUE": f"x-key: {CANARY}",
-    "TEXT": f"AUTH {CANARY}\\r\\n#expect=never",
-    "http://HOST:PORT": f"http://user:{CANARY}@{{place}}",
+    "TEXT": f"AUTH {CANARY}\\r\\n",
+    "env|http://HOST:PORT": f"http://user:{CANARY}@{{place}}",
 }
+# The options that an option needs, by the first word of its name.
+NEEDED = {"send": "#expect=never", "body": "#method=POST", "sentinel": "#sentinel=main"}
 
 
 def secrets(scheme: Scheme, secret: Path, place: str) -> Iterator[str]:
@@ -215,10 +217,9 @@ def secrets(scheme: Scheme, secret: Path, place: str) -> Iterator[str]:
         if is_secret(option):
             login = user if option.name.startswith(("password-", "session-")) else ""
             login += "#password-env=THE_PASSWORD" if option.name.startswith("session-") else ""
-            yield (
-                f"{login}"
-                f"#{option.name}={SECRET[option.kind.shape].format(secret=secret, place=place)}"
-            )
+            value = SECRET[option.kind.shape].format(secret=secret, place=place)
+            needed = NEEDED.get(option.name.partition("-")[0], "")
+            yield f"{login}#{option.name}={value}{needed}"
 
 
 def is_secret(option: Option) -> bool:
@@ -245,7 +246,7 @@ def of_schemes(ports: Sequence[int], secret: Path) -> Iterator[str]:
     """
     for name in schemes.BUILT_IN:
         scheme, path = scheme_of(name), path_of(name)
-        for port in ports:
+        for port in ports if scheme.form != "object" else ():
             if scheme.option("password-file") is not None:
                 yield f"{name}://{login_with_canary(scheme)}@127.0.0.1:{port}{path}"
             for option in secrets(scheme, secret, f"127.0.0.1:{port}"):
@@ -272,8 +273,9 @@ def with_canary(recording: Recording, secret: Path) -> Iterator[str]:
             rest += f"#{given}"
     if scheme.option("password-file") is not None:
         yield f"{scheme.name}://{login_with_canary(scheme)}@{{place}}{rest}"
+    start = recording.target if scheme.form == "object" else f"{scheme.name}://{{place}}{rest}"
     for given in secrets(scheme, secret, "{place}"):
-        yield f"{scheme.name}://{{place}}{rest}{given}"
+        yield start + given
     if "{kubeconfig}" in rest:
         # The target stays the same, because the token in its kubeconfig file is the canary.
         yield recording.target
@@ -374,7 +376,7 @@ def test_a_token_as_the_user(name: str, authority: Authority) -> None:
 # among them, because some protocols encrypt passwords. For `kube`, the secret is in a kubeconfig
 # file.
 SENT = [
-    (name, given)
+    (name, given + ("#kubeconfig={kubeconfig}" if name == "kube" else ""))
     for name in schemes.BUILT_IN
     for given in secrets(scheme_of(name), Path("{secret}"), "{place}")
     if "#password-" not in given

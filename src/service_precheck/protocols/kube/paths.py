@@ -58,7 +58,7 @@ def _explain_path(target: Target, *, several: bool) -> str:
     A target for `several` objects has the path `[NAMESPACE/]KIND`. Any other one ends with a name.
     """
     parts = target.path.split("/")
-    options = target.spelled().removeprefix(target.address())
+    options = str(target).removeprefix(target.address())
     if parts[0] == "*" and len(parts) == 2 and (kind := full_kind(parts[1])):
         options = options.replace("#all", "", 1) if target.flag("all") else options
         return "'*' is not a namespace; " + suggestion(f"kube://{kind}#all-namespaces{options}")
