@@ -275,7 +275,8 @@ def with_canary(recording: Recording, secret: Path) -> Iterator[str]:
         yield f"{scheme.name}://{login_with_canary(scheme)}@{{place}}{rest}"
     start = recording.target if scheme.form == "object" else f"{scheme.name}://{{place}}{rest}"
     for given in secrets(scheme, secret, "{place}"):
-        yield start + given
+        if not ("#cluster" in start and "#sentinel" in given):
+            yield start + given
     if "{kubeconfig}" in rest:
         # The target stays the same, because the token in its kubeconfig file is the canary.
         yield recording.target

@@ -77,7 +77,8 @@ def values_of(option: Option) -> st.SearchStrategy[object] | None:
     if option.kind in known:
         return known[option.kind]
     if "|" in option.kind.shape:
-        return st.sampled_from(option.kind.shape.split("|")).map(option.kind.read)
+        words = option.kind.shape.replace(":PORT", ":3128").split("|")
+        return st.sampled_from(words).map(option.kind.read)
     return None
 
 
@@ -132,6 +133,10 @@ def targets(draw: st.DrawFn, common: tuple[Option, ...]) -> Target:
         parts["query"] = "" if scheme.name in schemes.DRIVERS else draw(st.just("") | QUERIES)
         parts["user"] = draw(st.just("") | TEXTS)
         parts["password"] = draw(st.just("") | TEXTS)
+    if scheme.name == "clickhouse":
+        # The parser normalizes the database's spelling, and adds #tls for these ports.
+        parts["path"] = draw(st.sampled_from(("/", "/shop", "/a%20b")))
+        assume(parts["port"] not in (443, 8443, 9440))
     given = draw(given_options((*scheme.options, *common)))
     target = Target(scheme, given=given, **parts)  # type: ignore[arg-type]
     assume(not scheme.mistakes(target))
