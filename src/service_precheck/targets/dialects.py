@@ -17,7 +17,9 @@ KNOWN = {
         ("db2 db2+ibm_db", "ibm-db-sa", "ibm_db_sa"),
         ("duckdb", "duckdb-engine", "duckdb_engine"),
         ("firebird firebird+firebird", "sqlalchemy-firebird", "sqlalchemy_firebird"),
+        ("hana hana+hdbcli", "sqlalchemy-hana", "sqlalchemy_hana"),
         ("snowflake", "snowflake-sqlalchemy", "snowflake"),
+        ("trino", "trino", "trino"),
     )
     for name in names.split()
 } | dict.fromkeys(("sqlite", "sqlite+pysqlite"), SQL)

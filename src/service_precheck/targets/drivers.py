@@ -149,7 +149,7 @@ def translate(text: str) -> tuple[str, list[str]]:
     """
     url, *given = text.split("#")
     if url.startswith((*SQL_SERVER, "jdbc:oracle:")):
-        target, notes = import_module("service_precheck.protocols.sql.urls").read(url, given)
+        target, notes = import_module("service_precheck.protocols.sql.jdbc").read(url, given)
         return "#".join((target, *given)), list(notes)
     driver, name, rest = _driver(url)
     if name not in schemes.DRIVERS or not _is_for_driver(url):

@@ -147,6 +147,9 @@ def _check_file_path(scheme: Scheme, path: str) -> None:
 def _with_url(target: Target, authority: str, tail: str) -> Target:
     scheme = target.scheme
     login, at, where = authority.rpartition("@")
+    if scheme.name.startswith("mssql"):
+        # Microsoft's tools write a comma before the port.
+        where = re.sub(r",(?=\d+$)", ":", where)
     if "," in where and scheme.form != Form.HOSTS:
         advice = "write any(A, B) with a target for each host, or all(A, B) if all must be ready"
         raise rejected(f"{scheme.name}:// takes one host", advice, where)

@@ -24,6 +24,8 @@ from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
 from service_precheck.targets.values import LINE, TEXT, Kind, Wrong
 
 _PORTS = {"mssql": 1433, "oracle": 1521, "firebird": 3050}
+# Other packages' dialects often use one of these without installing it.
+_SHARED_DRIVERS = ("asyncpg", "fdb", "psycopg", "psycopg2", "pymysql", "pyodbc", "turbodbc")
 _QUOTED = re.compile(r"""'[^']*'|"[^"]*"|`[^`]*`|\[[^][]*]|--[^\r\n]*|/\*.*?(\*/|$)""", re.DOTALL)
 # A rollback is not enough: DDL may commit, and SQL Server needs no ; between statements.
 _WRITING = re.compile(
@@ -48,7 +50,9 @@ def _driver(target: Target) -> str:
 
 
 def _requires(target: Target) -> tuple[Requirement, ...]:
-    return tuple(dict.fromkeys((SQL, dialects.KNOWN.get(_driver(target), SQL))))
+    driver = target.scheme.name.partition("+")[2]
+    other = Requirement(driver, driver, in_full_image=False) if driver in _SHARED_DRIVERS else SQL
+    return tuple(dict.fromkeys((SQL, dialects.KNOWN.get(_driver(target), other))))
 
 
 def _check(target: Target) -> tuple[str, ...]:
@@ -72,6 +76,9 @@ def _url(target: Target) -> str:
     for parameter in filter(password_start, map(unquote_plus, target.query.split("&"))):
         for secret in secrets_in(parameter):
             keep_secret(secret)
+    if target.scheme.name.startswith("oracle") and "dsn" in dict(target.parameters):
+        # SQLAlchemy would prefer the host, and so drop the TLS settings in the DSN.
+        target = replace(target, host="", port=None, path="/")
     return replace(
         target,
         scheme=replace(target.scheme, name=_driver(target)),
@@ -115,11 +122,14 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         proofs = [f"{target.where() or 'the database'} answers the driver's ping"]
         proofs += (f"has the table {table}" for table in tables)
         return ready(", ".join([*proofs, "returns a row for the query"] if query else proofs))
-    seen = printable(" ".join(redacted(message).split()))
+    # Oracle's random ID would make each attempt look like news.
+    seen = printable(" ".join(re.sub(r" \(CONNECTION_ID=\S*\)", "", redacted(message)).split()))
     if cause == Cause.AUTH_REFUSED and not target.has_login():
         return Verdict(Cause.AUTH_REQUIRED, seen, f"add {LOGIN}", urgent=True)
-    is_missing = cause == Cause.LOCAL
-    return Verdict(cause, seen, INSTALL_DIALECT if is_missing else "", final=is_missing)
+    if cause == Cause.LOCAL:
+        return Verdict(cause, seen, INSTALL_DIALECT, final=True)
+    hint = "the certificate may be untrusted or have another name; give its CA with #ca=PATH"
+    return Verdict(cause, seen, hint if cause == Cause.NOT_READY and target.text("ca") else "")
 
 
 # Each dialect gets a copy with its own name.

@@ -6,6 +6,7 @@ import os
 import re
 import signal
 import ssl
+import sys
 from pathlib import Path
 
 import sqlalchemy as sa
@@ -36,9 +37,11 @@ def main() -> None:
 
 def _attempt(url: str, ca: str, tables: list[str], query: str) -> tuple[Cause | None, str]:
     try:
-        if ca:
-            _configure_freetds(ca)
         engine = _engine(sa.make_url(url))
+        # Older versions of pymssql ignore this parameter: pymssql/pymssql#924.
+        needs_tls = engine.url.query.get("encryption") == "require" and sys.platform == "linux"
+        if ca or (needs_tls and "FREETDSCONF" not in os.environ):
+            _configure_freetds(ca)
         if engine.dialect.is_async:
             asyncio.run(_check_async(engine, tables, query))
         else:
@@ -70,7 +73,7 @@ def _engine(url: sa.URL) -> sa.Engine:
 
 
 def _configure_freetds(ca: str) -> None:
-    """Make pymssql check certificates, for which it has no parameter."""
+    """Make pymssql require TLS. With `ca`, it also checks the certificate."""
     if not os.path.isdir("/proc/self/fd"):
         raise blocked(Cause.UNSUPPORTED, "checking a certificate with pymssql needs Linux's /proc")
     # Its own copy of OpenSSL does not know where this system keeps its authorities.

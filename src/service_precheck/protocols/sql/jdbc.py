@@ -13,19 +13,20 @@ from service_precheck.targets.target import unknown_notes
 
 _PROPERTY = re.compile(r";([\w. ]++)= *+(?:\{((?:[^}]|\}\})*+)\} *|(?!\{)([^;]*))(?=;|$)")
 _SYNONYMS = {"databasename": "database", "username": "user", "portnumber": "port"}
+_SYNONYMS |= {"tns_admin": "config_dir", "my_wallet_directory": "wallet_location"}
 _ORACLE = re.compile(r'jdbc:oracle:(?:thin|oci8?):(?:([^/@]*)(?:/(?:"(.*)"|(.*)))?)@([^@]+)')
-_ORACLE_PARAMETERS = {"tns_admin": "config_dir", "wallet_location": "wallet_location"}
+_ORACLE_PARAMETERS = ("config_dir", "ssl_server_cert_dn", "wallet_location")
 _EASY_CONNECT = re.compile(r"([\w.-]+|\[[\w:]+\])(?::(\d+))?+(?::([\w.$-]+)|/([\w.$-]+))")
+_ONLY_HOST = re.compile(
+    r"(?i)(?:tcps://|(?>.*?\(HOST=))([\w.-]+)(?::|\)\(PORT=)(\d+)[/)](?!.*HOST=)"
+)
 
 
 def read(url: str, options: list[str]) -> tuple[str, tuple[str, ...]]:
     """Return the target for a URL that these options follow, and notes for the log."""
     if url.startswith("jdbc:oracle:"):
         return _oracle(url)
-    return _sql_server(url, any(option.startswith("ca=") for option in options))
-
-
-def _sql_server(url: str, has_ca: bool) -> tuple[str, tuple[str, ...]]:
+    has_ca = any(option.startswith("ca=") for option in options)
     given = _properties(url.partition("://")[2])
     host, _, instance = given.pop("servername", "").partition("\\")
     instance, port = given.pop("instancename", instance), given.pop("port", "")
@@ -62,6 +63,10 @@ def _properties(text: str) -> dict[str, str]:
     pairs += ((name, unquote(value)) for name, value in parts.items() if value)
     for name, braced, plain in _PROPERTY.findall(properties):
         pairs.append((name.strip(), unquote(braced.replace("}}", "}") or plain.strip())))
+    return _by_name(pairs)
+
+
+def _by_name(pairs: list[tuple[str, str]]) -> dict[str, str]:
     return {_SYNONYMS.get(name.lower(), name.lower()): value for name, value in pairs}
 
 
@@ -72,8 +77,8 @@ def _oracle(url: str) -> tuple[str, tuple[str, ...]]:
     user, in_quotes, password, rest = map(unquote, found.groups(""))
     address, _, tail = rest.removeprefix("tcp:").removeprefix("//").partition("?")
     given = {"user": user, "password": in_quotes or password}
-    given |= {name.lower(): value for name, value in parse_qsl(tail.replace("+", "%2B"))}
-    query = {ours: given.pop(name) for name, ours in _ORACLE_PARAMETERS.items() if name in given}
+    given |= _by_name(parse_qsl(tail.replace("+", "%2B")))
+    query = {name: given.pop(name).strip('"') for name in _ORACLE_PARAMETERS if name in given}
     where = sid = ""
     if easy := _EASY_CONNECT.fullmatch(address):
         host, port, sid, service = easy.groups("")
@@ -82,6 +87,8 @@ def _oracle(url: str) -> tuple[str, tuple[str, ...]]:
     else:
         # The driver reads descriptors, aliases, lists of hosts and tcps://.
         query["dsn"] = address
+        if place := _ONLY_HOST.match(address.replace(" ", "")):
+            where = with_port(place[1], place[2])
     target = _url("oracle+oracledb", given, where, sid)
     return f"{target}?{urlencode(query)}", unknown_notes(given, url.lower())
 

@@ -1,0 +1,182 @@
+"""The real drivers of SQL Server and Oracle, against closed, silent and scripted ports."""
+
+import signal
+import ssl
+import struct
+import sys
+from contextlib import suppress
+from queue import Queue
+
+import pytest
+
+from tests.bed.asking import Ask
+from tests.bed.ports import free_port
+from tests.bed.process import Gate, run
+from tests.bed.sockets import Connection, Server, hang
+from tests.bed.tls import Authority
+
+MSSQL = "mssql+pymssql://app:canary@{}/shop"
+ORACLE = "oracle+oracledb://app:canary@{}/?service_name=shop"
+both = pytest.mark.parametrize("url", [MSSQL, ORACLE], ids=["mssql", "oracle"])
+MONITOR = """
+import sys, time
+from service_precheck import Monitor
+Monitor(sys.argv[1], every=1).start()
+time.sleep(60)
+"""
+
+
+def silent(drivers: Queue[Connection]) -> Server:
+    """Return a server that never replies, and reports the connections that send something."""
+
+    def behave(connection: Connection) -> None:
+        if connection.read():
+            drivers.put(connection)
+            hang(connection)
+
+    return Server(behave)
+
+
+@both
+def test_closed_port(url: str, ask: Ask) -> None:
+    """A closed port has its usual cause, so `not` works."""
+    target = url.format(f"127.0.0.1:{free_port()}")
+    assert ask(target).cause == "refused"
+    assert run(f"not({target})").status == 0
+
+
+@pytest.mark.parametrize("url", ["mssql://app:canary@?host={}", "oracle://app:canary@?dsn={}/x"])
+def test_driver_meets_closed_port(url: str, ask: Ask) -> None:
+    """If only the driver knows the address, the verdict contains its error."""
+    verdict = ask(url.format(f"127.0.0.1:{free_port()}"), 30)
+    assert verdict.cause == "not-ready"
+    assert "refused" in verdict.seen
+    assert "CONNECTION_ID" not in verdict.seen
+
+
+@both
+def test_deadlines(url: str, ask: Ask) -> None:
+    """The deadlines of the attempt and the gate end a driver that hangs."""
+    with Server() as server:
+        assert ask(url.format(server.address), 1.5).cause == "no-reply"
+        target = f"{url.format(server.address)}#attempt-timeout=1h"
+        assert run("--timeout=1.5s", target).status == 124
+        assert all(connection.ended.wait(10) for connection in server.connections)
+
+
+@both
+def test_sigterm(url: str) -> None:
+    """SIGTERM ends the gate and its driver."""
+    drivers: Queue[Connection] = Queue()
+    with (
+        silent(drivers) as server,
+        Gate(f"{url.format(server.address)}#attempt-timeout=1h") as gate,
+    ):
+        connection = drivers.get(timeout=30)
+        gate.signal(signal.SIGTERM)
+        assert gate.wait().status == 143
+        assert connection.ended.wait(10)
+
+
+@pytest.mark.parametrize(
+    ("url", "program"),
+    [(MSSQL, ("-c", MONITOR)), (ORACLE, ("-m", "service_precheck"))],
+    ids=["monitor", "gate"],
+)
+def test_attempts_do_not_pile_up(url: str, program: tuple[str, str]) -> None:
+    """A driver ends before the next one connects. The last one ends even after SIGKILL."""
+    drivers: Queue[Connection] = Queue()
+    with silent(drivers) as server:
+        target = f"{url.format(server.address)}#attempt-timeout=4s"
+        with Gate(target, command=(sys.executable, *program)) as gate:
+            first, second = drivers.get(timeout=30), drivers.get(timeout=30)
+            assert first.ended.is_set()
+            gate.signal(signal.SIGKILL)
+            assert second.ended.wait(15)
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        (
+            "jdbc:oracle:thin:app/canary@(DESCRIPTION=(ADDRESS=(HOST=127.0.0.1)(PORT={}))"
+            "(CONNECT_DATA=(SERVICE_NAME=shop)))"
+        ),
+        "oracle+oracledb_async://app:canary@127.0.0.1:{}?service_name=shop",
+    ],
+)
+def test_oracle_listener(url: str, ask: Ask) -> None:
+    """The listener's code decides the cause, also with an asynchronous driver."""
+    text = b"(DESCRIPTION=(ERR=12514))"
+
+    def refuse(connection: Connection) -> None:
+        connection.read()
+        connection.write(struct.pack(">H2xB5xH", len(text) + 12, 4, len(text)) + text)
+        hang(connection)
+
+    with Server(refuse) as server:
+        verdict = ask(url.format(server.port), 30)
+    assert verdict.cause == "no-such-database", verdict
+
+
+def test_oracle_keeps_tls() -> None:
+    """With tcps://, the driver starts with a TLS handshake."""
+    drivers: Queue[Connection] = Queue()
+    with silent(drivers) as server, Gate(f"jdbc:oracle:thin:a/b@tcps://{server.address}/shop"):
+        assert drivers.get(timeout=30).received.startswith(b"\x16\x03")
+
+
+def packet(kind: int, body: bytes) -> bytes:
+    return struct.pack(">BBH4x", kind, 1, len(body) + 8) + body
+
+
+def refuse_login(connection: Connection, context: ssl.SSLContext) -> None:
+    """Start TLS inside PRELOGIN packets, and answer the login with error 18456 (MS-TDS)."""
+    incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+    tls = context.wrap_bio(incoming, outgoing, server_side=True)
+    connection.read()
+    connection.write(packet(4, b"\x01\x00\x06\x00\x01\xff\x01"))
+    with suppress(ssl.SSLError):
+        while not tls.version() and (data := connection.read()):
+            incoming.write(data[8:])
+            with suppress(ssl.SSLWantReadError):
+                tls.do_handshake()
+            connection.write(packet(18, outgoing.read()))
+        connection.read()
+        error = struct.pack("<IBBH", 18456, 1, 14, 6) + "canary".encode("utf-16-le") + bytes(6)
+        tls.write(packet(4, struct.pack("<BH", 0xAA, len(error)) + error + b"\xfd\x02" + bytes(11)))
+        connection.write(outgoing.read())
+
+
+@pytest.mark.parametrize(
+    ("name", "ending", "is_in_system", "logs_in"),
+    [
+        ("localhost", "", False, False),
+        ("localhost", "", True, True),
+        ("localhost", "#ca={}", False, True),
+        ("other", "#ca={}", False, False),
+        ("other", ";trustServerCertificate=true", False, True),
+    ],
+)
+def test_sql_server_certificate(
+    ask: Ask,
+    authority: Authority,
+    monkeypatch: pytest.MonkeyPatch,
+    name: str,
+    ending: str,
+    is_in_system: bool,
+    logs_in: bool,
+) -> None:
+    """With encrypt=true, only a trusted server gets the login. Its refusal has the right cause."""
+    if is_in_system:
+        monkeypatch.setenv("SSL_CERT_FILE", str(authority.file))
+    certificate = authority.issue(name)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.maximum_version = ssl.TLSVersion.TLSv1_2
+    context.load_cert_chain(certificate.chain, certificate.key)
+    with Server(lambda connection: refuse_login(connection, context)) as server:
+        url = f"jdbc:sqlserver://localhost:{server.port};user=app;password=canary;encrypt=true"
+        verdict = ask(url + ending.format(authority.file), 30)
+    assert verdict.cause == ("auth-refused" if logs_in else "not-ready"), verdict
+    assert logs_in or "#ca=" in verdict.hint
+    assert "canary" not in verdict.seen
