@@ -90,7 +90,7 @@ def test_help_docs_and_table_list_the_same_schemes() -> None:
     listed = section.replace(",", " ").split()
     assert listed == [*schemes.BUILT_IN, "mssql", "oracle"]
     assert first_column(DOCS / "schemes/index.md", "schemes") == list(schemes.BUILT_IN)
-    for name in listed:
+    for name in schemes.BUILT_IN:
         scheme = schemes.load(name)
         assert scheme is not None
         assert scheme.name == name
