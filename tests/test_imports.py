@@ -7,6 +7,7 @@ import pytest
 
 from tests.bed.pages import ScriptedHTTP, page
 from tests.bed.process import GATE, run
+from tests.bed.recording import Recording, play
 from tests.bed.sockets import Server, hang
 from tests.bed.tls import TLS, Authority
 
@@ -49,6 +50,13 @@ def test_tls(authority: Authority) -> None:
     with Server(hang, tls=TLS(authority.issue())) as server:
         modules = loaded(f"tls://{server.address}#ca={authority.file}")
     assert modules & HEAVY_MODULES - {"hashlib"} == {"ssl"}
+
+
+@pytest.mark.parametrize("name", ["nats", "mqtt"])
+def test_brokers(name: str, authority: Authority) -> None:
+    """A login with a password needs neither asyncio nor cryptography."""
+    with play(Recording.named(name), authority) as target:
+        assert loaded(target) & HEAVY_MODULES <= {"hashlib"}
 
 
 def test_the_package_loads_its_names_on_first_use() -> None:
