@@ -170,6 +170,7 @@ def test_full_server_and_lame_duck(start: Start, ask: Ask) -> None:
         server.signal(signal.SIGUSR2)
         server.wait_until(lambda: ask(f"nats://{server.place}").cause == "refused")
         assert ask(f"nats://{server.place},nats://{start().place}").ready
+    server.stop(signal.SIGKILL)
 
 
 @pytest.mark.parametrize("section", ["cluster", "leafnodes", "gateway"])
