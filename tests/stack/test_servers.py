@@ -24,7 +24,7 @@ from service_precheck.stack.model.servers import server_of
         ("postgres-exporter", {"a": 9187}, ("", None), "telemetry  9187"),
         ("cp-kafka", {"a": 9092}, ("", 9092), "queue kafka 9092"),
         ("own", {"a": 9092}, ("", 9092), "service  9092"),
-        ("nats", {"a": 8222, "b": 4222}, ("", None), "queue  4222"),
+        ("nats", {"a": 8222, "b": 4222}, ("", None), "queue nats 4222"),
         ("own", {"a": 4317}, ("http", 4317), "telemetry  4317"),
         ("own", {"a": 80, "b": 81}, ("", None), "service  None"),
     ],
