@@ -56,7 +56,8 @@ def is_known(url: str, name: str) -> bool:
 
 def test_every_reader_of_urls_is_covered() -> None:
     """A new protocol with a module `urls` needs an entry in `URLS`."""
-    assert {path.parent.name for path in PACKAGE.glob("protocols/*/urls.py")} == set(URLS)
+    # The URLs of NATS have no parameters.
+    assert {path.parent.name for path in PACKAGE.glob("protocols/*/urls.py")} == {*URLS, "nats"}
 
 
 @pytest.mark.parametrize("protocol", URLS)
