@@ -218,6 +218,7 @@ def secrets(scheme: Scheme, secret: Path, place: str) -> Iterator[str]:
             login = user if option.name.startswith(("password-", "session-")) else ""
             login += "#password-env=THE_PASSWORD" if option.name.startswith("session-") else ""
             value = SECRET[option.kind.shape].format(secret=secret, place=place)
+            value = CANARY if option.name.endswith("password") else value
             needed = NEEDED.get(option.name.partition("-")[0], "")
             yield f"{login}#{option.name}={value}{needed}"
 

@@ -220,8 +220,8 @@ def read_body(target: Target) -> bytes:
     """Return the body of the request, and mask the values in it. Raises NotReady (`local`)."""
     path = target.text("body-file")
     body = read_bytes(path, MAX_SECRET_BYTES) if path else target.text("body").encode()
-    text = body.decode("utf-8", "replace").strip()
-    for value in (*query_secrets(text, ()), *enclosed(text)):
+    text = body.decode("utf-8", "replace")
+    for value in (*query_secrets("&".join((text, *text.split())), ()), *enclosed(text)):
         keep_secret(value)
     return body
 
