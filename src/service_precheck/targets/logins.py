@@ -13,7 +13,7 @@ from .security import ENCODE_LOGIN, UNENCODED_LOGIN
 _SQL = ("postgresql", "mysql")
 _AMQP = ("amqp", "amqps")
 _S3 = ("s3", "s3s")
-_WITH_DRIVERS = (*_SQL, *_AMQP, *_S3, "mongodb", "redis", "rediss")
+_WITH_DRIVERS = ("clickhouse", *_SQL, *_AMQP, *_S3, "mongodb", "redis", "rediss")
 
 
 def precedes_url(text: str, marks: str = ",;| ") -> bool:

@@ -65,3 +65,9 @@ def test_unknown_tls_parameter() -> None:
         parse("jdbc:clickhouse://db/shop?sslmode=strict")
     with pytest.raises(OperatorError, match="add #tls"):
         parse("clickhouses://db/shop")
+
+
+def test_slash_in_password() -> None:
+    """The rest of a password never becomes the name of a database."""
+    with pytest.raises(OperatorError, match="not encoded"):
+        parse("clickhouse://app:12/s3cret@db/shop")
