@@ -74,7 +74,8 @@ _SYNONYMS = {
     "json": "bodyjson jq jsonpath",
     "key": "certkey keyfile sslkey tlskey",
     "method": "get head post",
-    "password-file": "password secret",
+    "password-env": "clientsecretenv",
+    "password-file": "clientsecret clientsecretfile password secret",
     "redirects": "follow followredirects location nofollow noredirect",
     "server-name": "sni",
     "status": "code expect health httpcode statuscode",
@@ -82,7 +83,7 @@ _SYNONYMS = {
     "tls": "ssl sslmode",
     "token-file": "bearer token",
     "unix-socket": "socket",
-    "user": "username",
+    "user": "clientid username",
     "voters": "quorum",
 }
 _IN_PATH = ("database", "db", "dbname", "keyspace", "namespace", "vhost")

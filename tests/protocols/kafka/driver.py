@@ -21,14 +21,25 @@ with warnings.catch_warnings():
     import kafka
     import kafka.admin
     import kafka.errors
+    from kafka.net.sasl.oauth import AbstractTokenProvider
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
     from types import TracebackType
 
-__all__ = ["Driver", "kafka"]
+__all__ = ["Driver", "Token", "kafka"]
 
 _FAILURES = (kafka.errors.KafkaError, OSError)
+
+
+class Token(AbstractTokenProvider):  # type: ignore[misc]
+    """Gives the driver one fixed token."""
+
+    def __init__(self, value: str) -> None:
+        self._value = value
+
+    def token(self) -> str:
+        return self._value
 
 
 class Driver:

@@ -86,10 +86,13 @@ class Kafka:
             pytest.skip("needs Kafka (python -m tools.servers services)")
         java = need("java", "default-jre-headless")
         self.folder = Path(tempfile.mkdtemp(prefix="bed-kafka-"))
+        # Kafka loads the keys of an identity provider only from URLs on this list.
+        keys = self._settings.get("sasl.oauthbearer.jwks.endpoint.url", "")
+        options = (*JAVA, f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={keys}")
         self._daemons = {}
         for node in self.nodes:
             self._format(node)
-            words = [java, *JAVA, "-cp", f"{jars}/*", "kafka.Kafka", str(self._properties(node))]
+            words = [java, *options, "-cp", f"{jars}/*", "kafka.Kafka", str(self._properties(node))]
             self._daemons[node] = Daemon(*words)
         self._stack = contextlib.ExitStack()
         self._stack.callback(shutil.rmtree, self.folder)

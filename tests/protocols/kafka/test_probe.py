@@ -556,7 +556,7 @@ def test_long_replies(ask: Ask) -> None:
         ("kafka://a/orders", "a kafka: target has no path; use #topic=orders"),
         ("kafka://app@a", "the user needs a password"),
         ("kafka://a#mechanism=PLAIN", "#mechanism= needs a user; add #user=NAME"),
-        ("kafka://a:1#mechanism=GSSAPI", "use SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN"),
+        ("kafka://a:1#mechanism=GSSAPI", "use SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER"),
         ("kafka://a#tls=false#ca=/x", "#tls= turns TLS off"),
         ("kafka://a#min-isr=0#topic=a", "out of range"),
     ],

@@ -9,6 +9,7 @@ from service_precheck.core.secrets import printable
 from . import messages
 from .client import ServerError
 from .messages import ErrorCode
+from .options import BEARER
 
 _LOOPBACK = ("localhost", "127.0.0.1", "::1")
 _ADVERTISE = "set advertised.listeners to an address that clients can reach"
@@ -25,12 +26,14 @@ _NOT_THE_ADDRESS = (
 )
 
 
-def explain(error: ServerError) -> NotReady:
+def explain(error: ServerError, mechanism: str) -> NotReady:
     """Return the exception for an error that makes the connection to a broker useless."""
     if error.code == ErrorCode.SASL_AUTHENTICATION_FAILED:
         others = " or ".join(f"#mechanism={name}" for name in error.mechanisms)
         # The account may exist only for another login mechanism.
         hint = f"if the account is for another mechanism, add {others}" if others else ""
+        if mechanism == BEARER:
+            hint = "check the token's expiry, issuer and audience; the broker logs the reason"
         return blocked(Cause.AUTH_REFUSED, f"{error.peer} refused the login: {error}", hint)
     cause = Cause.UNSUPPORTED if error.code == ErrorCode.UNSUPPORTED_VERSION else Cause.PROTOCOL
     return blocked(cause, f"{error.peer} returned {error} for {error.api}")

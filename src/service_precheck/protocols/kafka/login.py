@@ -2,8 +2,7 @@
 
 See "SASL Authentication Sequence" in the Kafka protocol guide. The request SaslHandshake names the
 login mechanism. Each message of the login then travels in a SaslAuthenticate request. PLAIN is
-defined in RFC
-4616. The module `net.scram` implements SCRAM.
+defined in RFC 4616, and OAUTHBEARER in RFC 7628. The module `net.scram` implements SCRAM.
 """
 
 from __future__ import annotations
@@ -15,6 +14,7 @@ from service_precheck.net import fields
 from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.scram import Scram
+from service_precheck.system.files import read_secret
 from service_precheck.targets import credentials, hosts
 from service_precheck.targets.security import connect, wants_tls
 from service_precheck.targets.target import Target
@@ -23,22 +23,27 @@ from . import messages
 from .client import Client, ServerError
 from .errors import explain
 from .messages import Api, ErrorCode
-from .options import MECHANISMS, Spec
+from .options import BEARER, MECHANISMS, Spec
 
 
 class Connector:
     """Connects to the brokers of a target and logs in.
 
     `address` is the host and port of the broker that `connect_first` found. `mechanism` is the
-    login mechanism, or an empty text until it is known. The constructor raises NotReady (`local`)
-    if it cannot read the password.
+    login mechanism, or an empty text until it is known. The constructor raises NotReady if it
+    cannot get the password or the token.
     """
 
-    def __init__(self, target: Target, spec: Spec) -> None:
+    def __init__(self, target: Target, spec: Spec, attempt: Attempt) -> None:
         self._target = target
         self._spec = spec
         self._tls = wants_tls(target)
-        self._password = credentials.password(target) if spec.user else ""
+        path = target.text("token-file")
+        self._secret = read_secret(path).strip() if path else credentials.password(target)
+        if target.text("token-url"):
+            from .oauth import access_token  # noqa: PLC0415 loads h11
+
+            self._secret = access_token(target, attempt, (spec.user, self._secret))
         self.address = target.hosts[0]
         self.mechanism = spec.mechanism
 
@@ -68,7 +73,7 @@ class Connector:
                     return client
             except ServerError as error:
                 client.close()
-                raise explain(error) from error
+                raise explain(error, self.mechanism) from error
             except BaseException:
                 client.close()
                 raise
@@ -91,7 +96,7 @@ class Connector:
         connection, and the next connection uses another mechanism.
         """
         client.load_versions()
-        if self._spec.user:
+        if self._spec.user or self._spec.mechanism:
             if not self._log_in(client):
                 return False
         elif first:
@@ -132,7 +137,7 @@ class Connector:
             raise blocked(
                 Cause.UNSUPPORTED,
                 f"{client.peer} does not accept logins",
-                "remove the user, or use the port of a listener with SASL",
+                "remove the login, or use the port of a listener with SASL",
             )
         if error == ErrorCode.UNSUPPORTED_SASL_MECHANISM:
             self.mechanism = self._choose_mechanism(client, accepted)
@@ -144,11 +149,18 @@ class Connector:
         others = tuple(name for name in known if name != self.mechanism)
         if self._spec.mechanism:
             others = ()
+        if self.mechanism == BEARER:
+            parts = ("n,,", "auth=Bearer " + self._secret, *self._target.texts("extension"), "\x01")
+            if self._authenticate(client, "\x01".join(parts).encode(), ()):
+                # The broker reports its error after this acknowledgement (section 3.2.3).
+                self._authenticate(client, b"\x01", ())
+                raise blocked(Cause.PROTOCOL, f"{client.peer} did not end a refused login")
+            return True
         if self.mechanism == "PLAIN":
-            token = f"\0{self._spec.user}\0{self._password}".encode()
+            token = f"\0{self._spec.user}\0{self._secret}".encode()
             self._authenticate(client, token, others)
             return True
-        scram = Scram(self.mechanism, self._spec.user, self._password, client.peer)
+        scram = Scram(self.mechanism, self._spec.user, self._secret, client.peer)
         challenge = self._authenticate(client, scram.first(), others)
         scram.verify(self._authenticate(client, scram.final(challenge), others))
         return True
@@ -165,7 +177,7 @@ class Connector:
         common = [mechanism for mechanism in MECHANISMS if mechanism in accepted]
         if common and (common[0] != "PLAIN" or self._tls):
             return common[0]
-        hint = f"use a listener that accepts one of {', '.join(MECHANISMS)}"
+        hint = f"use a listener that accepts one of {', '.join(MECHANISMS)}, or a token ({BEARER})"
         if common:
             hint = "add #tls, or #mechanism=PLAIN to send the password unencrypted"
         raise blocked(Cause.UNSUPPORTED, f"{client.peer} accepts logins by {listed} only", hint)

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
 from typing import Self
 
-from service_precheck.targets import security
+from service_precheck.targets import proxies, security
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import NUMBER, Kind, Wrong, choice
+from service_precheck.targets.values import NUMBER, PATH, SECRET_PATH, TEXT, Kind, Wrong, choice
 
-# The supported login mechanisms, from the strongest to the weakest.
+# The login mechanisms for passwords, from the strongest to the weakest.
 MECHANISMS = ("SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN")
+BEARER = "OAUTHBEARER"
+_EXTENSION = re.compile(r"(?!auth=)[A-Za-z]+=[ -~]+")
 
 
 def _read_topic(text: str) -> str:
@@ -22,6 +25,19 @@ def _read_topic(text: str) -> str:
     return text
 
 
+def _read_url(text: str) -> str:
+    from .oauth import endpoint  # noqa: PLC0415 loads h11
+
+    endpoint(text)
+    return text
+
+
+_FOR_ENDPOINT = (
+    Option("scope", TEXT, "a scope to request the token for", many=True),
+    Option("audience", TEXT, "the audience to request the token for"),
+    Option("token-ca", PATH, "a file of CA certificates for the token endpoint"),
+    replace(proxies.PROXY, meaning="a proxy for the token endpoint, but not for the brokers"),
+)
 OPTIONS = (
     Option("topic", Kind("TOPIC", _read_topic), "a topic that must exist", many=True),
     Option("partitions", NUMBER, "the minimum number of partitions of each topic"),
@@ -36,9 +52,13 @@ OPTIONS = (
         "the minimum number of brokers that must answer at their advertised addresses",
     ),
     *security.LOGIN_OPTIONS,
+    Option("token-file", SECRET_PATH, "a file with a bearer token to log in with"),
+    Option("token-url", Kind("https://HOST/PATH", _read_url), "a token endpoint", secret=True),
+    *_FOR_ENDPOINT,
+    Option("extension", Kind("NAME=VALUE", str), "a SASL extension", many=True),
     Option(
         "mechanism",
-        choice(*MECHANISMS),
+        choice(*MECHANISMS, BEARER),
         "the login mechanism (default: the strongest that the broker accepts)",
     ),
     security.ON_AUTH_REFUSED,
@@ -65,26 +85,27 @@ class Spec:
     @classmethod
     def from_target(cls, target: Target) -> Self:
         """Return the requirements of a target."""
+        has_token = target.text("token-file") or target.text("token-url")
         return cls(
             topics=target.texts("topic"),
             partitions=int(target.number("partitions") or 0),
             min_isr=int(target.number("min-isr") or 0),
             brokers=int(target.number("brokers") or 0),
             user=target.text("user") or target.user,
-            mechanism=target.text("mechanism"),
+            mechanism=BEARER if has_token else target.text("mechanism"),
         )
 
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     spec = Spec.from_target(target)
-    errors = [*security.check_login(target)]
+    errors = [*security.check_login(target), *_check_token(target, spec)]
     if target.query:
         errors.append(
             "a kafka: target has no parameters; remove the ? and the text after it, "
             "and write #tls for TLS"
         )
-    if spec.mechanism and not spec.user:
+    if spec.mechanism in MECHANISMS and not spec.user:
         errors.append("#mechanism= needs a user; add #user=NAME")
     errors += [
         f"#{name}= needs a topic; add #topic=NAME"
@@ -99,3 +120,23 @@ def check(target: Target) -> tuple[str, ...]:
     if target.path not in ("", "/"):
         errors.append(f"a kafka: target has no path; use #topic={target.path.strip('/')}")
     return tuple(errors)
+
+
+def _check_token(target: Target, spec: Spec) -> Iterator[str]:
+    file, url, mechanism = map(target.text, ("token-file", "token-url", "mechanism"))
+    if not all(map(_EXTENSION.fullmatch, target.texts("extension"))):
+        yield "#extension= is not valid (RFC 7628); write one like #extension=logicalCluster=lkc-1"
+    for option in _FOR_ENDPOINT:
+        if target.option(option.name) and not url:
+            yield f"#{option.name}= needs a token endpoint; add #token-url=URL"
+    if not (file or url):
+        if mechanism == BEARER or target.texts("extension"):
+            yield f"{BEARER} and #extension= need a token; add #token-file=PATH or #token-url=URL"
+    elif file and (url or spec.user):
+        yield "the target has #token-file= and another login; keep one of them"
+    elif url and not spec.user:
+        yield "#token-url= needs a client's ID and secret; add #user=ID#password-file=PATH"
+    elif mechanism in MECHANISMS:
+        yield f"{mechanism} does not work with a token; remove #mechanism="
+    elif not (mechanism or security.wants_tls(target)):
+        yield f"the token needs TLS; add #tls, or #mechanism={BEARER} to send it unencrypted"

@@ -40,7 +40,7 @@ from .cluster import (
 from .errors import explain_advertised, explain_topic
 from .login import Connector
 from .messages import Api, Broker
-from .options import MECHANISMS, OPTIONS, Spec, check
+from .options import BEARER, MECHANISMS, OPTIONS, Spec, check
 
 # If other brokers could be checked instead, a broker gets at most a third of the remaining time.
 _MAX_TIME_SHARES = 3
@@ -53,14 +53,22 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if a client can find the brokers and reach those that it needs."""
     try_tls_files(target, attempt)
     spec = Spec.from_target(target)
-    connector = Connector(target, spec)
-    with connector.connect_first(attempt) as client:
-        if client.required_login:
-            return _without_login(client, spec)
-        check_cluster(client.peer, client.cluster, spec)
-        leaders = find_leaders(client.peer, client.cluster, spec)
-        answered = _check_brokers(connector, attempt, client, leaders, spec)
-        return ready(_proof(client, answered, spec))
+    cached = attempt.memory.get("token")
+    connector = Connector(target, spec, attempt)
+    try:
+        with connector.connect_first(attempt) as client:
+            if client.required_login:
+                return _without_login(client, spec)
+            check_cluster(client.peer, client.cluster, spec)
+            leaders = find_leaders(client.peer, client.cluster, spec)
+            answered = _check_brokers(connector, attempt, client, leaders, spec)
+            return ready(_proof(client, answered, spec))
+    except NotReady as error:
+        # Never use a refused token again. If it is from an earlier attempt, try a new one at once.
+        refused = error.verdict.cause == Cause.AUTH_REFUSED and attempt.memory.pop("token", None)
+        if refused and refused is cached:
+            return probe(target, attempt)
+        raise
 
 
 def _without_login(client: Client, spec: Spec) -> Verdict:
@@ -68,9 +76,8 @@ def _without_login(client: Client, spec: Spec) -> Verdict:
     seen = f"{client.peer} answers and requires a login"
     mechanisms = printable(", ".join(client.required_login), 200)
     if spec.topics or spec.brokers:
-        raise blocked(
-            Cause.AUTH_REQUIRED, f"{seen} ({mechanisms})", "log in with #user= and #password-file="
-        )
+        hint = "log in with #user= and #password-file=, or with #token-file= or #token-url="
+        raise blocked(Cause.AUTH_REQUIRED, f"{seen} ({mechanisms})", hint)
     return ready(f"{seen} ({mechanisms}; {NO_LOGIN})")
 
 
@@ -236,7 +243,7 @@ SCHEMES = (
         not_proves="that the user may write or read, or that the controllers have a quorum",
         example="kafka://kafka-0.kafka.shop.svc,kafka-1.kafka.shop.svc#topic=orders#min-isr=2",
         cost="a connection to each checked broker, and a few small requests",
-        logins=MECHANISMS,
+        logins=(*MECHANISMS, BEARER),
         causes=(
             Cause.NO_LEADER,
             Cause.NOT_READY,
@@ -246,6 +253,8 @@ SCHEMES = (
             Cause.AUTH_REQUIRED,
             Cause.AUTH_REFUSED,
             Cause.UNSUPPORTED,
+            Cause.OVERLOADED,
+            Cause.UNEXPECTED_STATUS,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=("topic",),

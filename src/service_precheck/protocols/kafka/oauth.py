@@ -1,0 +1,100 @@
+"""Get access tokens for a client's credentials (RFC 6749 section 4.4), and cache them."""
+
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from urllib.parse import quote_plus, urlencode
+
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import keep_secret, printable
+from service_precheck.net import http1, json
+from service_precheck.net.attempt import Attempt
+from service_precheck.net.location import follow
+from service_precheck.net.tls_settings import Settings
+from service_precheck.system import clock
+from service_precheck.system.files import MAX_SECRET_BYTES
+from service_precheck.targets import credentials, proxies
+from service_precheck.targets.target import Target
+from service_precheck.targets.values import Wrong
+
+DEFAULT_LIFETIME_SECONDS = 300
+# Renew a token after this part of its lifetime, as Kafka's Java client does.
+RENEW_AFTER = 0.8
+_HEADERS = {"Content-Type": "application/x-www-form-urlencoded", "User-Agent": "service-precheck"}
+# The usual hints name options that apply only to the brokers.
+_HINTS: dict[Cause | None, str] = {
+    Cause.TLS_UNTRUSTED: "if you trust its issuer, add #token-ca=PATH",
+    Cause.TLS_NAME: "use a name from the certificate in #token-url=",
+    Cause.TLS_CLIENT_CERT: "let another program get the token, and use #token-file=PATH",
+}
+
+
+@dataclass(repr=False)
+class Token:
+    """An access token for the client with this `login`. The times are monotonic."""
+
+    value: str
+    login: str
+    renewal: float
+    expiry: float
+
+
+def endpoint(text: str) -> http1.Location:
+    """Return the parts of a token endpoint's URL. Raises Wrong."""
+    if "@" in text or not (url := follow(http1.Location("", "", 0, ""), text)):
+        raise Wrong("the URL is not valid")
+    return url
+
+
+def access_token(target: Target, attempt: Attempt, login: tuple[str, str]) -> str:
+    """Return the cached token for a client's ID and secret, or a new one. Raises NotReady."""
+    basic = credentials.basic(*map(quote_plus, login))
+    token: Token | None = attempt.memory.get("token")
+    if token is None or token.login != basic or clock.monotonic() >= token.expiry:
+        token = _request(target, attempt, basic)
+    elif clock.monotonic() >= token.renewal:
+        # The old token still works. So leave time for the brokers, and retry only rarely.
+        token.renewal = (clock.monotonic() + token.expiry) / 2
+        with suppress(NotReady):
+            token = _request(target, attempt.share(2), basic)
+    attempt.memory["token"] = token
+    # Each attempt masks the token again, because old secrets are forgotten.
+    return keep_secret(token.value)
+
+
+def _request(target: Target, attempt: Attempt, login: str) -> Token:
+    url = endpoint(target.text("token-url"))
+    form = {"scope": " ".join(target.texts("scope")), "audience": target.text("audience")}
+    form = {name: value for name, value in form.items() if value}
+    body = urlencode({"grant_type": "client_credentials", **form}).encode()
+    headers = [("Host", url.authority), ("Authorization", login), *_HEADERS.items()]
+    # This connection must not count as a sign that a broker exists.
+    attempt, proxy = replace(attempt, accepted=[]), target.text("proxy")
+    try:
+        with proxies.connect(proxy, url.host, url.port, attempt, scheme=url.scheme) as stream:
+            if url.scheme == "https":
+                stream.upgrade(Settings(ca=target.text("token-ca")), url.host)
+            value, lifetime = _read(http1.request(stream, "POST", url.path, headers, body=body))
+    except NotReady as error:
+        verdict = error.verdict
+        seen = f"no token from {url}: {verdict.seen}"
+        hint = _HINTS.get(verdict.cause, verdict.hint) or "check #token-url= and its server"
+        raise NotReady(verdict.replace(seen=seen, hint=hint, inconclusive=True)) from error
+    return Token(value, login, attempt.started + RENEW_AFTER * lifetime, attempt.started + lifetime)
+
+
+def _read(response: http1.Response) -> tuple[str, float]:
+    """Return the token in a response, and its lifetime in seconds. Raises NotReady."""
+    reply: object = None
+    with suppress(ValueError):
+        reply = json.parse(response.read_body(MAX_SECRET_BYTES)[0])
+    match response.status, reply:
+        case 200, {"access_token": str(token), **rest} if token:
+            lifetime = str(rest.get("expires_in")).partition(".")[0]
+            return token, float(lifetime) if lifetime.isdecimal() else DEFAULT_LIFETIME_SECONDS
+        case 400 | 401 | 403, {"error": str(code), **rest}:
+            reason = printable(f"{code} ({rest.get('error_description', response)})", 300)
+            hint = "check the client's ID (#user=), its secret, #scope= and #audience="
+            raise blocked(Cause.AUTH_REFUSED, f"it refused the client: {reason}", hint)
+    cause = http1.cause_of(response.status, logged_in=True) or Cause.UNEXPECTED_STATUS
+    raise response.blocked(cause, f"it returned {response} without a token")
