@@ -18,7 +18,6 @@ from service_precheck.targets.security import (
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import FLAG, PATH, SECRET_PATH, TEXT, VARIABLE, Kind, choice
 
-_PASSWORD = Kind("TEXT", keep_secret)
 OPTIONS = (
     *LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
@@ -44,7 +43,7 @@ OPTIONS = (
     Option("sentinel-user", USER, "the user to log in to the sentinel as"),
     Option("sentinel-password-file", SECRET_PATH, "a file with the sentinel's password"),
     Option("sentinel-password-env", VARIABLE, "a variable with the sentinel's password"),
-    Option("sentinel-password", _PASSWORD, "the sentinel's password itself", secret=True),
+    Option("sentinel-password", Kind("TEXT", keep_secret), "the sentinel's password", secret=True),
     Option("unix-socket", PATH, "a Unix socket to connect to instead of the host"),
 )
 

@@ -31,10 +31,7 @@ from .sentinel import find_primary
 
 # The most redirections to follow for one key. A slot that moves between two nodes needs two.
 MAX_REDIRECTIONS = 3
-_SENTINEL_LOGIN = (
-    "set the sentinel's own password with #sentinel-password-file=PATH or "
-    "#sentinel-password-env=NAME, and its user (ACL) with #sentinel-user=NAME"
-)
+_SENTINEL_LOGIN = "set its own login with #sentinel-password-file=PATH, and perhaps #sentinel-user="
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
