@@ -204,10 +204,17 @@ SECRET = {
     "NAME": "THE_PASSWORD",
     "NAME: VALUE": f"x-key: {CANARY}",
     "TEXT": f"AUTH {CANARY}\\r\\n",
+    "https://HOST/PATH": f"http://{{place}}/?key={CANARY}",
     "env|http://HOST:PORT": f"http://user:{CANARY}@{{place}}",
 }
 # The options that an option needs, by the first word of its name.
 NEEDED = {"send": "#expect=never", "body": "#method=POST", "sentinel": "#sentinel=main"}
+_CLIENT = "#user=user#password-env=THE_PASSWORD#mechanism=OAUTHBEARER"
+NEEDED_BY_KAFKA = {
+    "token-file": "#mechanism=OAUTHBEARER",
+    "token-url": _CLIENT,
+    "proxy": f"{_CLIENT}#token-url=http://login.invalid/",
+}
 
 
 def secrets(scheme: Scheme, secret: Path, place: str) -> Iterator[str]:
@@ -220,6 +227,7 @@ def secrets(scheme: Scheme, secret: Path, place: str) -> Iterator[str]:
             value = SECRET[option.kind.shape].format(secret=secret, place=place)
             value = CANARY if option.name.endswith("password") else value
             needed = NEEDED.get(option.name.partition("-")[0], "")
+            needed += NEEDED_BY_KAFKA.get(option.name, "") if scheme.name == "kafka" else ""
             yield f"{login}#{option.name}={value}{needed}"
 
 

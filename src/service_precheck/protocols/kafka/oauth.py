@@ -18,8 +18,8 @@ from service_precheck.targets.target import Target
 from service_precheck.targets.values import Wrong
 
 DEFAULT_LIFETIME_SECONDS = 300
-# Renew a token after this part of its lifetime, as Kafka's Java client does.
-RENEW_AFTER = 0.8
+RENEW_AFTER = 0.8  # of a token's lifetime, as in Kafka's Java client
+_GRANT = {"grant_type": "client_credentials"}
 _HEADERS = {"Content-Type": "application/x-www-form-urlencoded", "User-Agent": "service-precheck"}
 # The usual hints name options that apply only to the brokers.
 _HINTS: dict[Cause | None, str] = {
@@ -40,9 +40,10 @@ class Token:
 
 
 def endpoint(text: str) -> http1.Location:
-    """Return the parts of a token endpoint's URL. Raises Wrong."""
+    """Return the parts of a token endpoint's URL, and mask its parameters. Raises Wrong."""
     if "@" in text or not (url := follow(http1.Location("", "", 0, ""), text)):
         raise Wrong("the URL is not valid")
+    keep_secret(text.partition("=")[2])
     return url
 
 
@@ -64,9 +65,8 @@ def access_token(target: Target, attempt: Attempt, login: tuple[str, str]) -> st
 
 def _request(target: Target, attempt: Attempt, login: str) -> Token:
     url = endpoint(target.text("token-url"))
-    form = {"scope": " ".join(target.texts("scope")), "audience": target.text("audience")}
-    form = {name: value for name, value in form.items() if value}
-    body = urlencode({"grant_type": "client_credentials", **form}).encode()
+    form = dict(_GRANT, scope=" ".join(target.texts("scope")), audience=target.text("audience"))
+    body = urlencode({name: value for name, value in form.items() if value}).encode()
     headers = [("Host", url.authority), ("Authorization", login), *_HEADERS.items()]
     # This connection must not count as a sign that a broker exists.
     attempt, proxy = replace(attempt, accepted=[]), target.text("proxy")
