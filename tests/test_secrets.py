@@ -200,6 +200,7 @@ def bench(authority: Authority, tmp_path: Path) -> Iterator[Bench]:
 # The value that puts the canary into an option, for each form of value.
 SECRET = {
     "PATH": "{secret}",
+    "SECRET": CANARY,
     "NAME=PATH": "x-key={secret}",
     "NAME": "THE_PASSWORD",
     "NAME: VALUE": f"x-key: {CANARY}",
@@ -284,6 +285,9 @@ def with_canary(recording: Recording, secret: Path) -> Iterator[str]:
         yield f"{scheme.name}://{login_with_canary(scheme)}@{{place}}{rest}"
     start = recording.target if scheme.form == "object" else f"{scheme.name}://{{place}}{rest}"
     for given in secrets(scheme, secret, "{place}"):
+        if "OAUTHBEARER" in given:
+            # The recording has another login. kafka/test_tokens.py lets servers repeat tokens.
+            continue
         if not ("#cluster" in start and "#sentinel" in given):
             yield start + given
     if "{kubeconfig}" in rest:
@@ -389,7 +393,8 @@ SENT = [
     (name, given + ("#kubeconfig={kubeconfig}" if name == "kube" else ""))
     for name in schemes.BUILT_IN
     for given in secrets(scheme_of(name), Path("{secret}"), "{place}")
-    if "#password-" not in given
+    # Kafka gets a token only after a handshake, which these servers do not answer.
+    if "#password-" not in given and name != "kafka"
 ] + [("kube", "#kubeconfig={kubeconfig}")]
 
 
