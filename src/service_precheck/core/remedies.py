@@ -147,7 +147,7 @@ ADVICE = {
         "If you have your own certificate authority, mount its certificate from a ConfigMap or "
         "Secret and name the file: `#ca=/etc/ssl/ours.pem`. If the authority is a public one, the "
         "server probably does not send the intermediate certificate. `#insecure` accepts any "
-        "certificate, so it proves little.",
+        "certificate, so it proves little. Amazon RDS needs its CA bundle, `global-bundle.pem`.",
     ),
     Cause.TLS_CLIENT_CERT: Advice(
         "The server requires a client certificate. The target has none, or the server does not "

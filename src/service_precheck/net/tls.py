@@ -308,6 +308,8 @@ class TlsClient:
                 hint,
             )
         hint = "if you trust its issuer, add the issuer's certificate with #ca=PATH"
+        if ".rds." in self._name:
+            hint = "add #ca=PATH with RDS's CA bundle, global-bundle.pem"
         return blocked(
             Cause.TLS_UNTRUSTED, f"the certificate of {peer} is not trusted: {message}", hint
         )

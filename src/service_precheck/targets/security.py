@@ -6,6 +6,7 @@ Each protocol has its own way to send a login.
 from __future__ import annotations
 
 import base64
+import re
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
@@ -139,6 +140,22 @@ LOGIN = "#user=NAME#password-env=VARIABLE"
 USER_ALONE = "the user needs a password; add #password-file=PATH or #password-env=NAME"
 
 
+def _check_aws(target: Target) -> tuple[str, ...]:
+    given = dict(target.given)
+    if not target.flag("aws-iam"):
+        return ("#aws-region= has no effect; add #aws-iam",) if "aws-region" in given else ()
+    if "aws-region" in given and not re.fullmatch(r"[a-z-]+-\d+", target.text("aws-region")):
+        return ("#aws-region= is not a region; use a name like eu-central-1",)
+    conflicts = ("insecure", "unix-socket", "password-file", "password-env", "session-token-env")
+    fixes = [f"remove #{name}" for name in conflicts if given.get(name)]
+    fixes += ["remove the password"] if target.password else []
+    return tuple(f"#aws-iam logs in with a token, over verified TLS; {fix}" for fix in fixes)
+
+
+AWS_IAM = Option("aws-iam", FLAG, "log in with AWS's credential chain", False, check=_check_aws)
+AWS_REGION = Option("aws-region", TEXT, "the region for #aws-iam, if the host's name lacks it")
+
+
 def check_login(
     target: Target, *, user_alone: bool = False, password_alone: bool = False
 ) -> tuple[str, ...]:
@@ -192,8 +209,7 @@ def check_needs_login(
         return ()
     given = [f"#{name}{'' if target.flag(name) else '='}" for name in names if target.option(name)]
     given += [path] if path else []
-    has_password = any(name.startswith("password-") for name, _ in target.given)
-    missing = "#user=NAME" if has_password else LOGIN
+    missing = "#user=NAME" if target.has_password() else LOGIN
     return tuple(f"{what} needs a user; add {missing}" for what in given)
 
 
@@ -348,7 +364,7 @@ def wants_tls(target: Target) -> bool:
         return True
     if target.scheme.option("tls") is None:
         return False
-    names = {option.name for option in TLS_OPTIONS} - {"key"} | {_cert_key(target)}
+    names = {option.name for option in TLS_OPTIONS} - {"key"} | {_cert_key(target), "aws-iam"}
     return target.option("tls") in (True, "require") or any(
         name in names and value is not False for name, value in target.given
     )
@@ -380,14 +396,11 @@ def check_tls_choice(target: Target) -> tuple[str, ...]:
     """
     given = [value for name, value in target.given if name == "tls"]
     if given and given[0] in (False, "off", "prefer") and wants_tls(target):
+        other = "#aws-iam" if ("aws-iam", True) in target.given else "another TLS option"
         if given[0] == "prefer":
-            return (
-                (
-                    "#tls=prefer does not check the certificate, but another TLS option does; "
-                    "remove #tls=prefer"
-                ),
-            )
-        return ("#tls= turns TLS off, but another TLS option needs it; remove one of them",)
+            message = f"#tls=prefer does not check the certificate, but {other} does"
+            return (f"{message}; remove #tls=prefer",)
+        return (f"#tls= turns TLS off, but {other} needs it; remove one of them",)
     return _check_tls(target)
 
 

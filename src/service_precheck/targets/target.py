@@ -337,7 +337,7 @@ class Target:
     def has_login(self) -> bool:
         """Return True if the target contains a secret, or names a file that does."""
         return str(self) != self.spelled() or any(
-            name.endswith(("-file", "-env")) for name, _ in self.given
+            name.endswith(("-file", "-env", "aws-iam")) for name, _ in self.given
         )
 
     def has_password(self) -> bool:
@@ -345,7 +345,8 @@ class Target:
 
         A user without a password may be a token, a secret.
         """
-        return bool(self.password) or any(name.startswith("password-") for name, _ in self.given)
+        named = any(name.startswith("password-") for name, _ in self.given)
+        return bool(self.password) or named or ("aws-iam", True) in self.given
 
     def where(self) -> str:
         """Return `host:port`, or only the host if there is no port.

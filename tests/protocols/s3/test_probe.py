@@ -9,10 +9,10 @@ from types import SimpleNamespace
 import pytest
 
 from service_precheck.core.errors import OperatorError
+from service_precheck.net import sigv4
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.http1 import Location
-from service_precheck.protocols.s3 import login
 from service_precheck.targets import grammar
 from tests.bed.asking import Ask, probe
 from tests.bed.mistakes import reports
@@ -42,10 +42,10 @@ def test_the_signatures_in_the_documentation_of_aws(
 ) -> None:
     """The signatures are the same as in the examples of the Amazon S3 API Reference."""
     day = SimpleNamespace(strftime=time.strftime, gmtime=lambda: time.gmtime(1369353600))
-    monkeypatch.setattr(login, "time", day)
-    keys = login.Keys("AKIAIOSFODNN7EXAMPLE", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", token="")
+    monkeypatch.setattr(sigv4, "time", day)
+    keys = sigv4.Keys("AKIAIOSFODNN7EXAMPLE", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", token="")
     location = Location("https", "examplebucket.s3.amazonaws.com", 443, f"/?{query}")
-    headers = dict(login.sign(keys, "us-east-1", "GET", location))
+    headers = dict(sigv4.sign(keys, "us-east-1", "GET", location))
     assert headers["Authorization"].endswith(f"Signature={signature}")
 
 

@@ -7,6 +7,8 @@ from typing import Self
 
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.security import (
+    AWS_IAM,
+    AWS_REGION,
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
     STARTTLS,
@@ -34,6 +36,8 @@ def _read_query(text: str) -> str:
 
 OPTIONS = (
     *LOGIN_OPTIONS,
+    AWS_IAM,
+    AWS_REGION,
     ON_AUTH_REFUSED,
     Option(
         "role",
@@ -59,7 +63,7 @@ OPTIONS = (
     STARTTLS,
     *TLS_OPTIONS,
 )
-NEED_LOGIN = ("role", "max-lag", "table", "query", "galera")
+NEED_LOGIN = ("aws-iam", "role", "max-lag", "table", "query", "galera")
 
 
 @dataclass(frozen=True)

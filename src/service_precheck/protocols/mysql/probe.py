@@ -64,6 +64,10 @@ DELAYED_HINT = (
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Check that the server accepts the login and passes the checks that the options add."""
     try_tls_files(target, attempt)
+    if target.flag("aws-iam"):
+        from service_precheck.targets import aws  # noqa: PLC0415 only for this option
+
+        target = aws.with_token(target, attempt)
     spec = Spec.from_target(target)
     password = credentials.password(target) if spec.user else ""
     with _connect(target, attempt) as connection:
@@ -299,6 +303,7 @@ SCHEMES = (
         databases=True,
         floor=0.1,
         check=check,
+        requires=credentials.aws_requirements,
         common_name=True,
     ),
 )

@@ -10,6 +10,8 @@ from typing import Self
 
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.security import (
+    AWS_IAM,
+    AWS_REGION,
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
     STARTTLS,
@@ -53,6 +55,8 @@ OPTIONS = (
     ),
     Option("options", TEXT, "settings for the session, as in libpq: -c role=reader"),
     *LOGIN_OPTIONS,
+    AWS_IAM,
+    AWS_REGION,
     ON_AUTH_REFUSED,
     Option(
         "unix-socket",
@@ -62,7 +66,7 @@ OPTIONS = (
     STARTTLS,
     *TLS_OPTIONS,
 )
-NEED_LOGIN = ("role", "max-lag", "table", "query")
+NEED_LOGIN = ("aws-iam", "role", "max-lag", "table", "query")
 
 
 @dataclass(frozen=True)

@@ -11,10 +11,9 @@ from urllib.parse import quote
 from service_precheck.net import http1
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.http1 import Response
+from service_precheck.net.sigv4 import Keys, sign
 from service_precheck.targets.fetch import fetch
 from service_precheck.targets.target import Target
-
-from .login import Keys, sign
 
 _TLS_HINT = "if the server requires TLS, use s3s://"
 

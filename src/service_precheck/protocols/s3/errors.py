@@ -23,8 +23,8 @@ _CODES = {
         Cause.MISSING_OBJECT,
         "the name of a bucket has 3 to 63 characters: a-z, 0-9, hyphens and dots",
     ),
-    "InvalidToken": (Cause.AUTH_REFUSED, "check the variable in #session-token-env="),
-    "InvalidTokenId": (Cause.AUTH_REFUSED, "check the variable in #session-token-env="),
+    "InvalidToken": (Cause.AUTH_REFUSED, "check #session-token-env=, or the AWS_* variables"),
+    "InvalidTokenId": (Cause.AUTH_REFUSED, "check #session-token-env=, or the AWS_* variables"),
     "NoSuchBucket": (Cause.MISSING_OBJECT, ""),
     "SignatureDoesNotMatch": (
         Cause.AUTH_REFUSED,
@@ -53,7 +53,7 @@ def explain(error: ServerError, client: Client, spec: Spec) -> NotReady:
     if 300 <= status < 400 or code == "IllegalLocationConstraintException":
         return blocked(Cause.REDIRECT, seen, _other_region(error, spec))
     if status == 403 and client.keys is None:
-        hint = "log in with #user=ACCESS_KEY and #password-env= or #password-file="
+        hint = "log in with #user=ACCESS_KEY and #password-env= or #password-file=, or #aws-iam"
         return blocked(Cause.AUTH_REQUIRED, seen, hint)
     if status == 403:
         hint = "allow the user s3:ListBucket"

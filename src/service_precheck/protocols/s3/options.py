@@ -8,7 +8,7 @@ from typing import Self
 from service_precheck.core.text import percent_decoded
 from service_precheck.net.addresses import plain_host
 from service_precheck.targets.proxies import PROXY
-from service_precheck.targets.security import LOGIN_OPTIONS, ON_AUTH_REFUSED, check_login
+from service_precheck.targets.security import AWS_IAM, LOGIN_OPTIONS, ON_AUTH_REFUSED, check_login
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import VARIABLE
 
@@ -19,6 +19,7 @@ OPTIONS = (
         VARIABLE,
         "an environment variable that contains the session token of temporary keys",
     ),
+    AWS_IAM,
     ON_AUTH_REFUSED,
     PROXY,
 )
@@ -54,8 +55,11 @@ class Spec:
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    errors = [*check_login(target)]
-    if target.text("session-token-env") and not (target.text("user") or target.user):
+    iam, user = target.flag("aws-iam"), target.text("user") or target.user
+    errors = [*check_login(target, user_alone=iam, password_alone=iam)]
+    if iam and (user or not target.scheme.plain):
+        errors.append("#aws-iam finds the access key, and needs TLS; use s3s:// without a user")
+    if target.text("session-token-env") and not (user or iam):
         errors.append("#session-token-env= needs a user; add #user=ACCESS_KEY")
     if target.query:
         errors.append("the target has a query; remove it, or write %3F for a ? in an object's name")

@@ -23,13 +23,15 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.http1 import Response
+from service_precheck.net.http1 import Response, check_header
+from service_precheck.net.sigv4 import Keys
+from service_precheck.system.files import secret_from_environment
+from service_precheck.targets import credentials
 from service_precheck.targets.security import NO_LOGIN, TLS_OPTIONS, try_tls_files
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from .client import Client, ServerError, field, is_region, is_s3, quoted
 from .errors import explain
-from .login import read_keys
 from .options import OPTIONS, Spec, check
 
 
@@ -37,7 +39,10 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the store works, and has the bucket and the object that the target names."""
     try_tls_files(target, attempt, "http/1.1")
     spec = Spec.from_target(target)
-    client = Client(target, attempt, read_keys(target), spec.region)
+    keys = _read_keys(target, attempt)
+    if keys and (fault := check_header("x-amz-security-token", keys.token)):
+        raise blocked(Cause.LOCAL, fault)
+    client = Client(target, attempt, keys, spec.region)
     try:
         try:
             found = _check(client, spec)
@@ -50,6 +55,17 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     except ServerError as error:
         raise explain(error, client, spec) from error
     return ready(f"{client.peer}: {found}")
+
+
+def _read_keys(target: Target, attempt: Attempt) -> Keys | None:
+    """Return the keys of a target, or None if it has none. Raises NotReady."""
+    if target.flag("aws-iam"):
+        from service_precheck.targets import aws  # noqa: PLC0415 only for this option
+
+        return aws.find_keys(attempt)
+    access, variable = target.text("user") or target.user, target.text("session-token-env")
+    token = secret_from_environment(variable) if variable else ""
+    return Keys(access, credentials.password(target), token) if access else None
 
 
 def _check(client: Client, spec: Spec) -> str:
@@ -164,6 +180,7 @@ _S3 = Scheme(
     options=OPTIONS,
     floor=0.1,
     check=check,
+    requires=credentials.aws_requirements,
 )
 SCHEMES = (
     _S3,

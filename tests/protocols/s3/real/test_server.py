@@ -19,9 +19,9 @@ import urllib3
 from minio import MinioAdmin
 from minio.credentials.providers import AssumeRoleProvider, StaticProvider
 
+from service_precheck.net import sigv4
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
-from service_precheck.protocols.s3 import login
 from tests.bed.asking import Ask, probe
 from tests.bed.daemon import Daemon
 from tests.bed.facts import check_version
@@ -149,7 +149,7 @@ def test_a_wrong_clock(minio: MinIO, monkeypatch: pytest.MonkeyPatch, ask: Ask) 
     The hint shows its time.
     """
     late = SimpleNamespace(strftime=time.strftime, gmtime=lambda: time.gmtime(time.time() + 3600))
-    monkeypatch.setattr(login, "time", late)
+    monkeypatch.setattr(sigv4, "time", late)
     refused = ask(f"s3://{LOGIN}{minio.place}/uploads")
     assert (refused.cause, "RequestTimeTooSkewed" in refused.seen) == ("auth-refused", True)
     assert " GMT" in refused.hint

@@ -1,0 +1,71 @@
+"""A program that prints the result of botocore's credential chain as JSON. See `targets.aws`."""
+
+import json
+import os
+from bisect import bisect_left
+from contextlib import suppress
+
+from botocore.awsrequest import AWSRequest
+from botocore.config import Config
+from botocore.credentials import RefreshableCredentials
+from botocore.exceptions import BotoCoreError, ClientError, NoCredentialsError
+from botocore.session import Session
+
+from service_precheck.core.errors import NotReady
+from service_precheck.core.secrets import Secrets, printable
+
+from .command import keep_variables
+from .files import read_secret
+
+MAX_LIFETIME_SECONDS = 1800
+STATIC_LIFETIME_SECONDS = 60  # keys without an expiry may be in a file that changes
+_TEMPORARY_ERRORS = ("IDPCommunicationError", "Throttling")
+
+
+def main() -> None:
+    """Print the keys and their lifetime in seconds, or a masked error."""
+    with Secrets():
+        keep_variables({k: v for k, v in os.environ.items() if not k.endswith(("_FILE", "_URI"))})
+        with suppress(KeyError, NotReady):
+            read_secret(os.environ["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"])
+        try:
+            result = _find_keys()
+        except ClientError as error:
+            refused = error.response["ResponseMetadata"]["HTTPStatusCode"] in (400, 401, 403)
+            refused &= error.response["Error"].get("Code") not in _TEMPORARY_ERRORS
+            result = {"refused": refused, "error": printable(str(error))}
+        except (BotoCoreError, OSError, ValueError) as error:
+            result = {"error": printable(str(error))}
+        except Exception as error:
+            # The message may quote a damaged reply, with keys in it.
+            result = {"error": f"botocore raised {type(error).__name__}"}
+    print(json.dumps(result))
+
+
+def _find_keys() -> dict[str, object]:
+    session = Session()
+    region = os.environ.get("AWS_REGION") or session.get_config_variable("region")
+    session.set_config_variable("region", region)
+    # An empty setting would turn verification off.
+    bundle = session.get_config_variable("ca_bundle") or os.environ.get("REQUESTS_CA_BUNDLE")
+    session.set_config_variable("ca_bundle", bundle or True)
+    config = Config(connect_timeout=4, read_timeout=10, retries={"total_max_attempts": 1})
+    session.set_default_client_config(config)
+    session.register("request-created", _protect_tokens)
+    if (credentials := session.get_credentials()) is None:
+        raise NoCredentialsError
+    keys, lifetime = credentials.get_frozen_credentials(), STATIC_LIFETIME_SECONDS
+    if isinstance(credentials, RefreshableCredentials):
+        # botocore has no public attribute for the expiry.
+        lifetime = bisect_left(range(MAX_LIFETIME_SECONDS), True, key=credentials.refresh_needed)
+    fields = (keys.access_key, keys.secret_key, keys.token or "", region or "")
+    return {"keys": fields, "lifetime": lifetime - 1}
+
+
+def _protect_tokens(request: AWSRequest, **_: object) -> None:
+    """Mask the tokens in a request. Raise ValueError if they would travel without TLS."""
+    keep_variables(dict(request.headers))
+    if isinstance(request.data, dict):
+        keep_variables({name: str(value) for name, value in request.data.items()})
+    if not request.url.lower().startswith("https://"):
+        raise ValueError(f"{request.url} lacks TLS; use https:// in AWS_ENDPOINT_URL_STS")
