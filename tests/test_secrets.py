@@ -200,7 +200,6 @@ def bench(authority: Authority, tmp_path: Path) -> Iterator[Bench]:
 # The value that puts the canary into an option, for each form of value.
 SECRET = {
     "PATH": "{secret}",
-    "SECRET": CANARY,
     "NAME=PATH": "x-key={secret}",
     "NAME": "THE_PASSWORD",
     "NAME: VALUE": f"x-key: {CANARY}",
@@ -394,7 +393,7 @@ SENT = [
     for name in schemes.BUILT_IN
     for given in secrets(scheme_of(name), Path("{secret}"), "{place}")
     # Kafka gets a token only after a handshake, which these servers do not answer.
-    if "#password-" not in given and name != "kafka"
+    if "#password-" not in given and not (name == "kafka" and "#token-file" in given)
 ] + [("kube", "#kubeconfig={kubeconfig}")]
 
 

@@ -43,9 +43,7 @@ OPTIONS = (
     Option("sentinel-user", USER, "the user to log in to the sentinel as"),
     Option("sentinel-password-file", SECRET_PATH, "a file with the sentinel's password"),
     Option("sentinel-password-env", VARIABLE, "a variable with the sentinel's password"),
-    Option(
-        "sentinel-password", Kind("SECRET", keep_secret), "the sentinel's password", secret=True
-    ),
+    Option("sentinel-password", Kind("TEXT", keep_secret), "the sentinel's password", secret=True),
     Option("unix-socket", PATH, "a Unix socket to connect to instead of the host"),
 )
 
