@@ -1,6 +1,7 @@
 # Build the image on any machine with Docker:
 #
 #     docker build -t service-precheck .
+#     docker build -t service-precheck:full --build-arg VARIANT=full .
 #
 # `make image` builds the same files on Debian 12, with a reproducible digest (docs/image.md).
 
@@ -12,7 +13,8 @@ COPY requirements requirements
 RUN python3 -m venv /venv && /venv/bin/pip install --require-hashes -r requirements/build.txt
 COPY . .
 ARG TARGETARCH
-RUN /venv/bin/python -m image.root /image --architecture "$TARGETARCH"
+ARG VARIANT=default
+RUN /venv/bin/python -m image.root /image --architecture "$TARGETARCH" --variant "$VARIANT"
 
 # A test compares these settings with those of `make image`.
 FROM scratch

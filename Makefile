@@ -140,10 +140,10 @@ bench-outages: .venv/dev.stamp ## measure the monitor in ten outages of a real a
 	$(BIN)/python -m bench.outages $(ARGS)
 
 .PHONY: image
-image: dist/image.stamp ## build the container image in dist/image (needs Debian 12)
+image: dist/image.stamp ## build the container images in dist (needs Debian 12)
 
 .PHONY: image-test
-image-test: dist/image.stamp dist/package.stamp ## test the container image (needs root and runc)
+image-test: dist/image.stamp dist/package.stamp ## test the container images (needs root and runc)
 	@$(BIN)/python -m tools.servers image
 	$(PYTEST) tests/image $(ARGS)
 
@@ -161,7 +161,7 @@ release-check: image package ## check that the change log, the tag and the built
 
 # This builds nothing: it pushes the files that an earlier job built and tested.
 .PHONY: release-image
-release-image: .venv/dev.stamp ## push the image to IMAGE_REPOSITORY and sign it
+release-image: .venv/dev.stamp ## push the images to IMAGE_REPOSITORY and sign them
 	$(BIN)/python -m image.release image
 
 .PHONY: lock
@@ -234,7 +234,7 @@ python:
 	$(BIN)/python -m pip install --quiet --no-deps --require-hashes -r requirements/fuzz.txt
 	@touch $@
 
-dist/image.stamp: $(shell find src image -type f -not -name '*.pyc' 2>/dev/null) pyproject.toml LICENSE requirements/image.txt | .venv/dev.stamp
+dist/image.stamp: $(shell find src image -type f -not -name '*.pyc' 2>/dev/null) pyproject.toml LICENSE $(wildcard requirements/image*.txt) | .venv/dev.stamp
 	$(BIN)/python -m image.build
 	@touch $@
 

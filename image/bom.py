@@ -19,7 +19,13 @@ from .wheels import Wheel
 
 DOCUMENT_ID = "SPDXRef-DOCUMENT"
 # The licences of packages whose metadata is ambiguous, according to their licence files.
-LICENCES = {"argcomplete": "Apache-2.0", "Jinja2": "BSD-3-Clause"}
+LICENCES = {
+    "argcomplete": "Apache-2.0",
+    "botocore": "Apache-2.0",
+    "Jinja2": "BSD-3-Clause",
+    "pymssql": "LGPL-2.1-or-later",
+    "python-dateutil": "Apache-2.0 AND BSD-3-Clause",
+}
 
 
 def write(

@@ -1,4 +1,4 @@
-"""Build the container image for amd64 and arm64, and its bill of materials.
+"""Build the container images for amd64 and arm64, and their bills of materials.
 
     python -m image.build [--output dist] [--offline]
 
@@ -13,16 +13,19 @@ import json
 import os
 import shutil
 import sys
+from collections.abc import Callable
 from datetime import UTC, datetime
+from functools import cache
 from pathlib import Path
 
 from . import bom, layout, root, wheels
 from .packages import MACHINES, Archive, Failed
 from .toolchain import Toolchain, native_architecture
+from .variants import Variant
 
 
 def main() -> None:
-    """Build the container image and its bill of materials."""
+    """Build the container images and their bills of materials."""
     parser = argparse.ArgumentParser(description=main.__doc__)
     parser.add_argument("--output", type=Path, default=wheels.PROJECT / "dist", metavar="DIR")
     parser.add_argument(
@@ -36,10 +39,28 @@ def main() -> None:
 
 
 def build(output: Path, *, offline: bool) -> None:
-    """Write the OCI layout, its archive and the bill of materials to the folder `output`."""
+    """Write both images to the folder `output`."""
     archives = {name: Archive(name, update=not offline) for name in MACHINES}
     toolchain = Toolchain(archives[native_architecture()])
     project = wheels.build()
+    sources = {
+        architecture: root.Layers(archive, toolchain, project, offline=offline)
+        for architecture, archive in archives.items()
+    }
+    # The images have layers in common.
+    compress = cache(toolchain.compress)
+    for variant in Variant:
+        _write(variant, output, project, sources, compress)
+
+
+def _write(
+    variant: Variant,
+    output: Path,
+    project: wheels.Wheel,
+    sources: dict[str, root.Layers],
+    compress: Callable[[bytes], bytes],
+) -> None:
+    """Write the OCI layout of an image, its archive and its bill of materials."""
     metadata = project.distribution.metadata
     name, version = metadata["Name"], metadata["Version"]
     created = datetime.fromtimestamp(int(os.environ.get("SOURCE_DATE_EPOCH", "0")), UTC)
@@ -52,24 +73,23 @@ def build(output: Path, *, offline: bool) -> None:
 
     partial = output / "image.partial"
     shutil.rmtree(partial, ignore_errors=True)
-    image = layout.Layout(partial, created, toolchain.compress)
+    image = layout.Layout(partial, created, compress)
     descriptors = []
     contents = []
-    for architecture, archive in archives.items():
-        dependencies = wheels.download(architecture, offline=offline)
-        layers = root.collect(archive, toolchain, dependencies, project)
+    for architecture, source in sources.items():
+        layers = source.of(variant)
         descriptors.append(image.image(architecture, layers, labels))
         print(f"{architecture}: {_sizes(partial, descriptors[-1])}")
         files = (file for layer in layers.values() for file in layer.values())
         packages = {file.package for file in files if file.package}
         contents += [bom.debian_entry(package, architecture) for package in packages]
-        contents += [bom.wheel_entry(wheel, architecture) for wheel in dependencies]
-    digest = image.finish(descriptors, f"localhost/{name}:{version}", labels)
-    image.archive(output / f"{name}-image.tar")
-    bom.write(output / "image.spdx.json", project, digest, created, contents)
-    shutil.rmtree(output / "image", ignore_errors=True)
-    partial.rename(output / "image")
-    print(f"{output / 'image'}: {digest}")
+        contents += [bom.wheel_entry(wheel, architecture) for wheel in source.wheels(variant)]
+    digest = image.finish(descriptors, f"localhost/{name}:{variant.suffixed(version)}", labels)
+    image.archive(output / variant.archive)
+    bom.write(output / variant.bill, project, digest, created, contents)
+    shutil.rmtree(output / variant.folder, ignore_errors=True)
+    partial.rename(output / variant.folder)
+    print(f"{output / variant.folder}: {digest}")
 
 
 def _sizes(folder: Path, descriptor: layout.Json) -> str:

@@ -1,8 +1,8 @@
 """Release the files in `dist`, which `make image package` builds.
 
     python -m image.release check     check that all versions agree, and write dist/SHA256SUMS
-    python -m image.release image     check, then push the image to $IMAGE_REPOSITORY and sign it
-    python -m image.release dry-run   check, then push the image to a temporary local registry
+    python -m image.release image     check, then push the images to $IMAGE_REPOSITORY and sign them
+    python -m image.release dry-run   check, then push the images to a temporary local registry
 
 A dry run cannot sign or upload anything, because this needs the identity of the CI job. It prints
 the commands that a release would run. $RELEASE_TAG is the tag of the release, if there is one.
@@ -29,11 +29,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from .packages import Failed
+from .variants import Variant
 
 ROOT = Path(__file__).resolve().parent.parent
 DIST = Path(os.environ.get("PRECHECK_TEST_DIST", ROOT / "dist"))
-ARCHIVE = "service-precheck-image.tar"
-BILL = "image.spdx.json"
 REGISTRY = """
 version: 0.1
 storage:
@@ -81,7 +80,8 @@ def check() -> None:
     if missing:
         problems.append(f"{DIST} does not contain {', '.join(missing)}; run `make image package`")
     else:
-        problems += _labels(version) + _metadata(version)
+        problems += (problem for variant in Variant for problem in _labels(variant, version))
+        problems += _metadata(version)
     if problems:
         raise Failed("; ".join(problems))
     sums = [f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.name}" for path in artefacts]
@@ -90,36 +90,42 @@ def check() -> None:
 
 
 def release() -> None:
-    """Push the image to $IMAGE_REPOSITORY and sign it. Raise Failed if a step fails."""
+    """Push the images to $IMAGE_REPOSITORY and sign them. Raise Failed if a step fails."""
     repository = os.environ.get("IMAGE_REPOSITORY", "")
     if not repository:
         raise Failed(
             "IMAGE_REPOSITORY is not set; use a name like registry.example/service-precheck"
         )
     check()
-    pushed = _push(f"{repository}:{_version()}")
-    for command in _signing(f"{repository}@{pushed}"):
-        _run(command)
+    for variant in Variant:
+        pushed = _push(variant, repository)
+        for command in _signing(variant, f"{repository}@{pushed}"):
+            _run(command)
 
 
 def dry_run() -> None:
     """Do everything except signing and uploading. Raise Failed if a step fails."""
     check()
     with _registry() as address:
-        repository = f"{address}/service-precheck"
-        pushed = _push(f"{repository}:{_version()}", "--dest-tls-verify=false")
-        raw = subprocess.check_output(
-            ["skopeo", "inspect", "--raw", "--tls-verify=false", f"docker://{repository}@{pushed}"]
-        )
-        if f"sha256:{hashlib.sha256(raw).hexdigest()}" != pushed:
-            raise Failed(f"the registry returned another image than the pushed {pushed}")
-        print(f"pushed {pushed}, and the registry returned the same image")
+        for variant in Variant:
+            _rehearse(variant, f"{address}/service-precheck")
+    print("a release would upload:", *(path.name for path in _artefacts(_version())[:2]))
+
+
+def _rehearse(variant: Variant, repository: str) -> None:
+    """Push an image to a local registry, and print the commands that would sign it."""
+    pushed = _push(variant, repository, "--dest-tls-verify=false")
+    raw = subprocess.check_output(
+        ["skopeo", "inspect", "--raw", "--tls-verify=false", f"docker://{repository}@{pushed}"]
+    )
+    if f"sha256:{hashlib.sha256(raw).hexdigest()}" != pushed:
+        raise Failed(f"the registry returned another image than the pushed {pushed}")
+    print(f"pushed {pushed}, and the registry returned the same image")
     reference = f"$IMAGE_REPOSITORY@{pushed}"
-    for command in _signing(reference):
+    for command in _signing(variant, reference):
         print(
             "a release would run:", shlex.join(command).replace(shlex.quote(reference), reference)
         )
-    print("a release would upload:", *(path.name for path in _artefacts(_version())[:2]))
 
 
 def _version() -> str:
@@ -129,20 +135,21 @@ def _version() -> str:
 
 def _artefacts(version: str) -> list[Path]:
     name = f"service_precheck-{version}"
-    files = (f"{name}-py3-none-any.whl", f"{name}.tar.gz", ARCHIVE, BILL)
+    images = (file for variant in Variant for file in (variant.archive, variant.bill))
+    files = (f"{name}-py3-none-any.whl", f"{name}.tar.gz", *images)
     return [DIST / file for file in files]
 
 
-def _labels(version: str) -> list[str]:
+def _labels(variant: Variant, version: str) -> list[str]:
     """Return the errors in the image's labels and in its bill of materials."""
-    with tarfile.open(DIST / ARCHIVE) as archive:
+    with tarfile.open(DIST / variant.archive) as archive:
         digest = json.loads(_read(archive, "index.json"))["manifests"][0]["digest"]
         index = json.loads(_read(archive, f"blobs/sha256/{digest.removeprefix('sha256:')}"))
     labelled = index["annotations"]["org.opencontainers.image.version"]
-    bill = json.loads((DIST / BILL).read_text())["documentNamespace"]
+    bill = json.loads((DIST / variant.bill).read_text())["documentNamespace"]
     problems = [] if labelled == version else [f"the image has version {labelled}, not {version}"]
     if digest.removeprefix("sha256:") not in bill:
-        problems.append(f"{BILL} describes another image than the one in {ARCHIVE}")
+        problems.append(f"{variant.bill} describes another image than the one in {variant.archive}")
     return problems
 
 
@@ -159,28 +166,28 @@ def _metadata(version: str) -> list[str]:
 def _read(archive: tarfile.TarFile, name: str) -> bytes:
     reader = archive.extractfile(name)
     if reader is None:
-        raise Failed(f"{ARCHIVE} does not contain {name}")
+        raise Failed(f"{archive.name!s} does not contain {name}")
     return reader.read()
 
 
-def _push(target: str, *options: str) -> str:
+def _push(variant: Variant, repository: str, *options: str) -> str:
     """Push the images of all architectures, and return their digest."""
     if not shutil.which("skopeo"):
         raise Failed("this needs skopeo; install the Debian package skopeo")
     with tempfile.NamedTemporaryFile() as digest:
-        source = f"oci-archive:{DIST / ARCHIVE}"
+        source = f"oci-archive:{DIST / variant.archive}"
         # The pushed image must have the digest that was tested.
         command = ["skopeo", "copy", "--all", "--preserve-digests", "--digestfile", digest.name]
-        _run([*command, *options, source, f"docker://{target}"])
+        _run([*command, *options, source, f"docker://{repository}:{variant.suffixed(_version())}"])
         return Path(digest.name).read_text().strip()
 
 
-def _signing(image: str) -> list[list[str]]:
+def _signing(variant: Variant, image: str) -> list[list[str]]:
     """Return the commands that sign an image.
 
     They need no key: CI confirms the identity of the job.
     """
-    predicate = ["--type", "spdxjson", "--predicate", str(DIST / BILL)]
+    predicate = ["--type", "spdxjson", "--predicate", str(DIST / variant.bill)]
     return [
         ["cosign", "sign", "--yes", "--recursive", image],
         ["cosign", "attest", "--yes", *predicate, image],

@@ -1,10 +1,12 @@
 """Collect the files of the image.
 
-    python -m image.root DIR [--architecture arm64]    # write them to a folder, for the Dockerfile
+    python -m image.root DIR [--architecture arm64] [--variant full]    # for the Dockerfile
 
 There are three layers: Debian's files, our dependencies, and our own wheel. So for a new release, a
 node usually downloads only the last one. Each module is a .pyc file in the place of its source.
 Python imports such files itself, and never has to compile or write anything.
+
+The image `full` has the same three layers, and two more below our wheel.
 """
 
 from __future__ import annotations
@@ -12,11 +14,13 @@ from __future__ import annotations
 import argparse
 import fnmatch
 import io
+import re
 import subprocess
 import sys
 import tempfile
 from collections.abc import Iterable
 from dataclasses import replace
+from functools import cache, partial
 from pathlib import Path
 
 from elftools.elf.dynamic import DynamicSegment
@@ -27,6 +31,7 @@ from . import wheels
 from .layout import File, Layer, tar_of
 from .packages import MACHINES, Archive, Failed, Package
 from .toolchain import STDLIB, STDLIB_PACKAGES, Toolchain, native_architecture
+from .variants import Variant
 
 PYTHON = "usr/bin/python3.11"
 SITE_PACKAGES = "usr/lib/python3/dist-packages"
@@ -38,15 +43,18 @@ OMITTED_MODULES = (
     *("test", "unittest", "doctest", "pdb", "pydoc*", "venv", "_*test*", "_xx*", "xx*"),
     # interactive use, graphics and sound
     *("curses", "_curses*", "readline", "turtle", "audioop", "ossaudiodev"),
-    # databases, mailboxes and XML
-    *("sqlite3", "_sqlite3", "dbm", "_dbm", "mailbox", "xml", "xmlrpc"),
+    # databases and mailboxes
+    *("sqlite3", "_sqlite3", "dbm", "_dbm", "mailbox", "xmlrpc"),
     # modules that need further shared libraries
     *("bz2", "_bz2", "lzma", "_lzma", "crypt", "_crypt", "nis", "_uuid"),
-    # East Asian encodings
-    *("_codecs_*", "_multibytecodec"),
     # Python versions of C modules
     *("_pydecimal", "_pyio"),
 )
+# Only the image `full` has XML, for botocore, and the East Asian encodings, for database drivers.
+FULL_MODULES = ("xml", "_codecs_*", "_multibytecodec")
+# Files of wheels that are not in the image: scripts, and botocore's descriptions of all AWS
+# services that provide no credentials (17 MB).
+OMITTED_FILES = re.compile(r"[^/]+\.data/scripts/|botocore/data/(?!(signin|sso|sso-oidc|sts)/).+/")
 # These packages contain the shared libraries that Python and the wheels need.
 LIBRARY_PACKAGES = ("libc6", "libgcc-s1", "libexpat1", "libffi8", "libssl3", "zlib1g")
 # libc loads this library when a thread calls pthread_exit, without naming it in an ELF header.
@@ -66,12 +74,12 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=main.__doc__)
     parser.add_argument("folder", type=Path)
     parser.add_argument("--architecture", choices=MACHINES, help="default: that of this machine")
+    parser.add_argument("--variant", type=Variant, choices=Variant, default=Variant.DEFAULT)
     options = parser.parse_args()
     try:
         native = Archive(native_architecture())
         archive = Archive(options.architecture) if options.architecture else native
-        dependencies = wheels.download(archive.architecture)
-        layers = collect(archive, Toolchain(native), dependencies, wheels.build())
+        layers = Layers(archive, Toolchain(native), wheels.build()).of(options.variant)
     except Failed as error:
         sys.exit(f"image: {error}")
     options.folder.mkdir(parents=True, exist_ok=True)
@@ -79,24 +87,57 @@ def main() -> None:
         subprocess.run(["tar", "-xp"], cwd=options.folder, input=tar_of(layer, epoch=0), check=True)
 
 
-def collect(
-    archive: Archive, toolchain: Toolchain, dependencies: list[wheels.Wheel], project: wheels.Wheel
-) -> dict[str, Layer]:
-    """Return the layers by their descriptions, lowest first."""
-    libraries = _unpack(dependencies)
-    debian = _python(archive)
-    _add_dynamic_linker(debian, archive)
-    _add_shared_libraries(debian, archive, [*debian.values(), *libraries.values()])
-    _add_certificates(debian, archive, toolchain)
-    _add_package_data(debian, archive)
-    return {
-        "files from Debian 12": _compile(debian, toolchain),
-        "requirements/image.txt": _compile(libraries, toolchain),
-        project.filename: _compile(_unpack([project]) | _scripts(project), toolchain),
-    }
+class Layers:
+    """Builds the layers for the architecture of `archive`, each of them once."""
+
+    def __init__(
+        self,
+        archive: Archive,
+        toolchain: Toolchain,
+        project: wheels.Wheel,
+        *,
+        offline: bool = False,
+    ) -> None:
+        self._archive, self._toolchain = archive, toolchain
+        self.wheels = cache(
+            partial(wheels.download, architecture=archive.architecture, offline=offline)
+        )
+        self._libraries = _unpack(self.wheels(Variant.DEFAULT))
+        python = _python(archive, (*OMITTED_MODULES, *FULL_MODULES))
+        self._debian = self._complete(python, self._libraries)
+        self._bottom = {
+            "files from Debian 12": _compile(self._debian, toolchain),
+            Variant.DEFAULT.lock_file: _compile(self._libraries, toolchain),
+        }
+        self._top = {project.filename: _compile(_unpack([project]) | _scripts(project), toolchain)}
+
+    def of(self, variant: Variant) -> dict[str, Layer]:
+        """Return the layers of an image by their descriptions, lowest first."""
+        if variant is Variant.DEFAULT:
+            return self._bottom | self._top
+        libraries = _unpack(self.wheels(variant))
+        debian = _python(self._archive, OMITTED_MODULES) | _character_sets(self._archive)
+        middle = {
+            "more files from Debian 12": self._added(self._complete(debian, libraries)),
+            variant.lock_file: self._added(libraries),
+        }
+        return self._bottom | middle | self._top
+
+    def _complete(self, debian: Layer, libraries: Layer) -> Layer:
+        """Add the other files from Debian that Python and the libraries need. Return `debian`."""
+        _add_dynamic_linker(debian, self._archive)
+        _add_shared_libraries(debian, self._archive, debian | libraries)
+        _add_certificates(debian, self._archive, self._toolchain)
+        _add_package_data(debian, self._archive)
+        return debian
+
+    def _added(self, files: Layer) -> Layer:
+        """Return a layer with those files that the default image lacks."""
+        paths = files.keys() - self._debian.keys() - self._libraries.keys()
+        return _compile({path: files[path] for path in sorted(paths)}, self._toolchain)
 
 
-def _python(archive: Archive) -> Layer:
+def _python(archive: Archive, omitted_modules: tuple[str, ...]) -> Layer:
     """Return the interpreter and its standard library."""
     interpreter = archive.need("python3.11-minimal")
     layer = {
@@ -110,10 +151,18 @@ def _python(archive: Archive) -> Layer:
             relative = path.relative_to(folder)
             top_level = relative.name if path.suffix == ".so" else relative.parts[0]
             module = top_level.partition(".")[0]
-            omitted = any(fnmatch.fnmatch(module, pattern) for pattern in OMITTED_MODULES)
+            omitted = any(fnmatch.fnmatch(module, pattern) for pattern in omitted_modules)
             if not omitted and not path.is_symlink():
                 layer[f"{STDLIB}/{relative}"] = File(path.read_bytes(), package=package)
     return layer
+
+
+def _character_sets(archive: Archive) -> Layer:
+    """Return the modules of iconv(3). Without them, pymssql cannot even connect."""
+    libc = archive.need("libc6")
+    found = (libc.folder / "usr/lib" / archive.triplet / "gconv").rglob("*")
+    paths = (str(path.relative_to(libc.folder)) for path in found if path.is_file())
+    return {path: _read(libc, path) for path in paths}
 
 
 def _unpack(packages: Iterable[wheels.Wheel]) -> Layer:
@@ -122,6 +171,7 @@ def _unpack(packages: Iterable[wheels.Wheel]) -> Layer:
         f"{SITE_PACKAGES}/{path}": File(data)
         for wheel in packages
         for path, data in wheel.files().items()
+        if not OMITTED_FILES.match(path)
     }
 
 
@@ -164,10 +214,12 @@ def _add_dynamic_linker(layer: Layer, archive: Archive) -> None:
     layer[f"usr/{folder}/{name}"] = File(link=f"/{target}", package=libc)
 
 
-def _add_shared_libraries(layer: Layer, archive: Archive, files: Iterable[File]) -> None:
+def _add_shared_libraries(layer: Layer, archive: Archive, files: Layer) -> None:
     """Add the shared libraries that these files need, directly or indirectly."""
     packages = [archive.need(name) for name in LIBRARY_PACKAGES]
-    pending = [UNWINDER, *(name for file in files for name in _needed_libraries(file))]
+    needed = {name for file in files.values() for name in _needed_libraries(file)}
+    # Some wheels bring their own libraries.
+    pending = [UNWINDER, *(needed - {Path(path).name for path in files})]
     while pending:
         path = f"usr/lib/{archive.triplet}/{pending.pop()}"
         if path in layer:

@@ -13,9 +13,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from .packages import CACHE, MACHINES, Failed
+from .variants import Variant
 
 PROJECT = Path(__file__).resolve().parent.parent
-LOCK_FILE = PROJECT / "requirements/image.txt"
 # Debian 12 has glibc 2.36. pip prefers the platforms that come first.
 PLATFORMS = (*(f"manylinux_2_{minor}" for minor in range(36, 16, -1)), "manylinux2014")
 
@@ -48,16 +48,17 @@ def build() -> Wheel:
         return Wheel(path.name, path.read_bytes())
 
 
-def download(architecture: str, *, offline: bool = False) -> list[Wheel]:
+def download(variant: Variant, architecture: str, *, offline: bool = False) -> list[Wheel]:
     """Return the wheels in the lock file. pip checks their hashes, even if they are cached."""
-    lock_digest = hashlib.sha256(LOCK_FILE.read_bytes()).hexdigest()[:16]
+    lock_file = PROJECT / variant.lock_file
+    lock_digest = hashlib.sha256(lock_file.read_bytes()).hexdigest()[:16]
     folder = CACHE / "wheels" / f"{architecture}-{lock_digest}"
     _pip(
         "download",
         "--require-hashes",
         "--only-binary=:all:",
         "--python-version=3.11",
-        f"--requirement={LOCK_FILE}",
+        f"--requirement={lock_file}",
         f"--dest={folder}",
         *(f"--platform={platform}_{MACHINES[architecture]}" for platform in PLATFORMS),
         *(["--no-index", f"--find-links={folder}"] if offline else []),

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from image.variants import Variant
 from tests.image.containers import Image
 
 ROOT = Path(__file__).parents[2]
@@ -23,9 +24,14 @@ def dist() -> Path:
     return DIST
 
 
+@pytest.fixture(scope="session", params=Variant)
+def variant(request: pytest.FixtureRequest) -> Variant:
+    return Variant(request.param)
+
+
 @pytest.fixture(scope="session", params=["amd64", "arm64"])
-def image(request: pytest.FixtureRequest, dist: Path) -> Image:
-    return Image(dist / "image", request.param)
+def image(request: pytest.FixtureRequest, dist: Path, variant: Variant) -> Image:
+    return Image(dist / variant.folder, request.param)
 
 
 @pytest.fixture(scope="session")
@@ -37,9 +43,22 @@ def own_image(dist: Path) -> Image:
 
 
 @pytest.fixture(scope="session")
+def full_image(dist: Path, own_image: Image) -> Image:
+    return Image(dist / Variant.FULL.folder, own_image.architecture)
+
+
+@pytest.fixture(scope="session")
 def root(own_image: Image, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    folder = own_image.unpack(tmp_path_factory.mktemp("root"))
-    for path in (folder, *folder.parents):
+    return unpack_for_all_users(own_image, tmp_path_factory.mktemp("root"))
+
+
+@pytest.fixture(scope="session")
+def full_root(full_image: Image, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return unpack_for_all_users(full_image, tmp_path_factory.mktemp("root"))
+
+
+def unpack_for_all_users(image: Image, folder: Path) -> Path:
+    for path in (image.unpack(folder), *folder.parents):
         if path != Path("/tmp") and path.stat().st_uid == os.geteuid():
             path.chmod(path.stat().st_mode | 0o555)
     return folder

@@ -104,6 +104,7 @@ class Container(Gate):
         user: int | None = None,
         world: World | None = None,
         files: dict[str, Path] | None = None,
+        environment: dict[str, str] | None = None,
         memory: int | None = None,
         cpu: float | None = None,
     ) -> None:
@@ -126,7 +127,7 @@ class Container(Gate):
                     "gid": own_group if user is None else user,
                 },
                 "args": [*(entrypoint or settings["Entrypoint"]), *arguments],
-                "env": settings["Env"],
+                "env": [*settings["Env"], *map("=".join, (environment or {}).items())],
                 "cwd": settings["WorkingDir"],
                 "capabilities": {"bounding": [], "effective": [], "permitted": []},
                 "noNewPrivileges": True,

@@ -21,6 +21,7 @@ from spdx_tools.spdx.parser.parse_anything import parse_file
 from spdx_tools.spdx.validation.document_validator import validate_full_spdx_document
 
 from image.packages import CACHE, Archive
+from image.variants import Variant
 from tests.bed.process import need
 from tests.image.containers import Image, Json
 
@@ -29,9 +30,15 @@ SITE_PACKAGES = "usr/lib/python3/dist-packages"
 COMMANDS = {"usr/bin/service-precheck", "usr/bin/precheck", "usr/bin/kubectl-precheck"}
 
 
-def test_is_small(image: Image) -> None:
-    """To pull the image, a node downloads at most 20 MB."""
-    assert sum(layer["size"] for layer in image.manifest["layers"]) <= 20_000_000
+def test_is_small(image: Image, variant: Variant) -> None:
+    """To pull the default image, a node downloads at most 20 MB. `full` has at most 40 MB."""
+    limit = 20_000_000 if variant is Variant.DEFAULT else 40_000_000
+    assert sum(layer["size"] for layer in image.manifest["layers"]) <= limit
+
+
+def test_images_share_layers(own_image: Image, full_image: Image) -> None:
+    """The image `full` contains all layers of the default image."""
+    assert all(layer in full_image.manifest["layers"] for layer in own_image.manifest["layers"])
 
 
 def test_runs_the_gate_as_a_numeric_user(image: Image) -> None:
@@ -78,7 +85,8 @@ def test_has_the_needed_shared_libraries(image: Image, tmp_path: Path) -> None:
     others."""
     readelf = need("readelf", "binutils")
     files = image.files()
-    libraries = {Path(name).name for name in files if re.match(r"usr/lib/[^/]+-gnu/", name)}
+    libraries = {Path(name).name for name in files if re.search(r"-gnu/[^/]+$", name)}
+    bundled = {Path(name).name for name in files if ".libs/" in name or "/gconv/" in name}
     all_needed = set()
     for name, data in files.items():
         if data[:4] == b"\x7fELF":
@@ -86,15 +94,15 @@ def test_has_the_needed_shared_libraries(image: Image, tmp_path: Path) -> None:
             command = [readelf, "--dynamic", str(tmp_path / "elf")]
             printed = subprocess.run(command, capture_output=True, text=True, check=True).stdout
             needed = set(re.findall(r"\(NEEDED\).*\[(.+)\]", printed))
-            assert needed <= libraries, name
+            assert needed <= libraries | bundled, name
             all_needed |= needed
     # No ELF header mentions this library, because libc loads it only when a thread ends.
     assert libraries - all_needed <= {"libgcc_s.so.1"}
 
 
-def test_every_file_comes_from_a_listed_package(image: Image, dist: Path) -> None:
-    """Each file in the lowest layer comes from a package in the bill of materials."""
-    packages = debian(dist, image.architecture)
+def test_every_file_comes_from_a_listed_package(image: Image, bill: Json) -> None:
+    """Each file outside the wheels comes from a package in the bill of materials."""
+    packages = debian(bill, image.architecture)
     packaged: dict[str, set[bytes]] = {}
     for deb in (CACHE / "debs").glob("*.deb"):
         if hashlib.sha256(deb.read_bytes()).hexdigest() in packages.values():
@@ -107,25 +115,21 @@ def test_every_file_comes_from_a_listed_package(image: Image, dist: Path) -> Non
         if name.startswith("share/ca-certificates/")
         for data in copies
     }
-    layer = image.layers()[0]
-    for entry in layer:
-        if not entry.isfile():
+    for name, data in image.files().items():
+        if name in COMMANDS or name.startswith(SITE_PACKAGES):
             continue
-        reader = layer.extractfile(entry)
-        assert reader
-        data = reader.read()
-        if entry.name.startswith("etc/ssl/certs/"):
-            assert hashlib.sha256(data).hexdigest() in certificates, entry.name
-        elif entry.name.startswith("var/lib/dpkg/status.d/"):
-            assert Path(entry.name).name in packages
-        elif entry.name.endswith(".pyc"):
-            sources = packaged[without_usr(entry.name).removesuffix("c")]
+        if name.startswith("etc/ssl/certs/"):
+            assert hashlib.sha256(data).hexdigest() in certificates, name
+        elif name.startswith("var/lib/dpkg/status.d/"):
+            assert Path(name).name in packages
+        elif name.endswith(".pyc"):
+            sources = packaged[without_usr(name).removesuffix("c")]
             assert data[8:16] in {importlib.util.source_hash(source) for source in sources}
-        elif entry.name.endswith("/copyright"):
-            assert entry.name.split("/")[-2] in packages
+        elif name.endswith("/copyright"):
+            assert name.split("/")[-2] in packages
         else:
-            sums = {hashlib.sha256(copy).hexdigest() for copy in packaged[without_usr(entry.name)]}
-            assert hashlib.sha256(data).hexdigest() in sums, entry.name
+            sums = {hashlib.sha256(copy).hexdigest() for copy in packaged[without_usr(name)]}
+            assert hashlib.sha256(data).hexdigest() in sums, name
 
 
 def test_top_layer_is_the_wheel(image: Image, dist: Path) -> None:
@@ -137,15 +141,15 @@ def test_top_layer_is_the_wheel(image: Image, dist: Path) -> None:
     assert files == COMMANDS | {f"{SITE_PACKAGES}/{name}" for name in names}
 
 
-def test_python_packages_are_locked_and_listed(image: Image, dist: Path) -> None:
+def test_python_packages_are_locked_and_listed(image: Image, variant: Variant, bill: Json) -> None:
     """The lock file, the image and the bill of materials agree. Each package has a licence."""
-    lock = (ROOT / "requirements/image.txt").read_text()
+    lock = (ROOT / variant.lock_file).read_text()
     locked = dict(re.findall(r"^(\S+)==(\S+)", lock, re.MULTILINE))
-    paths = "\n".join(image.layers()[1].getnames())
+    paths = "\n".join(name for layer in image.layers()[:-1] for name in layer.getnames())
     installed = re.findall(r"/(\w+)-([^/]+)\.dist-info/METADATA", paths)
     assert {name.lower().replace("_", "-"): version for name, version in installed} == locked
     prefix = f"SPDXRef-python-{image.architecture}-"
-    entries = [entry for entry in spdx(dist)["packages"] if entry["SPDXID"].startswith(prefix)]
+    entries = [entry for entry in bill["packages"] if entry["SPDXID"].startswith(prefix)]
     assert {entry["name"]: entry["versionInfo"] for entry in entries} == locked
     for entry in entries:
         assert entry["checksums"][0]["checksumValue"] in lock
@@ -174,12 +178,12 @@ def test_openssl_finds_the_root_certificates(own_image: Image, tmp_path: Path) -
         assert Path(name).stem == printed.strip(), name
 
 
-def test_bill_of_materials_matches_the_image(image: Image, dist: Path) -> None:
+def test_bill_of_materials_matches_the_image(image: Image, bill: Json) -> None:
     """The bill of materials lists the same packages and versions as the package data in the
     image."""
     listed = {
         entry["name"]: entry["versionInfo"]
-        for entry in spdx(dist)["packages"]
+        for entry in bill["packages"]
         if entry["SPDXID"].startswith(f"SPDXRef-{image.architecture}-")
     }
     inside = {}
@@ -191,12 +195,11 @@ def test_bill_of_materials_matches_the_image(image: Image, dist: Path) -> None:
     assert listed == inside
 
 
-def test_bill_of_materials_is_valid(dist: Path) -> None:
+def test_bill_of_materials_is_valid(dist: Path, variant: Variant, bill: Json) -> None:
     """The bill of materials is valid SPDX, and describes this image."""
-    assert validate_full_spdx_document(parse_file(str(dist / "image.spdx.json"))) == []
-    document = spdx(dist)
-    top = json.loads((dist / "image/index.json").read_text())["manifests"][0]["digest"]
-    assert document["packages"][0]["checksums"][0]["checksumValue"] == top.removeprefix("sha256:")
+    assert validate_full_spdx_document(parse_file(str(dist / variant.bill))) == []
+    top = json.loads((dist / variant.folder / "index.json").read_text())["manifests"][0]["digest"]
+    assert bill["packages"][0]["checksums"][0]["checksumValue"] == top.removeprefix("sha256:")
 
 
 @pytest.mark.timeout(600)
@@ -210,8 +213,9 @@ def test_the_same_packages_give_the_same_digest(dist: Path, tmp_path: Path) -> N
         umask=0o077,
         check=True,
     )
-    for name in ("service-precheck-image.tar", "image.spdx.json", "image/index.json"):
-        assert sha256(tmp_path / name) == sha256(dist / name), name
+    for variant in Variant:
+        for name in (variant.archive, variant.bill, f"{variant.folder}/index.json"):
+            assert sha256(tmp_path / name) == sha256(dist / name), name
 
 
 def test_builds_at_the_same_time(tmp_path: Path) -> None:
@@ -221,12 +225,12 @@ def test_builds_at_the_same_time(tmp_path: Path) -> None:
     assert all(archive.need("base-files").version for archive in archives)
 
 
-def test_archive_equals_the_folder(dist: Path) -> None:
+def test_archive_equals_the_folder(dist: Path, variant: Variant) -> None:
     """The archive contains the same files as the folder."""
-    with tarfile.open(dist / "service-precheck-image.tar") as archive:
+    with tarfile.open(dist / variant.archive) as archive:
         packed = {entry.name: archive.extractfile(entry) for entry in archive}
         read = {name: reader.read() for name, reader in packed.items() if reader}
-    folder = dist / "image"
+    folder = dist / variant.folder
     files = [path for path in folder.rglob("*") if path.is_file()]
     assert read.keys() == {str(path.relative_to(folder)) for path in files}
     for path in files:
@@ -239,16 +243,17 @@ def sha256(path: Path) -> str:
     return hashlib.sha256(path.read_bytes()).hexdigest()
 
 
-def spdx(dist: Path) -> Json:
-    loaded: Json = json.loads((dist / "image.spdx.json").read_text())
+@pytest.fixture
+def bill(dist: Path, variant: Variant) -> Json:
+    loaded: Json = json.loads((dist / variant.bill).read_text())
     return loaded
 
 
-def debian(dist: Path, architecture: str) -> dict[str, str]:
+def debian(bill: Json, architecture: str) -> dict[str, str]:
     """Return the SHA-256 of each Debian package of an architecture, by name."""
     return {
         entry["name"]: entry["checksums"][0]["checksumValue"]
-        for entry in spdx(dist)["packages"]
+        for entry in bill["packages"]
         if entry["SPDXID"].startswith(f"SPDXRef-{architecture}-")
     }
 

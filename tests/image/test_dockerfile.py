@@ -15,6 +15,7 @@ from pathlib import Path
 import pytest
 
 from image import packages, wheels
+from image.variants import Variant
 from tests.bed.process import need, need_root
 from tests.image.containers import Container, Image
 from tools.servers.paths import cache
@@ -64,14 +65,20 @@ def pip_mounts(folder: Path, architecture: str) -> list[str]:
     """Return buildah's options that give pip its wheels, whatever index this machine uses."""
     download = [sys.executable, "-m", "pip", "download", f"--dest={folder}"]
     run(*download, "--requirement=requirements/build.txt")
-    for wheel in wheels.download(architecture, offline=True):
+    for wheel in wheels.download(Variant.FULL, architecture, offline=True):
         (folder / wheel.filename).write_bytes(wheel.data)
     (folder / "pip.conf").write_text("[global]\nno-index = true\nfind-links = /wheels\n")
     return [f"--volume={folder}:/wheels:ro", f"--volume={folder}/pip.conf:/etc/pip.conf:ro"]
 
 
 @pytest.fixture(scope="module")
-def built(own_image: Image, tmp_path_factory: pytest.TempPathFactory) -> Image:
+def expected(variant: Variant, own_image: Image, dist: Path) -> Image:
+    """Return the image that `make image` has built."""
+    return Image(dist / variant.folder, own_image.architecture)
+
+
+@pytest.fixture(scope="module")
+def built(variant: Variant, own_image: Image, tmp_path_factory: pytest.TempPathFactory) -> Image:
     """Return the image that the Dockerfile builds."""
     need_root("buildah's storage")
     folder = tmp_path_factory.mktemp("dockerfile")
@@ -82,24 +89,28 @@ def built(own_image: Image, tmp_path_factory: pytest.TempPathFactory) -> Image:
         run(need("podman", "podman"), *storage, "import", debian(), BASE)
         options = ["--isolation", "chroot", "--pull-never", "--manifest", "service-precheck"]
         options += pip_mounts(folder / "wheels", own_image.architecture)
+        if variant is not Variant.DEFAULT:
+            options += ["--build-arg", f"VARIANT={variant}"]
         run(*buildah, "build", *options, ROOT)
         run(*buildah, "manifest", "push", "--all", "service-precheck", f"oci:{folder / 'image'}")
         run(*buildah, "rmi", "--all", "--force")
     return Image(folder / "image", own_image.architecture)
 
 
-def test_has_the_same_files(built: Image, own_image: Image, tmp_path: Path) -> None:
+def test_has_the_same_files(
+    built: Image, expected: Image, variant: Variant, tmp_path: Path
+) -> None:
     """The paths, contents, links and modes of all files are the same as with `make image`."""
 
     def debian_packages(image: Image) -> dict[str, bytes]:
         files = image.files().items()
         return {name: data for name, data in files if name.startswith("var/lib/dpkg/status.d/")}
 
-    if debian_packages(built) != debian_packages(own_image):
+    if debian_packages(built) != debian_packages(expected):
         # Debian has released new packages since `make image` ran, so build the image again.
         run(sys.executable, "-m", "image.build", "--output", tmp_path)
-        own_image = Image(tmp_path / "image", own_image.architecture)
-    theirs, ours = built.files(), own_image.files()
+        expected = Image(tmp_path / variant.folder, expected.architecture)
+    theirs, ours = built.files(), expected.files()
     assert theirs.keys() == ours.keys()
     assert [name for name, data in ours.items() if theirs[name] != data] == []
 
@@ -109,12 +120,12 @@ def test_has_the_same_files(built: Image, own_image: Image, tmp_path: Path) -> N
             for name, entry in image.entries().items()
         }
 
-    assert about(built) == about(own_image)
+    assert about(built) == about(expected)
 
 
-def test_has_the_same_settings(built: Image, own_image: Image) -> None:
+def test_has_the_same_settings(built: Image, expected: Image) -> None:
     """The entry point, user, environment and labels are the same as with `make image`."""
-    theirs, ours = built.config["config"], own_image.config["config"]
+    theirs, ours = built.config["config"], expected.config["config"]
     assert theirs["Labels"].pop("io.buildah.version")
     assert theirs == ours
 

@@ -47,7 +47,9 @@ def test_dry_run_does_everything_except_signing_and_uploading(artefacts: Path) -
     need("skopeo", "skopeo")
     done = release("dry-run", artefacts)
     assert done.returncode == 0, done.stderr
-    assert re.search(r"pushed sha256:[0-9a-f]{64}, and the registry returned the same", done.stdout)
+    pushed = re.findall(r"pushed (sha256:\w{64}), and the registry returned the same", done.stdout)
+    assert len(set(pushed)) == 2
+    assert f"/service-precheck:{VERSION}-full\n" in done.stdout
     assert "would run: cosign sign --yes --recursive $IMAGE_REPOSITORY@sha256:" in done.stdout
     assert f"would upload: service_precheck-{VERSION}-py3-none-any.whl" in done.stdout
     sums = subprocess.run(["sha256sum", "--check", "SHA256SUMS"], cwd=artefacts)
