@@ -48,7 +48,7 @@ DESCRIPTIONS = {
     Rule.OFF: "A dependency starts no pods.",
     Rule.POD: "A wait names a pod that will not exist.",
     Rule.PORT: "A Service does not have or forward a port.",
-    Rule.PROGRAM: "The gate's image lacks a program.",
+    Rule.PROGRAM: "The gate's image lacks a program or an extra.",
     Rule.ROLE: "A gate may not read the object that it waits for.",
     Rule.SELECTOR: "A Service's selector matches no pod.",
     Rule.SHELL: "The gate's image has no shell.",

@@ -21,10 +21,11 @@ from service_precheck.stack.model.waits import (
     is_gate,
     targets_of,
 )
+from service_precheck.targets.extras import FULL_IMAGE
 from service_precheck.targets.groups import leaves
 
 from .findings import Finding, Level, Rule, missing
-from .image import lacks
+from .image import lacks, lacks_extras
 
 _SHELLS = ("ash", "bash", "dash", "sh")
 
@@ -65,6 +66,7 @@ def check_gates(workload: Workload, stack: Stack) -> Iterator[Finding]:
         if has_gate_image(container):
             yield from _links(found.unknown, container, workload, stack)
             yield from _programs(found, container, workload, stack)
+            yield from _extras(found, container, workload)
         limit = "--timeout" if found.options.get("timeout") else ""
         if any(node.option("timeout") and not node.option("optional") for node in found.targets):
             limit = limit or "#timeout="
@@ -100,6 +102,18 @@ def _programs(found: Gate, container: Json, workload: Workload, stack: Stack) ->
             )
             remedy = "add the gate to your application's image, and use that image"
             yield Finding(Level.ERROR, Rule.PROGRAM, workload, problem, remedy)
+
+
+def _extras(found: Gate, container: Json, workload: Workload) -> Iterator[Finding]:
+    """Yield an error if a gate with the default image has a target that needs an extra."""
+    targets = (leaf for node in found.targets for leaf in leaves(node))
+    needed = {package.module for target in targets for package in target.scheme.requires(target)}
+    if needed and lacks_extras(container):
+        problem = (
+            f"the container {text_of(container, 'name')} needs {', '.join(sorted(needed))}, which "
+            "the default image does not have"
+        )
+        yield Finding(Level.ERROR, Rule.PROGRAM, workload, problem, f"use the image {FULL_IMAGE}")
 
 
 def _links(

@@ -1,4 +1,4 @@
-"""Decide whether a container with the gate's own image lacks a program."""
+"""Decide whether a container with the gate's own image lacks a program or the extras."""
 
 from __future__ import annotations
 
@@ -10,7 +10,9 @@ from service_precheck.stack.model.containers import may_set
 from service_precheck.stack.model.objects import Stack, Workload
 
 # Another name, or a tag such as `1.0-psql`, may belong to an image with more programs.
-_OWN_IMAGE = re.compile(r"(?:.*/)?service-precheck(?::(?:latest|v?\d[\d.]*))?(?:@.*)?")
+_OWN_IMAGE = re.compile(
+    r"(?:.*/)?service-precheck(?::(?P<tag>latest|full|v?\d[\d.]*(?:-full)?))?(?P<digest>@.*)?"
+)
 # The programs of the image, and the folders with its libraries or with files of the container
 # runtime.
 _PRESENT = (
@@ -32,6 +34,14 @@ def lacks(program: str, container: Json, workload: Workload, stack: Stack) -> bo
         return False
     mounts = (text(mount, "mountPath") for mount in parts(container, "volumeMounts"))
     return not any(_folder(path).startswith(_folder(present)) for present in (*_PRESENT, *mounts))
+
+
+def lacks_extras(container: Json) -> bool:
+    """Return True if a container has the default image. A mere digest may be that of `full`."""
+    image = _OWN_IMAGE.fullmatch(text(container, "image"))
+    if not image:
+        return False
+    return not image["tag"].endswith("full") if image["tag"] else not image["digest"]
 
 
 def _folder(path: str) -> str:
