@@ -50,6 +50,11 @@ SERVERS = [
     *server("locked", "redis", 6379, REDIS_PASSWORD=FROM_SECRET),
     *server("secure", "redis", 6379, REDIS_TLS_ENABLED="yes"),
     *server("docs", "mongo", 27017, MONGODB_REPLICA_SET_NAME="rs0"),
+    *server("bus", "nats", 4222),
+    *server("broker", "eclipse-mosquitto", 1883),
+    *server("facts", "clickhouse-server", 8123, CLICKHOUSE_DB="shop", PASSWORD=FROM_SECRET),
+    *server("owned", "clickhouse-server", 8123, CLICKHOUSE_USER="app", PASSWORD=FROM_SECRET),
+    *server("native", "clickhouse-server", 9000),
     *server("api", "api", 80),
     *server("traces", "collector", 4317),
     server("empty", "redis", 6379)[0],
@@ -100,6 +105,18 @@ def gates(component: str) -> dict[str, Object]:
         ({"KAFKA_BROKERS": "a.b.org:9092,c.b.org:9092"}, "any(a.b.org:9092, c.b.org:9092)"),
         ({"A_HOST": "secure"}, "secure:6379"),
         ({"A_HOST": "docs"}, "docs:27017"),
+        ({"A_URL": "nats://bus"}, "nats://bus:4222"),
+        ({"A_URL": "nats://hunter2@bus"}, "bus:4222"),
+        ({"P": FROM_SECRET, "A": "nats://u:$(P)@bus"}, "nats://bus:4222#user=u#password-env=P"),
+        ({"A_URL": "tcp://broker:1883"}, "mqtt://broker:1883"),
+        ({"A_URL": "mqtts://a.example.org"}, "a.example.org:8883"),
+        (
+            {"A_URL": "http://facts:8123", "A_DB": "shop", "A_PASS": FROM_SECRET},
+            "clickhouse://facts:8123/shop#password-env=A_PASS",
+        ),
+        ({"A_HOST": "owned", "A_PASS": FROM_SECRET}, "owned:8123"),
+        ({"A_URL": "clickhouse://native:9000/shop"}, "native:9000"),
+        ({"P": FROM_SECRET, "A": "mssql+pymssql://u:$(P)@a.example.org"}, "a.example.org:1433"),
     ],
 )
 def test_strongest_target(tmp_path: Path, env: Object, target: str) -> None:
@@ -127,6 +144,25 @@ def test_address_in_a_secret(tmp_path: Path, value: str, target: str) -> None:
     assert gate.get("env", []) == [variable] * ("$" in target)
     shop["spec"]["initContainers"] = [gate]
     assert gates(suggested(tmp_path, objects)) == {}
+
+
+@pytest.mark.parametrize(
+    ("image", "port", "settings"),
+    [
+        ("nats", 4222, '{"authorization": {"token": "hunter2"}}'),
+        ("nats", 4222, "operator: /keys/operator.jwt"),
+        ("eclipse-mosquitto", 1883, "password_file /data/users"),
+        ("clickhouse-server", 8123, "<users><default><password>hunter2</password>"),
+    ],
+)
+def test_login_in_the_servers_file(tmp_path: Path, image: str, port: int, settings: str) -> None:
+    """A server that would refuse a gate without a login gets only a check of its port."""
+    service, far = server("far", image, port)
+    far["spec"]["volumes"] = [{"name": "file", "configMap": {"name": "file"}}]
+    far["spec"]["containers"][0]["volumeMounts"] = [{"name": "file", "mountPath": "/etc/far"}]
+    file = new("ConfigMap", "file", data={"far.conf": settings})
+    output = suggested(tmp_path, [service, far, file, pod("shop", {"A_HOST": "far"})])
+    assert gates(output)["shop"]["args"] == [f"far:{port}"]
 
 
 def test_absent_secret(tmp_path: Path) -> None:

@@ -78,7 +78,7 @@ _STORES = (
     _Protocol(Category.DATABASE, "elasticsearch", (), (9200,)),
     _Protocol(Category.DATABASE, "influxdb", (), (8086,)),
     _Protocol(Category.DATABASE, "s3 minio", (), (9000,)),
-    _Protocol(Category.DATABASE, "clickhouse", (), (8123, 9000)),
+    _Protocol(Category.DATABASE, "clickhouse", (), (8123, 9000, 8443, 9440)),
     _Protocol(Category.DATABASE, "cockroach cockroachdb", (26257,)),
     _Protocol(Category.DATABASE, "couchdb", (5984,)),
     _Protocol(Category.DATABASE, "mssql sqlserver", (1433,)),
@@ -94,12 +94,12 @@ _STORES = (
     _Protocol(Category.QUEUE, "amqp amqps rabbitmq", (5672, 5671)),
     _Protocol(Category.QUEUE, "kafka redpanda", (), (9092, 29092)),
     _Protocol(Category.QUEUE, "activemq artemis", (61616,)),
-    _Protocol(Category.QUEUE, "mqtt mosquitto", (1883, 8883)),
+    _Protocol(Category.QUEUE, "mqtt mqtts emqx mosquitto vernemq", (1883, 8883)),
     _Protocol(Category.QUEUE, "nats", (4222,)),
     _Protocol(Category.QUEUE, "pulsar", (6650,)),
 )
-_WEB_PORTS = {"http": 80, "https": 443}
-_DEFAULT_PORTS = _WEB_PORTS | {"amqps": 5671}
+_WEB_PORTS = {"http": 80, "https": 443, "ws": 80, "wss": 443}
+_DEFAULT_PORTS = _WEB_PORTS | {"amqps": 5671, "mqtts": 8883}
 
 
 def server_of(edge: Edge, stack: Stack) -> Server:

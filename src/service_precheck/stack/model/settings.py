@@ -19,7 +19,7 @@ HOST_NAME = r"[a-z0-9][a-z0-9-]*+(?:\.[a-z0-9][a-z0-9-]*+)*+"
 # Unlike `https://` and `s3://`, these never start a link or the name of a bucket.
 SERVER_SCHEME = re.compile(
     r"postgres|mysql|mariadb|sqlserver|mssql|mongodb|redis|valkey|memcache|amqp|nats|mqtt|kafka"
-    r"|cassandra|clickhouse|bolt|neo4j|ldap|smtp|grpc|tcp"
+    r"|cassandra|clickhouse|oracle|bolt|neo4j|ldap|smtp|grpc|tcp"
 )
 _STORAGE_SCHEMES = ("file", "gs", "s3", "s3a", "sqlite", "unix")
 

@@ -33,14 +33,19 @@ from .variables import Variable, revealed, variables_of
 # The schemes with which we log in, and the user that each server has by default.
 _BUILT_IN_USERS = {
     "amqp": None,
+    "clickhouse": "default",
     "mongodb": None,
+    "mqtt": None,
     "mysql": "root",
+    "nats": None,
     "postgresql": "postgres",
     "redis": "default",
 }
 # These can be ready without a login, even if the server requires one.
 _ANONYMOUS = ("amqp", "cassandra", "etcd", "kafka", "mongodb", "mysql", "postgresql", "zookeeper")
-_SQL = ("mysql", "postgresql")
+_SQL = ("clickhouse", "mysql", "postgresql")
+# On other ports, these servers may expect TLS, WebSocket or a native protocol.
+_PLAIN_PORTS = {"clickhouse": 8123, "mqtt": 1883}
 _LOGIN_VARIABLE = re.compile(
     r"(?P<stem>\w*?)_*(?:(?P<user>USER(?:_?NAME)?)|(?P<password>PASS(?:W(?:OR)?D)?|PWD)(?:_FILE)?"
     r"|(?P<database>DATABASE|DB|DBNAME|NAME|VHOST))",
@@ -57,13 +62,18 @@ _IS_ON = r"""[\w.-]*+(?!["' =:]*(?:no|false|off|0|disabled?|prefer(?:red)?)\b)""
 # TLS may need certificates, and a client may have to form the cluster.
 _OBSTACLES = {
     "only the port: the server may use TLS": re.compile(
-        rf"(?i)(?:https|rediss|amqps)://|(?<![a-z])(?:tls|ssl){_IS_ON}"
+        rf"(?i)(?:https|rediss|amqps|mqtts|wss)://|(?<![a-z])(?:tls|ssl){_IS_ON}"
     ),
     "only the port: a client may have to form the cluster": re.compile(
         rf"(?i)(?:repl(?:ica_)?set|cluster-enabled){_IS_ON}"
     ),
 }
-_NEEDS_PASSWORD = re.compile(r"(?i)requirepass|aclfile|\buser default\b")
+_NEEDS_PASSWORD = re.compile(
+    r"(?i)requirepass|aclfile|\buser default\b"  # Redis
+    r"|--auth|--pass|\b(?:accounts|authorization|operator)\W*[:={]"  # NATS
+    r"|allow_anonymous\W+(?:false|off)|password_file|plugin\s|authentication(?:__|\s*=)"  # MQTT
+    r"|<password|<users|\busers:"  # ClickHouse
+)
 _MODES = ("*.defaultMode", "*.items.*.mode", "*.sources.*.*.items.*.mode")
 _REQUIRED_PASSWORD = re.compile(r"""requirepass\s+["']?(?:\$[({]?(\w+)|([^\s"']+))""")
 # The gate negotiates such TLS on its own, and needs no certificate for it.
@@ -101,7 +111,8 @@ def strongest(edge: Edge, server: Server, workload: Workload, stack: Stack) -> C
 
 
 def _checks(client: _Client, edge: Edge, server: Server, stack: Stack) -> Iterator[Check]:
-    if server.scheme not in (*_BUILT_IN_USERS, *_ANONYMOUS):
+    is_plain = _PLAIN_PORTS.get(server.scheme, server.port) == server.port
+    if not is_plain or server.scheme not in (*_BUILT_IN_USERS, *_ANONYMOUS):
         yield client.check(client.address)
         return
     backend = None
@@ -204,7 +215,7 @@ class _Client:
 
     def may_create(self, target: Target) -> bool:
         """Return True if the workload itself may create the login or the database of a target."""
-        is_admin = (target.user or target.text("user")) == _BUILT_IN_USERS.get(self._scheme)
+        is_admin = (target.user or target.text("user")) in ("", _BUILT_IN_USERS.get(self._scheme))
         return bool(
             (self._scheme in _SQL and (is_admin or not target.path.strip("/")))
             or self._workload.kind == "Job"
@@ -316,7 +327,12 @@ class _Backend:
             case "postgresql":
                 database = database or user
                 has_database = database == "postgres" or ("database", database) in self._known
-            case "amqp" | "mysql":
+            case "clickhouse":
+                # In ClickHouse's image, another user replaces the default one.
+                if sum(role == "user" for role, _ in self._known) == 1:
+                    user = user or "default"
+                has_database |= database in ("", "default")
+            case "amqp" | "mqtt" | "mysql" | "nats":
                 has_database |= database in ("", "%2F")
             case _:
                 return False
