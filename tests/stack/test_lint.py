@@ -542,6 +542,18 @@ def test_a_program_in_the_image_of_the_gate(
     assert not any("secret99" in finding.problem for finding in found)
 
 
+@pytest.mark.parametrize("target", ["mssql://app@b:80/shop", "postgresql://app@b:80#aws-iam"])
+@pytest.mark.parametrize(
+    ("suffix", "is_missing"),
+    [("", True), (":0.2.0", True), (":full", False), (":0.2.0-full", False), ("@sha256:0", False)],
+)
+def test_an_extra_in_the_image_of_the_gate(target: str, suffix: str, *, is_missing: bool) -> None:
+    """A target that needs an extra is an error only with the default image."""
+    gate = {"name": "gate", "image": f"service-precheck{suffix}", "args": [target]}
+    graph = graph_of(with_pod(workload("a"), initContainers=[gate]), workload("b"), B)
+    assert [finding.rule for finding in findings(graph)] == ["program"] * is_missing
+
+
 @pytest.mark.parametrize("words", [("-o", "json", "-n", "shop"), ("-ojson", "-n=shop")])
 def test_the_short_options_of_kubectl(tmp_path: Path, words: tuple[str, ...]) -> None:
     """They mean the same as in `why`."""
