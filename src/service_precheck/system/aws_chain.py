@@ -1,6 +1,5 @@
-"""A program that prints the result of botocore's credential chain as JSON. See `targets.aws`."""
+"""Run botocore's credential chain. Only a child process imports this module; see `isolated`."""
 
-import json
 import os
 from bisect import bisect_left
 from contextlib import suppress
@@ -22,24 +21,23 @@ STATIC_LIFETIME_SECONDS = 60  # keys without an expiry may be in a file that cha
 _TEMPORARY_ERRORS = ("IDPCommunicationError", "Throttling")
 
 
-def main() -> None:
-    """Print the keys and their lifetime in seconds, or a masked error."""
+def run() -> dict[str, object]:
+    """Return the keys and their lifetime in seconds, or a masked error."""
     with Secrets():
         keep_variables({k: v for k, v in os.environ.items() if not k.endswith(("_FILE", "_URI"))})
         with suppress(KeyError, NotReady):
             read_secret(os.environ["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"])
         try:
-            result = _find_keys()
+            return _find_keys()
         except ClientError as error:
             refused = error.response["ResponseMetadata"]["HTTPStatusCode"] in (400, 401, 403)
             refused &= error.response["Error"].get("Code") not in _TEMPORARY_ERRORS
-            result = {"refused": refused, "error": printable(str(error))}
+            return {"refused": refused, "error": printable(str(error))}
         except (BotoCoreError, OSError, ValueError) as error:
-            result = {"error": printable(str(error))}
+            return {"error": printable(str(error))}
         except Exception as error:
             # The message may quote a damaged reply, with keys in it.
-            result = {"error": f"botocore raised {type(error).__name__}"}
-    print(json.dumps(result))
+            return {"error": f"botocore raised {type(error).__name__}"}
 
 
 def _find_keys() -> dict[str, object]:

@@ -3,9 +3,7 @@
 botocore runs in a child process, because it has no deadline, and because it logs tokens.
 """
 
-import json
 import re
-import sys
 import threading
 from contextlib import suppress
 from dataclasses import replace
@@ -16,15 +14,13 @@ from service_precheck.core.secrets import keep_secret
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.sigv4 import Keys, rds_token
-from service_precheck.system import clock, threads
-from service_precheck.system.command import Command, find_interpreter
+from service_precheck.system import clock, isolated, threads
 from service_precheck.system.environment import child_environment
 
 from .target import Target
 
 RUN_TIMEOUT_SECONDS = 30.0
 RETRY_SECONDS = 3.0
-_PROGRAM = "import sys; sys.path = sys.argv[1:]; import {0}; {0}.main()"
 _HINT = "check the pod's IAM role and the AWS_* variables, and that STS is reachable"
 _SILENT = Verdict(Cause.LOCAL, "no AWS credentials: botocore has not returned any yet", _HINT)
 
@@ -63,14 +59,12 @@ class _Cache:
 def _run_chain() -> tuple[Keys, float]:
     """Return new keys and their lifetime in seconds. Raises NotReady."""
     deadline = clock.monotonic() + RUN_TIMEOUT_SECONDS
-    python = find_interpreter() or "python3"
-    arguments = ("-ISc", _PROGRAM.format("service_precheck.system.aws_chain"), *map(str, sys.path))
-    command = Command(python, arguments, child_environment(), deadline, separate_errors=True)
-    ended, status = command.wait(deadline), command.end()
     try:
-        result = json.loads(command.output)
-    except ValueError:
-        result = {"error": f"botocore ended with status {status}" if ended else "botocore hangs"}
+        result = isolated.call("service_precheck.system.aws_chain:run", {}, deadline)
+    except TimeoutError:
+        result = {"error": "botocore hangs"}
+    except ChildProcessError as error:
+        result = {"error": f"botocore's {error}"}
     if "error" in result:
         cause = Cause.AUTH_REFUSED if result.get("refused") else Cause.LOCAL
         raise blocked(cause, f"no AWS credentials: {result['error']}", _HINT)

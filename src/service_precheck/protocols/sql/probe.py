@@ -1,10 +1,7 @@
 """Any SQL database: does its driver log in, and does the dialect's ping succeed?"""
 
-import json
-import os
 import re
-import sys
-from contextlib import suppress
+from collections.abc import Mapping
 from dataclasses import replace
 from urllib.parse import unquote_plus
 
@@ -14,8 +11,7 @@ from service_precheck.core.secrets import keep_secret, printable, redacted
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
-from service_precheck.system.clock import monotonic
-from service_precheck.system.command import Command, find_interpreter
+from service_precheck.system import isolated
 from service_precheck.targets import credentials, dialects
 from service_precheck.targets.extras import INSTALL_DIALECT, SQL, Requirement
 from service_precheck.targets.masking import secrets_in
@@ -89,25 +85,19 @@ def _url(target: Target) -> str:
     ).spelled()
 
 
-def _run_driver(request: dict[str, object], attempt: Attempt) -> tuple[Cause | None, str]:
-    """Return the reply of `worker`. It is a process, because nobody can end a thread that hangs."""
-    ignored = ("PYTHON",) if sys.flags.ignore_environment else ()
-    variables = {name: value for name, value in os.environ.items() if not name.startswith(ignored)}
-    variables["PYTHONPATH"] = os.pathsep.join(map(str, sys.path))
-    variables["SQL_REQUEST"] = json.dumps(request)
-    python = find_interpreter(sys.exec_prefix) or "python3"
-    command = Command(python, ("-Pm", f"{__package__}.worker"), variables, attempt.deadline)
+def _run_driver(request: Mapping[str, object], attempt: Attempt) -> tuple[Cause | None, str]:
+    """Return the result of `worker.run`. Raises NotReady."""
+    function = f"{__package__}.worker:run"
     try:
-        if not command.wait(attempt.deadline, attempt.is_abandoned):
-            hint = "check the port; for a slow server or CPU, raise #attempt-timeout"
-            raise blocked(Cause.NO_REPLY, f"the driver did not finish in {attempt.limit()}", hint)
-    finally:
-        status = command.end()
-    with suppress(ValueError, IndexError):
-        cause, message = json.loads(command.output.splitlines()[-1])
-        return cause and Cause(cause), message
-    hint = "check the memory limit, and that SQLAlchemy 2 and the driver work"
-    raise blocked(Cause.NOT_READY, f"the driver's process ended with status {status}", hint)
+        cause, message = isolated.call(function, request, attempt.deadline, attempt.is_abandoned)
+    except TimeoutError:
+        seen = f"the driver did not finish in {attempt.limit()}"
+        hint = "check the port; for a slow server or CPU, raise #attempt-timeout"
+        raise blocked(Cause.NO_REPLY, seen, hint) from None
+    except ChildProcessError as error:
+        hint = "check the memory limit, and that SQLAlchemy 2 and the driver work"
+        raise blocked(Cause.NOT_READY, f"the driver's {error}", hint) from None
+    return Cause(cause) if cause else None, message
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -117,7 +107,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     if port := _port(target):
         # This finds the exact cause, and needs no driver while the server is down.
         connect(target.host, port, attempt).close()
-    cause, message = _run_driver({**request, "timeout": attempt.deadline - monotonic()}, attempt)
+    cause, message = _run_driver(request, attempt)
     if cause is None:
         proofs = [f"{target.where() or 'the database'} answers the driver's ping"]
         proofs += (f"has the table {table}" for table in tables)

@@ -1,10 +1,8 @@
-"""The child process that runs the driver once, and prints a cause and a message as JSON."""
+"""Run the driver once. Only a child process imports this module; see `system.isolated`."""
 
 import asyncio
-import json
 import os
 import re
-import signal
 import ssl
 import sys
 from pathlib import Path
@@ -21,21 +19,8 @@ MAX_MESSAGE_CHARACTERS = 4096
 _WRITING_PARAMETER = re.compile("auto_?commit|isolation_level|(auto_?)?create", re.IGNORECASE)
 
 
-def main() -> None:
-    """Make the attempt in SQL_REQUEST. Discard all that the driver prints."""
-    request = json.loads(os.environ.pop("SQL_REQUEST"))
-    # The alarm ends a driver that hangs, even after SIGKILL has ended the gate.
-    signal.alarm(int(request.pop("timeout")) + 2)
-    with open(os.dup(1), "w") as reply:
-        for output in (1, 2):
-            os.dup2(os.open(os.devnull, os.O_WRONLY), output)
-        cause, message = _attempt(**request)
-        print("\n" + json.dumps([cause, message[:MAX_MESSAGE_CHARACTERS]]), file=reply)
-    # Do not wait for the driver's threads.
-    os._exit(0)
-
-
-def _attempt(url: str, ca: str, tables: list[str], query: str) -> tuple[Cause | None, str]:
+def run(url: str, ca: str, tables: list[str], query: str) -> tuple[Cause | None, str]:
+    """Log in and check. Return the cause of a failure, or None, and an unmasked message."""
     try:
         engine = _engine(sa.make_url(url))
         # Older versions of pymssql ignore this parameter: pymssql/pymssql#924.
@@ -52,7 +37,8 @@ def _attempt(url: str, ca: str, tables: list[str], query: str) -> tuple[Cause | 
     except (ImportError, sa.exc.NoSuchModuleError) as error:
         return Cause.LOCAL, f"the driver does not load: {error}"
     except Exception as error:
-        return explain(getattr(error, "orig", None) or error)
+        cause, message = explain(getattr(error, "orig", None) or error)
+        return cause, message[:MAX_MESSAGE_CHARACTERS]
     return None, ""
 
 
@@ -124,7 +110,3 @@ def _as_text(value: object) -> str | None:
         return value.decode("latin-1")
     # Python writes some zeros as 0E-8.
     return None if value is None else "0" if value == 0 else str(value)
-
-
-if __name__ == "__main__":
-    main()
