@@ -34,7 +34,7 @@ _REFUSALS = {
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the broker accepts the target's login, or a client without one."""
     security.try_tls_files(target, attempt)
-    user = target.text("user") or target.user
+    user = target.login_user
     request = _connect_packet(user, credentials.password(target))
     has_login = bool(user) or "cert" in dict(target.given)
     with security.connect(target, attempt) as connection:

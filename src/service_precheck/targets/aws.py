@@ -86,7 +86,7 @@ def find_keys(attempt: Attempt) -> Keys:
 
 def with_token(target: Target, attempt: Attempt) -> Target:
     """Return a database's target with a token for RDS as its password. Raises NotReady."""
-    keys, user = find_keys(attempt), target.text("user") or target.user
+    keys, user = find_keys(attempt), target.login_user
     host = (target.text("server-name") or target.host).lower().removesuffix(".")
     in_host = re.search(r"\.([a-z-]+-\d+)\.(rds\.)?amazonaws\.", host)
     region = target.text("aws-region") or (in_host[1] if in_host else keys.region)

@@ -171,7 +171,7 @@ def check_login(
         if target.user:
             messages.append("this service has no users; write only :PASSWORD@ before the host")
     else:
-        user = target.text("user") or target.user
+        user = target.login_user
         if target.user and target.text("user"):
             messages.append("the target has a user before the host and in #user=; keep one of them")
     passwords = [name for name in ("password-file", "password-env") if target.text(name)]
@@ -205,7 +205,7 @@ def check_needs_login(
     that needs a login, such as "a database". It is "" if there is no such object. A client
     `certificate` counts as a login.
     """
-    if target.text("user") or target.user or target.password or certificate:
+    if target.login_user or target.password or certificate:
         return ()
     given = [f"#{name}{'' if target.flag(name) else '='}" for name in names if target.option(name)]
     given += [path] if path else []

@@ -334,6 +334,11 @@ class Target:
         pairs = (pair.partition("=") for pair in self.query.split("&") if pair)
         return tuple((name, percent_decoded(value)) for name, _, value in pairs)
 
+    @property
+    def login_user(self) -> str:
+        """The user from `#user=` or from the URL. The scheme must have this option."""
+        return self.text("user") or self.user
+
     def has_login(self) -> bool:
         """Return True if the target contains a secret, or names a file that does."""
         return str(self) != self.spelled() or any(

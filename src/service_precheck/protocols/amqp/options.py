@@ -66,7 +66,7 @@ class Spec:
         )
         secure = bool(target.scheme.plain)
         return cls(
-            user=target.text("user") or target.user,
+            user=target.login_user,
             external=secure and (in_url or target.text("mechanism") == "external"),
             # Like RabbitMQ's clients, take the path without its first slash.
             vhost=percent_decoded(target.path[1:]) or "/",

@@ -68,7 +68,7 @@ class Spec:
             keyspace=target.path.strip("/"),
             table=target.text("table"),
             consistency=target.text("consistency"),
-            user=target.text("user") or target.user,
+            user=target.login_user,
         )
 
 

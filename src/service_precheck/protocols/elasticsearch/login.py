@@ -17,7 +17,7 @@ def read_login(target: Target) -> tuple[tuple[str, str], ...]:
 
     Raises NotReady (`local`) if a file with a secret cannot be used.
     """
-    user = target.text("user") or target.user
+    user = target.login_user
     key, token = target.text("api-key-file"), target.text("token-file")
     if not (user or key or token):
         return ()

@@ -85,7 +85,7 @@ def check(target: Target) -> tuple[str, ...]:
             "an elasticsearch: target has no parameters; remove the ? and the text after it, "
             "and write #tls for TLS"
         )
-    user = target.text("user") or target.user
+    user = target.login_user
     if ":" in user:
         errors.append(COLON_IN_USER)
     if bool(user) + bool(target.text("token-file")) + bool(target.text("api-key-file")) > 1:

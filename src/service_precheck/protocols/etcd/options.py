@@ -53,7 +53,7 @@ class Spec:
             compares_clusters=member and len(target.hosts) > 1,
             alarms=target.flag("alarms"),
             key=target.text("key"),
-            user=target.text("user") or target.user,
+            user=target.login_user,
         )
 
 

@@ -46,7 +46,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 def _query(target: Target, attempt: Attempt, query: str) -> tuple[str, list[object]]:
     """Return the server's address and the first row, which may be empty. Raises NotReady."""
-    user, password = target.text("user") or target.user, credentials.password(target)
+    user, password = target.login_user, credentials.password(target)
     login = [("Authorization", credentials.basic(user or "default", password))]
     path = f"/?default_format=JSONCompact&query={quote(query)}"
     if database := percent_decoded(target.path[1:]):
@@ -102,7 +102,7 @@ def read(_scheme: str, driver: str, url: str) -> drivers.Address:
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    if ":" in (target.text("user") or target.user):
+    if ":" in target.login_user:
         return (security.COLON_IN_USER,)
     return security.check_login(target, user_alone=True, password_alone=True)
 

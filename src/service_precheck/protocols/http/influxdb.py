@@ -63,7 +63,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             hint = "create it, or grant the login access to it"
             raise blocked(Cause.MISSING_OBJECT, seen, hint) from error
         return ready(f"{started.seen}, and the database {printable(database)} exists")
-    if target.user or target.text("user"):
+    if target.login_user:
         _get(target, attempt, "/query", ("json", "results"), query=_DATABASES)
         return ready(f"{started.seen}, and the login can send queries")
     if ignores_token and target.text("token-file"):

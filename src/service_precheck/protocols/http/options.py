@@ -208,7 +208,7 @@ def extra_headers(target: Target) -> list[tuple[str, str]]:
         headers.append((name, _mask_header(name, read_secret(path))))
     if path := target.text("token-file"):
         headers.append(("Authorization", f"Bearer {read_secret(path)}"))
-    if user := target.text("user") or target.user:
+    if user := target.login_user:
         headers.append(("Authorization", credentials.basic(user, credentials.password(target))))
     for name, value in headers:
         if mistake := http1.check_header(name, value):
@@ -255,7 +255,7 @@ def check(target: Target) -> tuple[str, ...]:
             mistake = f"the value of {name} is missing"
         if mistake:
             mistakes.append(f"in #header=, {mistake}; use #header=NAME: VALUE")
-    user = target.text("user") or target.user
+    user = target.login_user
     mistakes += check_login(target, user_alone=True)
     if ":" in user:
         mistakes.append(COLON_IN_USER)

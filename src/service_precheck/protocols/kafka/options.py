@@ -91,7 +91,7 @@ class Spec:
             partitions=int(target.number("partitions") or 0),
             min_isr=int(target.number("min-isr") or 0),
             brokers=int(target.number("brokers") or 0),
-            user=target.text("user") or target.user,
+            user=target.login_user,
             mechanism=BEARER if has_token else target.text("mechanism"),
         )
 

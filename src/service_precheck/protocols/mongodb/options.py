@@ -105,7 +105,7 @@ class Spec:
         # mechanism. For PyMongo, a dot in the path starts the name of a collection.
         database = percent_decoded(target.path.removeprefix("/")).partition(".")[0]
         source = query.get("authsource", "") or database
-        user = target.text("user") or target.user
+        user = target.login_user
         direct = query.get("directconnection") == "true" or bool(target.text("unix-socket"))
         # With a login, the target requires the same as a driver. A direct connection has no
         # preference.

@@ -89,7 +89,7 @@ class Spec:
         """Return the requirements of a target."""
         max_lag = target.number("max-lag")
         return cls(
-            user=target.text("user") or target.user,
+            user=target.login_user,
             database=percent_decoded(target.path.removeprefix("/")),
             role=target.text("role") or ("" if max_lag is None else "replica"),
             max_lag=max_lag,

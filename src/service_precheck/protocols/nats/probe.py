@@ -75,7 +75,7 @@ def _login(target: Target, nonce: str) -> dict[str, str]:
     """Return the fields of CONNECT. As for other clients, a URL's user alone is a token."""
     login = {}
     if target.has_password():
-        login = {"user": target.text("user") or target.user, "pass": credentials.password(target)}
+        login = {"user": target.login_user, "pass": credentials.password(target)}
     elif target.user:
         login = {"auth_token": keep_secret(target.user)}
     elif path := target.text("token-file"):
@@ -89,7 +89,7 @@ def _login(target: Target, nonce: str) -> dict[str, str]:
 
 def _check(target: Target) -> tuple[str, ...]:
     mistakes = list(security.check_login(target, user_alone=bool(target.user)))
-    if target.text("token-file") and (target.user or target.text("user")):
+    if target.text("token-file") and target.login_user:
         mistakes.append("the target has more than one login; remove #token-file= or the other one")
     if target.path != "/" or target.query:
         mistakes.append("NATS has no paths or parameters; use #stream=NAME to check a stream")

@@ -90,7 +90,7 @@ class Spec:
     @classmethod
     def from_target(cls, target: Target) -> Self:
         """Return the requirements of a target."""
-        user = target.text("user") or target.user
+        user = target.login_user
         return cls(
             user=user,
             # As in libpq, the default is the database with the user's name.

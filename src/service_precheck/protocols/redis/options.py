@@ -70,7 +70,7 @@ class Spec:
         """Return the requirements of a target."""
         text = percent_decoded(target.path.strip("/")) or "0"
         is_number = re.fullmatch(r"[0-9]{1,9}", text)
-        user = target.text("user") or target.user
+        user = target.login_user
         password = target.password or target.text("password-file") or target.text("password-env")
         return cls(
             cluster=target.flag("cluster"),

@@ -55,7 +55,7 @@ class Spec:
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    iam, user = target.flag("aws-iam"), target.text("user") or target.user
+    iam, user = target.flag("aws-iam"), target.login_user
     errors = [*check_login(target, user_alone=iam, password_alone=iam)]
     if iam and (user or not target.scheme.plain):
         errors.append("#aws-iam finds the access key, and needs TLS; use s3s:// without a user")

@@ -63,7 +63,7 @@ def _read_keys(target: Target, attempt: Attempt) -> Keys | None:
         from service_precheck.targets import aws  # noqa: PLC0415 only for this option
 
         return aws.find_keys(attempt)
-    access, variable = target.text("user") or target.user, target.text("session-token-env")
+    access, variable = target.login_user, target.text("session-token-env")
     token = secret_from_environment(variable) if variable else ""
     return Keys(access, credentials.password(target), token) if access else None
 

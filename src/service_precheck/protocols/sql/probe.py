@@ -78,7 +78,7 @@ def _url(target: Target) -> str:
     return replace(
         target,
         scheme=replace(target.scheme, name=_driver(target)),
-        user=target.text("user") or target.user,
+        user=target.login_user,
         password=credentials.password(target),
         path="" if target.path == "/" else target.path,
         given=(),

@@ -53,7 +53,7 @@ class Spec:
         return cls(
             mode=target.text("mode"),
             path=target.text("path") or after_hosts,
-            user=target.text("user") or target.user,
+            user=target.login_user,
             voters=int(target.number("voters") or 0),
         )
 

@@ -215,7 +215,7 @@ class _Client:
 
     def may_create(self, target: Target) -> bool:
         """Return True if the workload itself may create the login or the database of a target."""
-        is_admin = (target.user or target.text("user")) in ("", _BUILT_IN_USERS.get(self._scheme))
+        is_admin = target.login_user in ("", _BUILT_IN_USERS.get(self._scheme))
         return bool(
             (self._scheme in _SQL and (is_admin or not target.path.strip("/")))
             or self._workload.kind == "Job"
@@ -314,7 +314,7 @@ class _Backend:
         """
         if not self._shows_logins:
             return is_trusted
-        user, database = target.user or target.text("user"), target.path.strip("/")
+        user, database = target.login_user, target.path.strip("/")
         has_database = ("database", database) in self._known
         match target.scheme.name:
             case "redis":
