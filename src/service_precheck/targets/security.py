@@ -111,10 +111,8 @@ PASSWORD_OPTIONS = (
     ),
     Option("password-env", VARIABLE, "an environment variable that contains the password"),
 )
-LOGIN_OPTIONS = (
-    Option("user", USER, "the user to log in as"),
-    *PASSWORD_OPTIONS,
-)
+LOGIN_OPTIONS = (Option("user", USER, "the user to log in as"), *PASSWORD_OPTIONS)
+TOKEN_FILE = Option("token-file", SECRET_PATH, "a file with a bearer token to log in with")
 ON_AUTH_REFUSED = Option(
     "on-auth-refused",
     choice("wait", "fail"),

@@ -12,6 +12,7 @@ from service_precheck.targets.security import (
     ON_AUTH_REFUSED,
     TLS,
     TLS_OPTIONS,
+    TOKEN_FILE,
     check_login,
 )
 from service_precheck.targets.target import Option, Target
@@ -20,7 +21,7 @@ from service_precheck.targets.values import FLAG, NUMBER, SECRET_PATH, TEXT, cho
 OPTIONS = (
     *LOGIN_OPTIONS,
     Option("api-key-file", SECRET_PATH, "a file that contains the encoded API key to log in with"),
-    Option("token-file", SECRET_PATH, "a file with the bearer token to log in with"),
+    TOKEN_FILE,
     ON_AUTH_REFUSED,
     PROXY,
     Option(

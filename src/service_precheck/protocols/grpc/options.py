@@ -11,9 +11,9 @@ from service_precheck.core.secrets import keep_secret
 from service_precheck.net.grpc import Metadata
 from service_precheck.system.files import read_secret
 from service_precheck.targets.proxies import PROXY
-from service_precheck.targets.security import ON_AUTH_REFUSED, mask_header
+from service_precheck.targets.security import ON_AUTH_REFUSED, TOKEN_FILE, mask_header
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import SECRET_PATH, TEXT, Kind, Wrong, read_secret_path
+from service_precheck.targets.values import TEXT, Kind, Wrong, read_secret_path
 
 # The characters that the name of a metadata entry may contain. See "Custom-Metadata" in gRPC's
 # PROTOCOL-HTTP2.md.
@@ -61,7 +61,7 @@ OPTIONS = (
         "a metadata entry to send, with its value in a file",
         many=True,
     ),
-    Option("token-file", SECRET_PATH, "a file with a bearer token to log in with"),
+    TOKEN_FILE,
     ON_AUTH_REFUSED,
     PROXY,
 )

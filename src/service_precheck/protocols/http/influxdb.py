@@ -25,6 +25,7 @@ from service_precheck.targets.security import (
     ON_AUTH_REFUSED,
     TLS,
     TLS_OPTIONS,
+    TOKEN_FILE,
     wants_tls,
 )
 from service_precheck.targets.target import Form, Scheme, Target
@@ -144,7 +145,7 @@ SCHEMES = (
         ),
         options=(
             *LOGIN_OPTIONS,
-            *(row for row in options.OPTIONS if row.name == "token-file"),
+            TOKEN_FILE,
             ON_AUTH_REFUSED,
             PROXY,
             TLS,

@@ -21,6 +21,7 @@ from service_precheck.targets.security import (
     HARMLESS_HEADERS,
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
+    TOKEN_FILE,
     check_login,
     mask_header,
 )
@@ -131,7 +132,7 @@ OPTIONS = (
         many=True,
     ),
     *LOGIN_OPTIONS,
-    Option("token-file", SECRET_PATH, "a file with a bearer token to log in with"),
+    TOKEN_FILE,
     ON_AUTH_REFUSED,
     Option("contains", TEXT, "text that the first 64 KiB of the page must contain", many=True),
     Option(

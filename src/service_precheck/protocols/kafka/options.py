@@ -9,7 +9,7 @@ from typing import Self
 
 from service_precheck.targets import proxies, security
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import NUMBER, PATH, SECRET_PATH, TEXT, Kind, Wrong, choice
+from service_precheck.targets.values import NUMBER, PATH, TEXT, Kind, Wrong, choice
 
 # The login mechanisms for passwords, from the strongest to the weakest.
 MECHANISMS = ("SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN")
@@ -52,7 +52,7 @@ OPTIONS = (
         "the minimum number of brokers that must answer at their advertised addresses",
     ),
     *security.LOGIN_OPTIONS,
-    Option("token-file", SECRET_PATH, "a file with a bearer token to log in with"),
+    security.TOKEN_FILE,
     Option("token-url", Kind("https://HOST/PATH", _read_url), "a token endpoint", secret=True),
     *_FOR_ENDPOINT,
     Option("extension", Kind("NAME=VALUE", str), "a SASL extension", many=True),

@@ -115,7 +115,7 @@ SCHEMES = (
             Option("jetstream", FLAG, "JetStream must have a leader; `stream` implies this", False),
             Option("stream", LINE, "a stream that must exist and have a leader", many=True),
             *security.LOGIN_OPTIONS,
-            Option("token-file", SECRET_PATH, "a file that contains the token"),
+            security.TOKEN_FILE,
             Option("creds-file", SECRET_PATH, "a .creds file, or a file with an NKey seed"),
             security.ON_AUTH_REFUSED,
             security.TLS,
