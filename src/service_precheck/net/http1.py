@@ -68,6 +68,16 @@ class Location:
         return host if PORTS.get(self.scheme) == self.port else f"{host}:{self.port}"
 
     @property
+    def headers(self) -> list[tuple[str, str]]:
+        """The usual headers of a request that has a connection of its own."""
+        return [
+            ("Host", self.authority),
+            ("User-Agent", "service-precheck"),
+            ("Accept-Encoding", "identity"),
+            ("Connection", "close"),
+        ]
+
+    @property
     def tunnel(self) -> str:
         """The host and port in the form that a CONNECT request needs."""
         return host_port(plain_host(self.host), self.port)

@@ -23,16 +23,9 @@ def fetch(
     """Return the response, the start of its body, and whether that is all. Raises NotReady."""
     tls = wants_tls(target)
     location = http1.Location("https" if tls else "http", target.host, target.port or 0, path)
-    headers = (
-        ("Host", location.authority),
-        ("User-Agent", "service-precheck"),
-        ("Accept-Encoding", "identity"),
-        ("Connection", "close"),
-        *headers,
-    )
     with connect(target, attempt, alpn="http/1.1") as stream:
         try:
-            response = http1.request(stream, method, path, headers, tls_hint)
+            response = http1.request(stream, method, path, (*location.headers, *headers), tls_hint)
             return response, *response.read_body(max_bytes)
         except NotReady as error:
             if tls or error.verdict.cause != Cause.CLOSED_EARLY:

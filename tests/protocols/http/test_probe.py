@@ -66,9 +66,8 @@ def test_minimal_request(pages: ScriptedHTTP, ask: Ask) -> None:
         "GET /healthz?deep=1&x=%20y HTTP/1.1\r\n"
         f"Host: 127.0.0.1:{pages.port}\r\n"
         "User-Agent: service-precheck\r\n"
-        "Accept: */*\r\n"
         "Accept-Encoding: identity\r\n"
-        "Connection: close\r\n\r\n"
+        "Connection: close\r\nAccept: */*\r\n\r\n"
     )
 
 

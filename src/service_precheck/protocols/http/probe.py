@@ -127,13 +127,7 @@ def _tls_settings(target: Target, trusted: bool) -> Settings:
 def _request(
     spec: Spec, connection: Stream, method: str, location: Location, extra: Headers, body: bytes
 ) -> Response:
-    headers = [
-        ("Host", location.authority),
-        ("User-Agent", "service-precheck"),
-        ("Accept", "*/*"),
-        ("Accept-Encoding", "identity"),
-        ("Connection", "close"),
-    ]
+    headers = [*location.headers, ("Accept", "*/*")]
     if body:
         kind = "json" if body.lstrip().startswith((b"{", b"[")) else "x-www-form-urlencoded"
         headers.append(("Content-Type", f"application/{kind}"))

@@ -19,8 +19,7 @@ from service_precheck.targets.values import Wrong
 
 DEFAULT_LIFETIME_SECONDS = 300
 RENEW_AFTER = 0.8  # of a token's lifetime, as in Kafka's Java client
-_GRANT = {"grant_type": "client_credentials"}
-_HEADERS = {"Content-Type": "application/x-www-form-urlencoded", "User-Agent": "service-precheck"}
+_FORM_TYPE = "application/x-www-form-urlencoded"
 # The usual hints name options that apply only to the brokers.
 _HINTS: dict[Cause | None, str] = {
     Cause.TLS_UNTRUSTED: "if you trust its issuer, add #token-ca=PATH",
@@ -64,10 +63,12 @@ def access_token(target: Target, attempt: Attempt, login: tuple[str, str]) -> st
 
 
 def _request(target: Target, attempt: Attempt, login: str) -> Token:
+    """Get a new token. `login` is the header Authorization. Raises NotReady."""
     url = endpoint(target.text("token-url"))
-    form = dict(_GRANT, scope=" ".join(target.texts("scope")), audience=target.text("audience"))
+    scope, audience = " ".join(target.texts("scope")), target.text("audience")
+    form = {"grant_type": "client_credentials", "scope": scope, "audience": audience}
     body = urlencode({name: value for name, value in form.items() if value}).encode()
-    headers = [("Host", url.authority), ("Authorization", login), *_HEADERS.items()]
+    headers = [*url.headers, ("Authorization", login), ("Content-Type", _FORM_TYPE)]
     # This connection must not count as a sign that a broker exists.
     attempt, proxy = replace(attempt, accepted=[]), target.text("proxy")
     try:
