@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from service_precheck import Monitor
+from service_precheck.net.aws import cache
 from service_precheck.system import cleanup, clock
-from service_precheck.targets import aws
 from tests.bed.asking import Ask
 from tests.bed.aws import ACCESS, ISOLATED, SECRET, SESSION, use, web_identity
 from tests.bed.fixtures import Enter
@@ -189,7 +189,7 @@ def test_s3_needs_verified_tls(cloud: Cloud, ask: Ask) -> None:
 
 def test_hung_calls_do_not_pile_up(cloud: Cloud, ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
     """Attempts end while botocore hangs. They share one process, which has a time limit."""
-    monkeypatch.setattr(aws, "RUN_TIMEOUT_SECONDS", 1.0)
+    monkeypatch.setattr(cache, "RUN_TIMEOUT_SECONDS", 1.0)
     cloud.sts.on("*", [HOLD])
     while "botocore hangs" not in ask(cloud.target, 0.05).seen:
         assert len(cleanup.registry.commands) <= 1

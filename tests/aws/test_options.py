@@ -10,8 +10,8 @@ from botocore.awsrequest import AWSRequest
 from botocore.session import Session
 
 from service_precheck import OperatorError, check
-from service_precheck.net import sigv4
 from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.net.aws import sigv4
 from service_precheck.system import clock
 from service_precheck.targets import aws, extras, grammar
 from service_precheck.targets.groups import Group
@@ -87,7 +87,7 @@ def test_nothing_loads_without_the_option() -> None:
     done = run("--timeout=1s", *SERVERS, env=STATIC | {"PYTHONVERBOSE": "1"})
     assert done.status == 124
     assert "botocore" not in done.stderr
-    assert "service_precheck.targets.aws" not in done.stderr
+    assert "service_precheck.net.aws.cache" not in done.stderr
 
 
 @pytest.mark.parametrize("session", [SESSION, ""], ids=["temporary", "permanent"])

@@ -1,96 +1,52 @@
-"""Get keys from AWS's credential chain, share them between targets, and renew them.
-
-botocore runs in a child process, because it has no deadline, and because it logs tokens.
-"""
+"""The option `#aws-iam`, which S3, PostgreSQL and MySQL share."""
 
 import re
-import threading
-from contextlib import suppress
 from dataclasses import replace
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
-from service_precheck.core.secrets import keep_secret
-from service_precheck.core.verdict import Verdict
+from service_precheck.core.errors import blocked
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.sigv4 import Keys, rds_token
-from service_precheck.system import clock, isolated, threads
-from service_precheck.system.environment import child_environment
 
-from .target import Target
+from .extras import AWS, Requirement
+from .target import Option, Target
+from .values import FLAG, TEXT
 
-RUN_TIMEOUT_SECONDS = 30.0
-RETRY_SECONDS = 3.0
-_HINT = "check the pod's IAM role and the AWS_* variables, and that STS is reachable"
-_SILENT = Verdict(Cause.LOCAL, "no AWS credentials: botocore has not returned any yet", _HINT)
+_REGION = r"[a-z-]+-\d+"
+_CONFLICTS = ("insecure", "unix-socket", "password-file", "password-env", "session-token-env")
 
 
-class _Cache:
-    """The latest keys. One thread at a time renews them, and may outlast the attempt."""
-
-    def __init__(self) -> None:
-        self._lock = threading.Lock()
-        self._renewal = threading.Thread()
-        self._keys, self._failure = Keys("", "", ""), _SILENT
-        self._renew_at = self._expires_at = 0.0
-
-    def get(self, deadline: float) -> Keys:
-        """Return keys that have not expired. Raises NotReady."""
-        with self._lock:
-            if clock.monotonic() >= self._renew_at and not self._renewal.is_alive():
-                with suppress(RuntimeError):  # no thread is free, so the next attempt tries again
-                    self._renewal = threads.spawn(self._renew, "aws")
-        if clock.monotonic() >= self._expires_at and self._renewal.is_alive():
-            self._renewal.join(deadline - clock.monotonic())
-        if clock.monotonic() >= self._expires_at:
-            raise NotReady(self._failure)
-        return self._keys
-
-    def _renew(self) -> None:
-        try:
-            self._keys, lifetime = _run_chain()
-        except NotReady as error:
-            self._failure, self._renew_at = error.verdict, clock.monotonic() + RETRY_SECONDS
-            return
-        self._failure, self._expires_at = _SILENT, clock.monotonic() + lifetime
-        self._renew_at = self._expires_at - lifetime / 2
+def _check(target: Target) -> tuple[str, ...]:
+    given = dict(target.given)
+    if not target.flag("aws-iam"):
+        return ("#aws-region= has no effect; add #aws-iam",) if "aws-region" in given else ()
+    if "aws-region" in given and not re.fullmatch(_REGION, target.text("aws-region")):
+        return ("#aws-region= is not a region; use a name like eu-central-1",)
+    fixes = [f"remove #{name}" for name in _CONFLICTS if given.get(name)]
+    if target.password:
+        fixes.append("remove the password")
+    return tuple(f"#aws-iam logs in with a token, over verified TLS; {fix}" for fix in fixes)
 
 
-def _run_chain() -> tuple[Keys, float]:
-    """Return new keys and their lifetime in seconds. Raises NotReady."""
-    deadline = clock.monotonic() + RUN_TIMEOUT_SECONDS
-    try:
-        result = isolated.call("service_precheck.system.aws_chain:run", {}, deadline)
-    except TimeoutError:
-        result = {"error": "botocore hangs"}
-    except ChildProcessError as error:
-        result = {"error": f"botocore's {error}"}
-    if "error" in result:
-        cause = Cause.AUTH_REFUSED if result.get("refused") else Cause.LOCAL
-        raise blocked(cause, f"no AWS credentials: {result['error']}", _HINT)
-    return Keys(*result["keys"]), max(result["lifetime"], RETRY_SECONDS)
+AWS_IAM = Option("aws-iam", FLAG, "log in with AWS's credential chain", False, check=_check)
+AWS_REGION = Option("aws-region", TEXT, "the region for #aws-iam, if the host's name lacks it")
 
 
-_caches: dict[frozenset[tuple[str, str]], _Cache] = {}
-threads.after_fork(_caches.clear)
-
-
-def find_keys(attempt: Attempt) -> Keys:
-    """Return the keys for the current AWS_* variables, and mask them. Raises NotReady."""
-    settings = frozenset(item for item in child_environment().items() if item[0].startswith("AWS_"))
-    keys = _caches.setdefault(settings, _Cache()).get(attempt.deadline)
-    for secret in (keys.access, keys.secret, keys.token):
-        keep_secret(secret)
-    return keys
+def requirements(target: Target) -> tuple[Requirement, ...]:
+    """Return the packages that a target needs for `#aws-iam`."""
+    return (AWS,) if target.flag("aws-iam") else ()
 
 
 def with_token(target: Target, attempt: Attempt) -> Target:
-    """Return a database's target with a token for RDS as its password. Raises NotReady."""
-    keys, user = find_keys(attempt), target.login_user
+    """Return the target. With `#aws-iam`, its password is a token for RDS. Raises NotReady."""
+    if not target.flag("aws-iam"):
+        return target
+    from service_precheck.net.aws import cache, sigv4  # noqa: PLC0415 loads h11 and subprocess
+
+    keys = cache.find_keys(attempt)
     host = (target.text("server-name") or target.host).lower().removesuffix(".")
-    in_host = re.search(r"\.([a-z-]+-\d+)\.(rds\.)?amazonaws\.", host)
+    in_host = re.search(rf"\.({_REGION})\.(rds\.)?amazonaws\.", host)
     region = target.text("aws-region") or (in_host[1] if in_host else keys.region)
     if not region:
         raise blocked(Cause.LOCAL, "the AWS region is unknown", "add #aws-region=NAME")
     address = replace(target, host=host).where()
-    return replace(target, password=rds_token(keys, region, address, user))
+    return replace(target, password=sigv4.rds_token(keys, region, address, target.login_user))

@@ -10,7 +10,6 @@ import base64
 from service_precheck.core.secrets import keep_secret
 from service_precheck.system.files import read_secret, secret_from_environment
 
-from .extras import AWS, Requirement
 from .target import Target
 
 
@@ -24,11 +23,6 @@ def password(target: Target) -> str:
     if name := target.text("password-env"):
         return secret_from_environment(name)
     return target.password
-
-
-def aws_requirements(target: Target) -> tuple[Requirement, ...]:
-    """Return the packages that a target needs for `#aws-iam`."""
-    return (AWS,) if target.flag("aws-iam") else ()
 
 
 def basic(user: str, password: str) -> str:

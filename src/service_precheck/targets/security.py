@@ -6,7 +6,6 @@ Each protocol has its own way to send a login.
 from __future__ import annotations
 
 import base64
-import re
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
@@ -136,22 +135,6 @@ COLON_IN_USER = "the user contains a colon; write only the name, and add #passwo
 LOGIN = "#user=NAME#password-env=VARIABLE"
 # This text describes a mistake in a target. It is also the hint if a server requires a password.
 USER_ALONE = "the user needs a password; add #password-file=PATH or #password-env=NAME"
-
-
-def _check_aws(target: Target) -> tuple[str, ...]:
-    given = dict(target.given)
-    if not target.flag("aws-iam"):
-        return ("#aws-region= has no effect; add #aws-iam",) if "aws-region" in given else ()
-    if "aws-region" in given and not re.fullmatch(r"[a-z-]+-\d+", target.text("aws-region")):
-        return ("#aws-region= is not a region; use a name like eu-central-1",)
-    conflicts = ("insecure", "unix-socket", "password-file", "password-env", "session-token-env")
-    fixes = [f"remove #{name}" for name in conflicts if given.get(name)]
-    fixes += ["remove the password"] if target.password else []
-    return tuple(f"#aws-iam logs in with a token, over verified TLS; {fix}" for fix in fixes)
-
-
-AWS_IAM = Option("aws-iam", FLAG, "log in with AWS's credential chain", False, check=_check_aws)
-AWS_REGION = Option("aws-region", TEXT, "the region for #aws-iam, if the host's name lacks it")
 
 
 def check_login(

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import psycopg
 import pytest
 
-from service_precheck.net import sigv4
+from service_precheck.net.aws import sigv4
 from service_precheck.net.stream import Stream
 from tests.bed.asking import Ask
 from tests.bed.aws import ACCESS, SECRET, SESSION, STATIC, use

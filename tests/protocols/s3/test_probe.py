@@ -9,8 +9,8 @@ from types import SimpleNamespace
 import pytest
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.net import sigv4
 from service_precheck.net.attempt import Shared
+from service_precheck.net.aws import sigv4
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.http1 import Location
 from service_precheck.targets import grammar

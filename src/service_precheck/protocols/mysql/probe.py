@@ -31,7 +31,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
 from service_precheck.system import clock
-from service_precheck.targets import credentials
+from service_precheck.targets import aws, credentials
 from service_precheck.targets.security import BEHIND_PROXY, NO_LOGIN, connect, try_tls_files
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
@@ -64,10 +64,7 @@ DELAYED_HINT = (
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Check that the server accepts the login and passes the checks that the options add."""
     try_tls_files(target, attempt)
-    if target.flag("aws-iam"):
-        from service_precheck.targets import aws  # noqa: PLC0415 only for this option
-
-        target = aws.with_token(target, attempt)
+    target = aws.with_token(target, attempt)
     spec = Spec.from_target(target)
     password = credentials.password(target) if spec.user else ""
     with _connect(target, attempt) as connection:
@@ -303,7 +300,7 @@ SCHEMES = (
         databases=True,
         floor=0.1,
         check=check,
-        requires=credentials.aws_requirements,
+        requires=aws.requirements,
         common_name=True,
     ),
 )

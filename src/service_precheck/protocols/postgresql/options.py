@@ -9,9 +9,8 @@ from dataclasses import dataclass
 from typing import Self
 
 from service_precheck.core.text import percent_decoded
+from service_precheck.targets.aws import AWS_IAM, AWS_REGION
 from service_precheck.targets.security import (
-    AWS_IAM,
-    AWS_REGION,
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
     STARTTLS,

@@ -28,7 +28,7 @@ from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import Settings
 from service_precheck.system import clock
-from service_precheck.targets import credentials
+from service_precheck.targets import aws
 from service_precheck.targets.security import (
     BEHIND_PROXY,
     NO_LOGIN,
@@ -60,10 +60,7 @@ NO_REPLY_HINT = (
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Check that the server accepts the login and passes the checks that the options add."""
     try_tls_files(target, attempt)
-    if target.flag("aws-iam"):
-        from service_precheck.targets import aws  # noqa: PLC0415 only for this option
-
-        target = aws.with_token(target, attempt)
+    target = aws.with_token(target, attempt)
     spec = Spec.from_target(target)
     if isinstance(attempt.kept, Stream):
         attempt.kept.close_after_reply(attempt, MAX_KEPT_SECONDS)
@@ -229,7 +226,7 @@ SCHEMES = (
         databases=True,
         floor=0.05,
         check=check,
-        requires=credentials.aws_requirements,
+        requires=aws.requirements,
         common_name=True,
     ),
 )

@@ -10,8 +10,8 @@ from urllib.parse import quote
 
 from service_precheck.net import http1
 from service_precheck.net.attempt import Attempt
+from service_precheck.net.aws.sigv4 import Keys, sign
 from service_precheck.net.http1 import Response
-from service_precheck.net.sigv4 import Keys, sign
 from service_precheck.targets.fetch import fetch
 from service_precheck.targets.target import Target
 

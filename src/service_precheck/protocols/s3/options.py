@@ -7,8 +7,9 @@ from typing import Self
 
 from service_precheck.core.text import percent_decoded
 from service_precheck.net.addresses import plain_host
+from service_precheck.targets.aws import AWS_IAM
 from service_precheck.targets.proxies import PROXY
-from service_precheck.targets.security import AWS_IAM, LOGIN_OPTIONS, ON_AUTH_REFUSED, check_login
+from service_precheck.targets.security import LOGIN_OPTIONS, ON_AUTH_REFUSED, check_login
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import VARIABLE
 

@@ -23,10 +23,10 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
+from service_precheck.net.aws.sigv4 import Keys
 from service_precheck.net.http1 import Response, check_header
-from service_precheck.net.sigv4 import Keys
 from service_precheck.system.files import secret_from_environment
-from service_precheck.targets import credentials
+from service_precheck.targets import aws, credentials
 from service_precheck.targets.security import NO_LOGIN, TLS_OPTIONS, try_tls_files
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
@@ -60,9 +60,9 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 def _read_keys(target: Target, attempt: Attempt) -> Keys | None:
     """Return the keys of a target, or None if it has none. Raises NotReady."""
     if target.flag("aws-iam"):
-        from service_precheck.targets import aws  # noqa: PLC0415 only for this option
+        from service_precheck.net.aws import cache  # noqa: PLC0415 loads subprocess
 
-        return aws.find_keys(attempt)
+        return cache.find_keys(attempt)
     access, variable = target.login_user, target.text("session-token-env")
     token = secret_from_environment(variable) if variable else ""
     return Keys(access, credentials.password(target), token) if access else None
@@ -180,7 +180,7 @@ _S3 = Scheme(
     options=OPTIONS,
     floor=0.1,
     check=check,
-    requires=credentials.aws_requirements,
+    requires=aws.requirements,
 )
 SCHEMES = (
     _S3,

@@ -19,8 +19,8 @@ import urllib3
 from minio import MinioAdmin
 from minio.credentials.providers import AssumeRoleProvider, StaticProvider
 
-from service_precheck.net import sigv4
 from service_precheck.net.attempt import Shared
+from service_precheck.net.aws import sigv4
 from service_precheck.net.dns.resolver import Resolver
 from tests.bed.asking import Ask, probe
 from tests.bed.daemon import Daemon

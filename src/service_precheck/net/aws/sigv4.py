@@ -14,8 +14,7 @@ from hashlib import sha256
 from urllib.parse import quote, urlencode
 
 from service_precheck.core.secrets import keep_secret
-
-from .http1 import Location
+from service_precheck.net.http1 import Location
 
 Headers = tuple[tuple[str, str], ...]
 _NO_BODY = sha256(b"").hexdigest()
@@ -76,6 +75,6 @@ def _signature(
     request = "\n".join((*lines, "", ";".join(head), _NO_BODY)).encode()
     text = f"AWS4-HMAC-SHA256\n{now}\n{scope}\n{sha256(request).hexdigest()}"
     key = f"AWS4{keys.secret}".encode()
-    for part in (*scope.split("/"), text):
+    for part in scope.split("/"):
         key = hmac.digest(key, part.encode(), "sha256")
-    return keep_secret(key.hex())
+    return keep_secret(hmac.digest(key, text.encode(), "sha256").hex())

@@ -1,4 +1,4 @@
-"""Run botocore's credential chain. Only a child process imports this module; see `isolated`."""
+"""Run botocore's credential chain. Only a child process imports this module; see `cache`."""
 
 import os
 from bisect import bisect_left
@@ -12,9 +12,8 @@ from botocore.session import Session
 
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import Secrets, printable
-
-from .command import keep_variables
-from .files import read_secret
+from service_precheck.system.command import keep_variables
+from service_precheck.system.files import read_secret
 
 MAX_LIFETIME_SECONDS = 1800
 STATIC_LIFETIME_SECONDS = 60  # keys without an expiry may be in a file that changes
@@ -54,7 +53,8 @@ def _find_keys() -> dict[str, object]:
         raise NoCredentialsError
     keys, lifetime = credentials.get_frozen_credentials(), STATIC_LIFETIME_SECONDS
     if isinstance(credentials, RefreshableCredentials):
-        # botocore has no public attribute for the expiry.
+        # botocore has no public attribute for the expiry. So search for the first second at which
+        # the keys need a refresh.
         lifetime = bisect_left(range(MAX_LIFETIME_SECONDS), True, key=credentials.refresh_needed)
     fields = (keys.access_key, keys.secret_key, keys.token or "", region or "")
     return {"keys": fields, "lifetime": lifetime - 1}
