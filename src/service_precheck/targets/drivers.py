@@ -281,5 +281,6 @@ def _without_conflicts(options: list[str], given: list[str]) -> list[str]:
     elif names & (_ABOUT_TLS - _IDENTITY):
         names |= {"tls", "insecure"}
     elif "aws-iam" in given:
+        # A token needs verified TLS, even if the URL asks for less.
         options = [option for option in options if option not in ("insecure", "tls=prefer")]
     return [option for option in options if option.partition("=")[0] not in names]

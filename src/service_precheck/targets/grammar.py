@@ -124,6 +124,7 @@ def _read(text: str, environment: Mapping[str, str] | None, *, translate: bool =
 
 def _read_url(text: str, environment: Mapping[str, str] | None) -> Node:
     """Read a target or a driver's URL. A URL with several hosts may become a group."""
+    # SQL Server's URLs have an unencoded login after the host.
     notes = () if text.startswith(drivers.SQL_SERVER) else logins.check_unambiguous(text)
     translation, driver_notes = drivers.translate(text)
     if translation:

@@ -188,6 +188,7 @@ def unknown_option(text: str, table: Mapping[str, Option], scheme: Scheme | None
 
 def _option_advice(name: str, table: Mapping[str, Option], scheme: Scheme | None) -> str:
     """Return what to write instead of an unknown option, or "" if it resembles nothing."""
+    # This name is about the reply, unlike our `body`.
     name = re.sub("^expect(ed)?[-_]body$", "match", name.lower())
     name = re.sub("^(expect|expected|request)-", "", name.replace("_", "-"))
     names = [name]

@@ -15,7 +15,8 @@ from service_precheck.net.connect import connect as connect_tcp
 from service_precheck.net.stream import Stream
 
 from . import credentials
-from .target import MAX_UNMASKED_LENGTH, Option
+from .problems import rejected
+from .target import MAX_UNMASKED_LENGTH, Option, Target
 from .values import Kind, Wrong
 
 
@@ -79,6 +80,15 @@ def choose(
         return None
     url = environment[name].strip()
     return _parse(unquote(url if "://" in url else f"http://{url}"), f"the variable {name}")
+
+
+def check_variables(target: Target, environment: Mapping[str, str], tls: bool) -> None:
+    """Raise Rejected if `#proxy=env` selects a variable with an invalid URL."""
+    try:
+        for host, port in target.hosts:
+            choose(target.text("proxy"), environment, host, port, tls)
+    except Wrong as error:
+        raise rejected(*split_advice(str(error)), "#proxy=") from None
 
 
 def connect(

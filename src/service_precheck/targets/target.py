@@ -211,6 +211,11 @@ class Scheme:
             has_host = self.form not in (Form.PATH, Form.OBJECT)
             object.__setattr__(self, "gone", NOBODY if has_host else ())
 
+    @property
+    def has_driver(self) -> bool:
+        """True if a driver finds the server; see `port`."""
+        return self.port == 0
+
     def over_tls(
         self, name: str, example: str, options: tuple[Option, ...], **changes: object
     ) -> Scheme:

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
-from service_precheck.core.errors import origin, split_advice
+from service_precheck.core.errors import origin
 from service_precheck.core.secrets import Secrets
 from service_precheck.net.addresses import is_address, is_name, one_spelling, read_port
 from service_precheck.system.environment import secret_problem
@@ -19,7 +19,9 @@ from .option_reader import decode, read_options
 from .problems import Problem, Rejected, rejected
 from .security import ENCODE_LOGIN, UNENCODED_LOGIN, wants_tls
 from .target import IN_PATH, Form, Scheme, Target, cut_password, is_usual_name, password_start
-from .values import VARIABLE, Wrong
+from .values import VARIABLE
+
+_INSTANCE_OR_NOTHING = re.compile(r"([\w.-]+\\\w+)(?::(\d{1,5}))?|")  # HOST\INSTANCE:PORT
 
 
 def read_target(text: str, environment: Mapping[str, str] | None) -> Target:
@@ -42,7 +44,7 @@ def read_target(text: str, environment: Mapping[str, str] | None) -> Target:
     try:
         target = _read_parts(Target(scheme, bare=not separator), rest, options)
     except Exception as error:
-        if isinstance(error, Rejected) or scheme.name in schemes.BUILT_IN or scheme.port == 0:
+        if isinstance(error, Rejected) or scheme.name in schemes.BUILT_IN or scheme.has_driver:
             raise
         package = schemes.package_of(name.lower())
         message = f"the package {package}, which adds {name}://, has a defect: {origin(error)}"
@@ -53,11 +55,7 @@ def read_target(text: str, environment: Mapping[str, str] | None) -> Target:
     if problems:
         raise Rejected(*problems)
     if proxies.PROXY in scheme.options:
-        try:
-            for host, port in target.hosts:
-                proxies.choose(target.text("proxy"), environment, host, port, wants_tls(target))
-        except Wrong as error:
-            raise rejected(*split_advice(str(error)), "#proxy=") from None
+        proxies.check_variables(target, environment, wants_tls(target))
     return _note_libpq(target, rest, environment) if scheme.name == "postgresql" else target
 
 
@@ -182,7 +180,7 @@ def _host_and_port(target: Target, where: str) -> tuple[str, int]:
     """Return a host with its port or the scheme's default. The port of a name look-up is 0."""
     scheme = target.scheme
     expected = "write HOST:PORT" if target.bare else guesses.expected_form(scheme)
-    if scheme.port == 0 and (found := re.fullmatch(r"|([\w.-]+\\\w+)(?::(\d{1,5}))?", where)):
+    if scheme.has_driver and (found := _INSTANCE_OR_NOTHING.fullmatch(where)):
         return found[1] or "", int(found[2] or 0)
     host, after = _split_ipv6(where) if where.startswith("[") else _split_host(where, expected)
     if scheme.form == Form.NAME:
