@@ -44,19 +44,27 @@ OMITTED_MODULES = (
     # interactive use, graphics and sound
     *("curses", "_curses*", "readline", "turtle", "audioop", "ossaudiodev"),
     # databases and mailboxes
-    *("sqlite3", "_sqlite3", "dbm", "_dbm", "mailbox", "xmlrpc"),
+    *("dbm", "_dbm", "mailbox", "xmlrpc"),
     # modules that need further shared libraries
     *("bz2", "_bz2", "lzma", "_lzma", "crypt", "_crypt", "nis", "_uuid"),
     # Python versions of C modules
     *("_pydecimal", "_pyio"),
 )
-# Only the image `full` has XML, for botocore, and the East Asian encodings, for database drivers.
-FULL_MODULES = ("xml", "_codecs_*", "_multibytecodec")
+# Only the image `full` has XML for botocore, and SQLite and East Asian encodings for databases.
+FULL_MODULES = ("xml", "sqlite3", "_sqlite3", "_codecs_*", "_multibytecodec")
 # Files of wheels that are not in the image: scripts, and botocore's descriptions of all AWS
 # services that provide no credentials (17 MB).
 OMITTED_FILES = re.compile(r"[^/]+\.data/scripts/|botocore/data/(?!(signin|sso|sso-oidc|sts)/).+/")
 # These packages contain the shared libraries that Python and the wheels need.
-LIBRARY_PACKAGES = ("libc6", "libgcc-s1", "libexpat1", "libffi8", "libssl3", "zlib1g")
+LIBRARY_PACKAGES = (
+    "libc6",
+    "libgcc-s1",
+    "libexpat1",
+    "libffi8",
+    "libsqlite3-0",
+    "libssl3",
+    "zlib1g",
+)
 # libc loads this library when a thread calls pthread_exit, without naming it in an ELF header.
 UNWINDER = "libgcc_s.so.1"
 
