@@ -5,7 +5,6 @@ import signal
 import sys
 import time
 from collections.abc import Callable
-from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
@@ -14,28 +13,22 @@ from service_precheck import Monitor
 from service_precheck.net.aws import cache
 from service_precheck.system import cleanup, clock
 from tests.bed.asking import Ask
-from tests.bed.aws import ACCESS, ISOLATED, SECRET, SESSION, use, web_identity
+from tests.bed.aws import (
+    ACCESS,
+    IDENTITY,
+    ISOLATED,
+    OF_S3,
+    SECRET,
+    SESSION,
+    Cloud,
+    expiry,
+    granted,
+    use,
+)
 from tests.bed.fixtures import Enter
 from tests.bed.pages import HOLD, ScriptedHTTP, page
 from tests.bed.process import Gate, run
-from tests.bed.tls import TLS, Authority
-
-IDENTITY = "eyJhbGciOi.eyJzdWIiOiJhcHAifQ.c2lnbmF0dXJl"
-OF_S3 = ("x-amz-request-id", "1")
-
-
-def expiry(seconds: int = 3600) -> str:
-    """Return a time in the future, as AWS writes it."""
-    return f"{datetime.now(UTC) + timedelta(seconds=seconds):%Y-%m-%dT%H:%M:%SZ}"
-
-
-def granted(session: str = SESSION, seconds: int = 3600) -> bytes:
-    """Return the reply of STS to an accepted identity."""
-    body = f"""<Response><AssumeRoleWithWebIdentityResult><Credentials>
-    <AccessKeyId>{ACCESS}</AccessKeyId><SecretAccessKey>{SECRET}</SecretAccessKey>
-    <SessionToken>{session}</SessionToken><Expiration>{expiry(seconds)}</Expiration>
-    </Credentials></AssumeRoleWithWebIdentityResult></Response>"""
-    return page(200, body.encode())
+from tests.bed.tls import Authority
 
 
 def error(code: str, message: str) -> bytes:
@@ -48,23 +41,6 @@ def wait_until(condition: Callable[[], object]) -> None:
     """Wait until a condition is true. The timeout of the test limits the wait."""
     while not condition():
         time.sleep(0.02)
-
-
-class Cloud:
-    """S3, STS, and the variables of a pod that may use them."""
-
-    def __init__(self, enter: Enter, authority: Authority, folder: Path) -> None:
-        self.s3, self.sts = (enter(ScriptedHTTP(tls=TLS(authority.issue()))) for _ in range(2))
-        self.s3.on("*", page(200, b"", OF_S3))
-        self.sts.on("*", granted())
-        self.token = folder / "token"
-        self.token.write_text(IDENTITY)
-        self.env = web_identity(self.sts.url, authority, self.token)
-        self.target = f"s3s://{self.s3.address}/uploads#aws-iam#ca={authority.file}"
-
-    def sessions(self) -> set[str | None]:
-        """Return the session tokens that S3 has received."""
-        return {request.header("x-amz-security-token") for request in list(self.s3.requests)}
 
 
 @pytest.fixture

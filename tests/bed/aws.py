@@ -1,11 +1,14 @@
-"""Environments for botocore that lead only to servers on this machine."""
+"""Scripted servers in place of AWS, and environments for botocore that stay on this machine."""
 
 import os
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
 
-from tests.bed.tls import Authority
+from tests.bed.fixtures import Enter
+from tests.bed.pages import ScriptedHTTP, page
+from tests.bed.tls import TLS, Authority
 
 ISOLATED = {
     "AWS_EC2_METADATA_DISABLED": "true",
@@ -16,6 +19,8 @@ ISOLATED = {
 }
 ACCESS, SECRET = "ASIAQ7X2M4K9EXAMPLE1", "wJalr9XUtnF/K7MDENG+bPxRfi"
 SESSION = "IQoJb3/Jp+Z2" * 90 + "=="
+IDENTITY = "eyJhbGciOi.eyJzdWIiOiJhcHAifQ.c2lnbmF0dXJl"
+OF_S3 = ("x-amz-request-id", "1")
 STATIC = ISOLATED | {
     "AWS_ACCESS_KEY_ID": ACCESS,
     "AWS_SECRET_ACCESS_KEY": SECRET,
@@ -41,3 +46,34 @@ def use(monkeypatch: pytest.MonkeyPatch, variables: dict[str, str]) -> None:
         monkeypatch.delenv(name)
     for name, value in variables.items():
         monkeypatch.setenv(name, value)
+
+
+def expiry(seconds: int = 3600) -> str:
+    """Return a time in the future, as AWS writes it."""
+    return f"{datetime.now(UTC) + timedelta(seconds=seconds):%Y-%m-%dT%H:%M:%SZ}"
+
+
+def granted(session: str = SESSION, seconds: int = 3600) -> bytes:
+    """Return the reply of STS to an accepted identity."""
+    body = f"""<Response><AssumeRoleWithWebIdentityResult><Credentials>
+    <AccessKeyId>{ACCESS}</AccessKeyId><SecretAccessKey>{SECRET}</SecretAccessKey>
+    <SessionToken>{session}</SessionToken><Expiration>{expiry(seconds)}</Expiration>
+    </Credentials></AssumeRoleWithWebIdentityResult></Response>"""
+    return page(200, body.encode())
+
+
+class Cloud:
+    """S3, STS, and the variables of a pod that may use them."""
+
+    def __init__(self, enter: Enter, authority: Authority, folder: Path) -> None:
+        self.s3, self.sts = (enter(ScriptedHTTP(tls=TLS(authority.issue()))) for _ in range(2))
+        self.s3.on("*", page(200, b"", OF_S3))
+        self.sts.on("*", granted())
+        self.token = folder / "token"
+        self.token.write_text(IDENTITY)
+        self.env = web_identity(self.sts.url, authority, self.token)
+        self.target = f"s3s://{self.s3.address}/uploads#aws-iam#ca={authority.file}"
+
+    def sessions(self) -> set[str | None]:
+        """Return the session tokens that S3 has received."""
+        return {request.header("x-amz-security-token") for request in list(self.s3.requests)}

@@ -35,6 +35,8 @@ Json = dict[str, Any]
 # The memory limits that the documentation recommends: for names and ports, and for everything else.
 SMALL_LIMIT_BYTES = 32 << 20
 LIMIT_BYTES = 48 << 20
+# The limit for one target that needs an extra.
+FULL_LIMIT_BYTES = 128 << 20
 _numbers = itertools.count()
 
 
@@ -103,6 +105,7 @@ class Container(Gate):
         entrypoint: list[str] | None = None,
         user: int | None = None,
         world: World | None = None,
+        host_network: bool = False,
         files: dict[str, Path] | None = None,
         environment: dict[str, str] | None = None,
         memory: int | None = None,
@@ -154,7 +157,7 @@ class Container(Gate):
             ],
             "linux": {
                 "namespaces": [{"type": kind} for kind in ("pid", "ipc", "uts", "mount")]
-                + [network],
+                + ([] if host_network else [network]),
                 "resources": resources,
                 "cgroupsPath": f"/{self.identity}",
                 "maskedPaths": ["/proc/kcore", "/proc/keys", "/proc/timer_list"],

@@ -1,10 +1,7 @@
 """The real drivers of SQL Server and Oracle, against closed, silent and scripted ports."""
 
 import signal
-import ssl
-import struct
 import sys
-from contextlib import suppress
 from queue import Queue
 
 import pytest
@@ -14,6 +11,7 @@ from tests.bed.ports import free_port
 from tests.bed.process import Gate, run
 from tests.bed.sockets import Connection, Server, hang
 from tests.bed.tls import Authority
+from tests.protocols.sql.scripted import refuse_login, refuse_service
 
 MSSQL = "mssql+pymssql://app:canary@{}/shop"
 ORACLE = "oracle+oracledb://app:canary@{}/?service_name=shop"
@@ -107,14 +105,7 @@ def test_attempts_do_not_pile_up(url: str, program: tuple[str, str]) -> None:
 )
 def test_oracle_listener(url: str, ask: Ask) -> None:
     """The listener's code decides the cause, also with an asynchronous driver."""
-    text = b"(DESCRIPTION=(ERR=12514))"
-
-    def refuse(connection: Connection) -> None:
-        connection.read()
-        connection.write(struct.pack(">H2xB5xH", len(text) + 12, 4, len(text)) + text)
-        hang(connection)
-
-    with Server(refuse) as server:
+    with Server(refuse_service) as server:
         verdict = ask(url.format(server.port), 30)
     assert verdict.cause == "no-such-database", verdict
 
@@ -124,28 +115,6 @@ def test_oracle_keeps_tls() -> None:
     drivers: Queue[Connection] = Queue()
     with silent(drivers) as server, Gate(f"jdbc:oracle:thin:a/b@tcps://{server.address}/shop"):
         assert drivers.get(timeout=30).received.startswith(b"\x16\x03")
-
-
-def packet(kind: int, body: bytes) -> bytes:
-    return struct.pack(">BBH4x", kind, 1, len(body) + 8) + body
-
-
-def refuse_login(connection: Connection, context: ssl.SSLContext) -> None:
-    """Start TLS inside PRELOGIN packets, and answer the login with error 18456 (MS-TDS)."""
-    incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
-    tls = context.wrap_bio(incoming, outgoing, server_side=True)
-    connection.read()
-    connection.write(packet(4, b"\x01\x00\x06\x00\x01\xff\x01"))
-    with suppress(ssl.SSLError):
-        while not tls.version() and (data := connection.read()):
-            incoming.write(data[8:])
-            with suppress(ssl.SSLWantReadError):
-                tls.do_handshake()
-            connection.write(packet(18, outgoing.read()))
-        connection.read()
-        error = struct.pack("<IBBH", 18456, 1, 14, 6) + "canary".encode("utf-16-le") + bytes(6)
-        tls.write(packet(4, struct.pack("<BH", 0xAA, len(error)) + error + b"\xfd\x02" + bytes(11)))
-        connection.write(outgoing.read())
 
 
 @pytest.mark.parametrize(
@@ -170,11 +139,7 @@ def test_sql_server_certificate(
     """With encrypt=true, only a trusted server gets the login. Its refusal has the right cause."""
     if is_in_system:
         monkeypatch.setenv("SSL_CERT_FILE", str(authority.file))
-    certificate = authority.issue(name)
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.maximum_version = ssl.TLSVersion.TLSv1_2
-    context.load_cert_chain(certificate.chain, certificate.key)
-    with Server(lambda connection: refuse_login(connection, context)) as server:
+    with Server(refuse_login(authority.issue(name))) as server:
         url = f"jdbc:sqlserver://localhost:{server.port};user=app;password=canary;encrypt=true"
         verdict = ask(url + ending.format(authority.file), 30)
     assert verdict.cause == ("auth-refused" if logs_in else "not-ready"), verdict
