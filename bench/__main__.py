@@ -21,7 +21,7 @@ from pathlib import Path
 
 import pytest
 
-from . import cost, lateness, lint, many, monitor, pages, services, signals
+from . import cost, extras, lateness, lint, many, monitor, pages, services, signals
 from .launch import Failed
 from .pages import OUTPUT, Pages, Section
 from .results import Row
@@ -34,6 +34,7 @@ Measure = Callable[..., Iterator[Row]]
 ALONE: dict[str, Measure] = {
     "cost": cost.cost,
     "tls-login": services.tls_cost,
+    "extras": extras.cost,
     "limits": cost.limits,
     "many": many.many,
     "blind": signals.blind_window,
@@ -53,6 +54,7 @@ TOGETHER: dict[str, Measure] = {
 TITLES = {
     "cost": "CPU time and memory to check one ready target",
     "tls-login": "CPU time and memory to log in over TLS",
+    "extras": "CPU time and memory of the extras",
     "limits": "Time to check a ready port under a CPU limit",
     "many": "A hundred and a thousand targets",
     "blind": "Time until process 1 reacts to SIGTERM",

@@ -15,7 +15,6 @@ import sys
 import tempfile
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from functools import cached_property
 from pathlib import Path
 from typing import Self
 
@@ -123,26 +122,26 @@ class Field:
                 chosen[name] = lambda *targets, rival=rival: rival.command(kind, *targets) or []
         return chosen
 
-    @cached_property
-    def _image(self) -> str:
-        """The folder with the files of the image."""
-        folder = str(Path(self._folder.name, "image"))
-        build = [sys.executable, "-m", "image.root", folder]
-        subprocess.run(build, check=True, cwd=ROOT, capture_output=True, timeout=600)
-        return folder
+    def image(self, variant: str = "default") -> str:
+        """Return the folder with the files of an image."""
+        folder = Path(self._folder.name, variant)
+        if not folder.exists():
+            build = [sys.executable, "-m", "image.root", str(folder), f"--variant={variant}"]
+            subprocess.run(build, check=True, cwd=ROOT, capture_output=True, timeout=600)
+        return str(folder)
 
     def _gate(self) -> Rival:
         program = "/usr/bin/service-precheck"
-        version = _output("chroot", self._image, program, "--version")
-        return _ours(GATE, version, f"{self._image}/.{program}")
+        version = _output("chroot", self.image(), program, "--version")
+        return _ours(GATE, version, f"{self.image()}/.{program}")
 
     def _bare(self) -> Rival:
         program = "/usr/bin/python3"
 
         def command(kind: str, _target: str) -> list[str] | None:
-            return [f"{self._image}/.{program}", "-IS", "-c", "pass"] if kind == NAME else None
+            return [f"{self.image()}/.{program}", "-IS", "-c", "pass"] if kind == NAME else None
 
-        return Rival(BARE, _output("chroot", self._image, program, "--version"), command)
+        return Rival(BARE, _output("chroot", self.image(), program, "--version"), command)
 
     def _pip(self) -> Rival:
         folder = Path(self._folder.name)

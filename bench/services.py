@@ -17,6 +17,7 @@ from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Any
 
+from tests.bed import brokers, clickhouse
 from tests.bed.tls import Authority
 from tests.protocols.amqp.server import RabbitMQ
 from tests.protocols.kafka.server import Kafka
@@ -33,6 +34,7 @@ from .results import MEBI, MILLI, Goal, Row
 from .rivals import DEBIAN, GATE, WAIT4X, Field
 
 DRIVER = "Python driver"
+TLS_GOAL = Goal(6.0, WAIT4X)
 PASSWORD = "bench-pass-word"
 # PostgreSQL's default authentication methods.
 SCRAM = "local all all trust", "host all all 127.0.0.1/32 scram-sha-256"
@@ -74,6 +76,9 @@ TITLES = {
     "kafka": "a Kafka broker",
     "mysql-tls": "a MySQL server over TLS",
     "postgresql-tls": "a PostgreSQL server over TLS",
+    "nats-tls": "a NATS server over TLS",
+    "mqtt-tls": "an MQTT broker over TLS",
+    "clickhouse-tls": "a ClickHouse server over TLS",
     "mongodb-login": "a MongoDB server with a login",
 }
 
@@ -254,7 +259,40 @@ def cost(field: Field, *, quick: bool) -> Iterator[Row]:
 def tls_cost(field: Field, *, quick: bool) -> Iterator[Row]:
     """Measure the CPU time and peak memory of a login over TLS."""
     with Authority() as authority:
-        yield from _costs(field, tls_services(authority), Goal(6.0, WAIT4X), quick=quick)
+        yield from _costs(field, tls_services(authority), TLS_GOAL, quick=quick)
+        yield from _unrivalled_costs(field, authority, rounds=5 if quick else 25)
+
+
+def _unrivalled_costs(field: Field, authority: Authority, rounds: int) -> Iterator[Row]:
+    """Measure the logins for which wait4x has no checker."""
+    note = (
+        "wait4x has no checker for NATS, MQTT and ClickHouse. In these rows, it logs in to MySQL."
+    )
+    mysql = tls_services(authority)["mysql-tls"]
+    with mysql.server as server, _unrivalled_targets(authority) as targets, Launcher() as launcher:
+        mysql.prepare(server)
+        commands = mysql.words(field, server.port)
+        del commands[DRIVER]
+        for name, target in targets.items():
+            commands[GATE] = field.rivals[GATE].command("", f"{target}#ca={authority.file}") or []
+            yield from _rows(name, *measured(launcher, commands, {}, rounds), TLS_GOAL, note=note)
+
+
+@contextlib.contextmanager
+def _unrivalled_targets(authority: Authority) -> Iterator[dict[str, str]]:
+    certificate = authority.issue()
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        brokers.Nats(Path(folder), brokers.LOGIN, certificate=certificate) as nats,
+        brokers.Mosquitto(Path(folder), certificate=certificate) as mqtt,
+        clickhouse.ClickHouse(Path(folder), certificate) as store,
+    ):
+        store.wait_until(store.works)
+        yield {
+            "nats-tls": f"nats://app:{brokers.PASSWORD}@{nats.wait_listening().place}",
+            "mqtt-tls": f"mqtts://app:{brokers.PASSWORD}@{mqtt.wait_listening().place}",
+            "clickhouse-tls": f"clickhouse://app:{clickhouse.PASSWORD}@127.0.0.1:{store.https}#tls",
+        }
 
 
 def _costs(
@@ -266,9 +304,19 @@ def _costs(
             with service.server as server:
                 service.prepare(server)
                 cpu, peak = measured(launcher, service.words(field, server.port), {}, rounds)
-            title = TITLES[name]
-            yield Row(f"services-cpu/{name}", f"CPU time to check {title}", "ms", cpu, *cpu_goals)
-            yield Row(f"services-memory/{name}", f"peak memory to check {title}", "MiB", peak)
+            yield from _rows(name, cpu, peak, *cpu_goals)
+
+
+def _rows(
+    name: str,
+    cpu: dict[str, list[float]],
+    peak: dict[str, list[float]],
+    *goals: Goal,
+    note: str = "",
+) -> Iterator[Row]:
+    title = TITLES[name]
+    yield Row(f"services-cpu/{name}", f"CPU time to check {title}", "ms", cpu, *goals, note=note)
+    yield Row(f"services-memory/{name}", f"peak memory to check {title}", "MiB", peak, note=note)
 
 
 class Watch:
