@@ -1,5 +1,4 @@
-"""Decide whether the result of a user's SQL query means "ready". PostgreSQL and MySQL share this
-rule."""
+"""Decide whether the result of a user's SQL query means "ready", for all SQL schemes."""
 
 from __future__ import annotations
 

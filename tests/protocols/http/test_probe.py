@@ -67,7 +67,8 @@ def test_minimal_request(pages: ScriptedHTTP, ask: Ask) -> None:
         f"Host: 127.0.0.1:{pages.port}\r\n"
         "User-Agent: service-precheck\r\n"
         "Accept-Encoding: identity\r\n"
-        "Connection: close\r\nAccept: */*\r\n\r\n"
+        "Connection: close\r\n"
+        "Accept: */*\r\n\r\n"
     )
 
 
