@@ -148,11 +148,7 @@ class Client:
         return event
 
     def _parse(self, raw: bytes) -> Json:
-        try:
-            value = json.parse(raw)
-        except ValueError as error:
-            raise not_an_object(self._peer, raw) from error
-        if not isinstance(value, dict):
+        if (value := json.parse_object(raw)) is None:
             raise not_an_object(self._peer, raw)
         return value
 

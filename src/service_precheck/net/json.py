@@ -37,6 +37,15 @@ def parse(raw: bytes) -> object:
     return value
 
 
+def parse_object(raw: bytes) -> dict[str, object] | None:
+    """Return the object in a JSON text, or None if the text is anything else."""
+    try:
+        value = parse(raw)
+    except ValueError:
+        return None
+    return value if isinstance(value, dict) else None
+
+
 def first(raw: bytes | bytearray) -> tuple[object, int]:
     """Return the value at the start of a JSON text, and the number of its bytes.
 

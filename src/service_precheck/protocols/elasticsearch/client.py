@@ -81,7 +81,7 @@ class Client:
             if max_bytes == MAX_STATE_BYTES:
                 raise blocked(Cause.UNSUPPORTED, seen, "use a narrower pattern or fewer indexes")
             raise blocked(Cause.PROTOCOL, seen)
-        reply = _parse(body)
+        reply = json.parse_object(body)
         # If a server waits for an index in vain, it returns the health of the cluster with the
         # status 408.
         if reply is not None and (
@@ -94,15 +94,6 @@ class Client:
 def quoted(name: str) -> str:
     """Return the name or pattern of an index, encoded as a part of a path."""
     return quote(name, safe="*", errors="surrogateescape")
-
-
-def _parse(body: bytes) -> Json | None:
-    """Return the JSON object in the body of a reply, or None if the body is not a JSON object."""
-    try:
-        value = json.parse(body)
-    except ValueError:
-        return None
-    return value if isinstance(value, dict) else None
 
 
 def nested(value: object, *names: str) -> Json:

@@ -5,7 +5,6 @@ any setting, which a user with a read-only profile could not change.
 """
 
 import re
-from contextlib import suppress
 from urllib.parse import quote
 
 from service_precheck.core.causes import Cause
@@ -52,12 +51,14 @@ def _query(target: Target, attempt: Attempt, query: str) -> tuple[str, list[obje
     if database := percent_decoded(target.path[1:]):
         path += f"&database={quote(database)}"
     response, body, is_whole = fetch(target, attempt, "GET", path, login, _PORTS)
-    with suppress(ValueError):
-        match json.parse(body):
-            case {"meta": [_, *_], "data": [] | [[_, *_], *_] as rows, **rest}:
-                # A query can fail after the server has sent the status and some rows.
-                if response.status == 200 and is_whole and "exception" not in rest:
-                    return response.peer, rows[0] if rows else []
+    reply = json.parse_object(body) or {}
+    # A query can fail after the server has sent the status and some rows.
+    if response.status == 200 and is_whole and "exception" not in reply:
+        match reply:
+            case {"meta": [_, *_], "data": []}:
+                return response.peer, []
+            case {"meta": [_, *_], "data": [list(row), *_]} if row:
+                return response.peer, row
     raise _explain(response, body, logged_in=bool(user or password))
 
 

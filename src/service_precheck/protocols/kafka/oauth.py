@@ -86,10 +86,8 @@ def _request(target: Target, attempt: Attempt, login: str) -> Token:
 
 def _read(response: http1.Response) -> tuple[str, float]:
     """Return the token in a response, and its lifetime in seconds. Raises NotReady."""
-    reply: object = None
-    with suppress(ValueError):
-        reply = json.parse(response.read_body(MAX_SECRET_BYTES)[0])
-    match response.status, reply:
+    body, _ = response.read_body(MAX_SECRET_BYTES)
+    match response.status, json.parse_object(body):
         case 200, {"access_token": str(token), **rest} if token:
             lifetime = str(rest.get("expires_in")).partition(".")[0]
             return token, float(lifetime) if lifetime.isdecimal() else DEFAULT_LIFETIME_SECONDS

@@ -3,13 +3,12 @@
 import json
 import re
 import secrets
-from contextlib import suppress
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.net import unexpected
-from service_precheck.net.json import parse
+from service_precheck.net.json import parse_object
 from service_precheck.net.stream import Stream
 
 # Without `lang`, a port for routes would take the gate for another server.
@@ -80,7 +79,6 @@ class Client:
         return blocked(cause, f"{self.peer} reports: {error}", hint)
 
     def _parse(self, text: bytes) -> dict[str, object]:
-        with suppress(ValueError):
-            if isinstance(value := parse(text), dict):
-                return value
-        raise unexpected.explain(self._connection, text, "NATS")
+        if (value := parse_object(text)) is None:
+            raise unexpected.explain(self._connection, text, "NATS")
+        return value
