@@ -15,7 +15,9 @@ from service_precheck.net.stream import Stream
 from service_precheck.targets import credentials, security
 from service_precheck.targets.target import Form, Scheme, Target
 
-_CONNECT, _CONNACK, _DISCONNECT = b"\x10", b"\x20\x02\x00", b"\xe0\x00"
+_CONNECT = b"\x10"
+_CONNACK = b"\x20\x02\x00"  # its type, its length, and "no session present"
+_DISCONNECT = b"\xe0\x00"
 _VERSION = 4
 _CLEAN_SESSION, _HAS_PASSWORD, _HAS_USER = 0x02, 0x40, 0x80
 _KEEP_ALIVE_SECONDS = 60

@@ -17,14 +17,14 @@ def read_login(target: Target) -> tuple[tuple[str, str], ...]:
 
     Raises NotReady (`local`) if a file with a secret cannot be used.
     """
-    user = target.login_user
-    key, token = target.text("api-key-file"), target.text("token-file")
-    if not (user or key or token):
-        return ()
-    if user:
-        value = credentials.basic(user, credentials.password(target))
+    if target.login_user:
+        value = credentials.basic(target.login_user, credentials.password(target))
+    elif path := target.text("api-key-file"):
+        value = f"ApiKey {read_secret(path)}"
+    elif path := target.text("token-file"):
+        value = f"Bearer {read_secret(path)}"
     else:
-        value = f"ApiKey {read_secret(key)}" if key else f"Bearer {read_secret(token)}"
+        return ()
     if error := http1.check_header("Authorization", value):
         raise blocked(Cause.LOCAL, error)
     return (("Authorization", value),)

@@ -20,7 +20,7 @@ from service_precheck.targets.proxies import PROXY
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
 from service_precheck.targets.values import TEXT
 
-_PORTS = "use the HTTP port (8123, or 8443 with #tls), not the native port (9000 or 9440)"
+_PORT_HINT = "use the HTTP port (8123, or 8443 with #tls), not the native port (9000 or 9440)"
 # From src/Common/ErrorCodes.cpp. Current versions report most failed logins as 516.
 _CAUSES = {
     60: Cause.MISSING_OBJECT,
@@ -50,7 +50,7 @@ def _query(target: Target, attempt: Attempt, query: str) -> tuple[str, list[obje
     path = f"/?default_format=JSONCompact&query={quote(query)}"
     if database := percent_decoded(target.path[1:]):
         path += f"&database={quote(database)}"
-    response, body, is_whole = fetch(target, attempt, "GET", path, login, _PORTS)
+    response, body, is_whole = fetch(target, attempt, "GET", path, login, _PORT_HINT)
     reply = json.parse_object(body) or {}
     # A query can fail after the server has sent the status and some rows.
     if response.status == 200 and is_whole and "exception" not in reply:
@@ -63,6 +63,7 @@ def _query(target: Target, attempt: Attempt, query: str) -> tuple[str, list[obje
 
 
 def _explain(response: http1.Response, body: bytes, *, logged_in: bool) -> NotReady:
+    """Return the error for a response without a usable result."""
     seen = f"{response.peer} returned {response}"
     # Old versions and late errors have no header with the code.
     if error := re.search(rb"Code: (\d{1,4})[.,] .*", body):
@@ -76,7 +77,7 @@ def _explain(response: http1.Response, body: bytes, *, logged_in: bool) -> NotRe
         return blocked(Cause.NOT_READY, f"{seen} without a usable result", hint)
     if (known := http1.cause_of(response.status, logged_in=logged_in)) or response.status >= 500:
         return response.blocked(known or Cause.NOT_READY, seen)
-    return NotReady(Verdict(Cause.PROTOCOL, f"{seen} instead of a result", _PORTS, urgent=True))
+    return NotReady(Verdict(Cause.PROTOCOL, f"{seen} instead of a result", _PORT_HINT, urgent=True))
 
 
 def read(_scheme: str, driver: str, url: str) -> drivers.Address:

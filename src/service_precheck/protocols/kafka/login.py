@@ -150,20 +150,22 @@ class Connector:
         if self._spec.mechanism:
             others = ()
         if self.mechanism == BEARER:
-            parts = ("n,,", "auth=Bearer " + self._secret, *self._target.texts("extension"), "\x01")
-            if self._authenticate(client, "\x01".join(parts).encode(), ()):
-                # The broker reports its error after this acknowledgement (section 3.2.3).
-                self._authenticate(client, b"\x01", ())
-                raise blocked(Cause.PROTOCOL, f"{client.peer} did not end a refused login")
-            return True
-        if self.mechanism == "PLAIN":
-            token = f"\0{self._spec.user}\0{self._secret}".encode()
-            self._authenticate(client, token, others)
-            return True
-        scram = Scram(self.mechanism, self._spec.user, self._secret, client.peer)
-        challenge = self._authenticate(client, scram.first(), others)
-        scram.verify(self._authenticate(client, scram.final(challenge), others))
+            self._send_token(client)
+        elif self.mechanism == "PLAIN":
+            self._authenticate(client, f"\0{self._spec.user}\0{self._secret}".encode(), others)
+        else:
+            scram = Scram(self.mechanism, self._spec.user, self._secret, client.peer)
+            challenge = self._authenticate(client, scram.first(), others)
+            scram.verify(self._authenticate(client, scram.final(challenge), others))
         return True
+
+    def _send_token(self, client: Client) -> None:
+        """Log in with OAUTHBEARER. A reply that is not empty is a refusal."""
+        parts = ("n,,", "auth=Bearer " + self._secret, *self._target.texts("extension"), "\x01")
+        if self._authenticate(client, "\x01".join(parts).encode(), ()):
+            # The broker reports its error after this acknowledgement (RFC 7628 section 3.2.3).
+            self._authenticate(client, b"\x01", ())
+            raise blocked(Cause.PROTOCOL, f"{client.peer} did not end a refused login")
 
     def _choose_mechanism(self, client: Client, accepted: tuple[str, ...]) -> str:
         """Return the strongest login mechanism that both the broker and the gate support.

@@ -64,10 +64,11 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             answered = _check_brokers(connector, attempt, client, leaders, spec)
             return ready(_proof(client, answered, spec))
     except NotReady as error:
-        # Never use a refused token again. If it is from an earlier attempt, try a new one at once.
-        refused = error.verdict.cause == Cause.AUTH_REFUSED and attempt.memory.pop("token", None)
-        if refused and refused is cached:
-            return probe(target, attempt)
+        if error.verdict.cause == Cause.AUTH_REFUSED:
+            # Forget a refused token. If it is from an earlier attempt, try a new one at once.
+            refused = attempt.memory.pop("token", None)
+            if refused and refused is cached:
+                return probe(target, attempt)
         raise
 
 

@@ -41,7 +41,9 @@ def lacks_extras(container: Json) -> bool:
     image = _OWN_IMAGE.fullmatch(text(container, "image"))
     if not image:
         return False
-    return not image["tag"].endswith("full") if image["tag"] else not image["digest"]
+    if image["tag"]:
+        return not image["tag"].endswith("full")
+    return not image["digest"]
 
 
 def _folder(path: str) -> str:
