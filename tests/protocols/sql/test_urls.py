@@ -43,7 +43,7 @@ def test_translation(url: str, expected: str) -> None:
 
 
 def test_descriptors() -> None:
-    """The gate itself connects to a descriptor's host only if there is no other."""
+    """The gate itself connects to a descriptor's host only if it is the only one."""
     address = "(ADDRESS = (PROTOCOL=tcp)(HOST = db)(PORT = 7))"
     assert read(f"{THIN}@(DESCRIPTION={address})").hosts == (("db", 7),)
     assert read(f"{THIN}@(DESCRIPTION={address}{address})").hosts == ()

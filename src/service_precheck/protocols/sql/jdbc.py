@@ -11,12 +11,16 @@ from service_precheck.targets.drivers import literal, with_port
 from service_precheck.targets.problems import rejected
 from service_precheck.targets.target import unknown_notes
 
+# `;NAME=VALUE`, or `;NAME={VALUE}` with `}}` for a brace.
 _PROPERTY = re.compile(r";([\w. ]++)= *+(?:\{((?:[^}]|\}\})*+)\} *|(?!\{)([^;]*))(?=;|$)")
 _SYNONYMS = {"databasename": "database", "username": "user", "portnumber": "port"}
 _SYNONYMS |= {"tns_admin": "config_dir", "my_wallet_directory": "wallet_location"}
+# `USER/PASSWORD@ADDRESS`. The login is optional, and the password may be in quotes.
 _ORACLE = re.compile(r'jdbc:oracle:(?:thin|oci8?):(?:([^/@]*)(?:/(?:"(.*)"|(.*)))?)@([^@]+)')
 _ORACLE_PARAMETERS = ("config_dir", "ssl_server_cert_dn", "wallet_location")
+# `HOST:PORT:SID` or `HOST:PORT/SERVICE`. The port is optional.
 _EASY_CONNECT = re.compile(r"([\w.-]+|\[[\w:]+\])(?::(\d+))?+(?::([\w.$-]+)|/([\w.$-]+))")
+# `tcps://HOST:PORT/`, or a descriptor with a single `(HOST=...)(PORT=...)`.
 _ONLY_HOST = re.compile(
     r"(?i)(?:tcps://|(?>.*?\(HOST=))([\w.-]+)(?::|\)\(PORT=)(\d+)[/)](?!.*HOST=)"
 )
@@ -26,7 +30,10 @@ def read(url: str, options: list[str]) -> tuple[str, tuple[str, ...]]:
     """Return the target for a URL that these options follow, and notes for the log."""
     if url.startswith("jdbc:oracle:"):
         return _oracle(url)
-    has_ca = any(option.startswith("ca=") for option in options)
+    return _sql_server(url, has_ca=any(option.startswith("ca=") for option in options))
+
+
+def _sql_server(url: str, *, has_ca: bool) -> tuple[str, tuple[str, ...]]:
     given = _properties(url.partition("://")[2])
     host, _, instance = given.pop("servername", "").partition("\\")
     instance, port = given.pop("instancename", instance), given.pop("port", "")

@@ -31,6 +31,7 @@ _WRITING = re.compile(
 
 
 def _read_query(text: str) -> str:
+    """Return a query that only reads. Strings, quoted names and comments may have any words."""
     text = text.strip().removesuffix(";")
     code = _QUOTED.sub(" ", text).lower()
     if not re.match(r"[\s(]*(select|show|values|with)\b", code) or _WRITING.search(code):
@@ -47,8 +48,10 @@ def _driver(target: Target) -> str:
 
 def _requires(target: Target) -> tuple[Requirement, ...]:
     driver = target.scheme.name.partition("+")[2]
-    other = Requirement(driver, driver, in_full_image=False) if driver in _SHARED_DRIVERS else SQL
-    return tuple(dict.fromkeys((SQL, dialects.KNOWN.get(_driver(target), other))))
+    package = dialects.KNOWN.get(_driver(target))
+    if package is None and driver in _SHARED_DRIVERS:
+        package = Requirement(driver, driver, in_full_image=False)
+    return (SQL, package) if package and package != SQL else (SQL,)
 
 
 def _check(target: Target) -> tuple[str, ...]:
@@ -112,6 +115,11 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         proofs = [f"{target.where() or 'the database'} answers the driver's ping"]
         proofs += (f"has the table {table}" for table in tables)
         return ready(", ".join([*proofs, "returns a row for the query"] if query else proofs))
+    return _failure(target, cause, message)
+
+
+def _failure(target: Target, cause: Cause, message: str) -> Verdict:
+    """Return the verdict for a driver's error, with a masked message."""
     # Oracle's random ID would make each attempt look like news.
     seen = printable(" ".join(re.sub(r" \(CONNECTION_ID=\S*\)", "", redacted(message)).split()))
     if cause == Cause.AUTH_REFUSED and not target.has_login():

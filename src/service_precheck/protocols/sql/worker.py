@@ -43,7 +43,7 @@ def run(url: str, ca: str, tables: list[str], query: str) -> tuple[Cause | None,
 
 
 def _engine(url: sa.URL) -> sa.Engine:
-    """Return an engine that neither creates a database nor commits by itself."""
+    """Return an engine that neither creates a database nor commits on its own."""
     url = url.difference_update_query(list(filter(_WRITING_PARAMETER.match, url.query)))
     backend, arguments = url.get_backend_name(), {}
     has_server = url.host or url.query.keys() & {"host", "server", "dsn", "odbc_connect"}
