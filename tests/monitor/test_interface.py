@@ -327,6 +327,18 @@ def test_wait_in_a_restarted_worker(how: str, tmp_path: Path) -> None:
                 health.wait(0.05)
 
 
+def test_new_worker_before_the_leader_posts(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A worker that finds the replica ready also finds the results that made it ready."""
+    monkeypatch.setattr("service_precheck.monitor.worker.Worker._post_probes", lambda *_: None)
+    with ExitStack() as stack:
+        for _ in range(2):
+            health = stack.enter_context(closing(Monitor(f"file://{tmp_path}")))
+            health.wrap(lambda *_: [])
+            assert health.wait(30)
+
+
 def test_every_worker_knows_the_port_of_the_application(caplog: pytest.LogCaptureFixture) -> None:
     """Reads and metrics agree with the pages.
 

@@ -115,6 +115,9 @@ class Worker:
             )
             self._was_ready = snapshot.without_app(self._settings).was_ready
             if self._was_ready and not shared.was_ready:
+                if self._probes is not None:
+                    # A new worker that finds the mark must not read older results.
+                    self._store.write_probes(snapshot.probes)
                 self._store.mark_ready()
             self._health = snapshot.health(self._settings)
             self._health_expires = clock.monotonic() + CACHE_SECONDS
