@@ -19,9 +19,9 @@ def message(value: object) -> bytes:
     return b"MSG _INBOX.1 1 %d\r\n%s\r\n" % (len(body), body)
 
 
-def stream(leader: str, *followers: dict[str, bool]) -> bytes:
+def stream(leader: str, *followers: dict[str, int]) -> bytes:
     """Return the reply about a stream with several replicas."""
-    cluster = {"leader": leader, "replicas": followers}
+    cluster = {"leader": leader, "replicas": [{"active": 0} | peer for peer in followers]}
     return message({"config": {"num_replicas": len(followers) + 1}, "cluster": cluster})
 
 
@@ -57,6 +57,8 @@ def test_mistakes(text: str, advice: str) -> None:
     [
         (b"+OK\r\nPING\r\nINFO {}\r\n" + stream("a", {"current": True}, {}), None),
         (stream("a", {"current": True, "offline": True}, {}), "no-quorum"),
+        (stream("a", {"current": True, "active": 2 * 10**9}, {}), None),
+        (stream("a", {"current": True, "active": 4 * 10**9}, {}), "no-quorum"),
         (stream("a", {"current": False}), "no-quorum"),
         (stream("", {"current": True}, {"current": True}), "no-leader"),
         (message({"error": {"err_code": 10118, "description": "offline"}}), "no-leader"),

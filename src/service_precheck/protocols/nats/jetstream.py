@@ -8,6 +8,8 @@ from .client import Client
 
 _ENABLE = "enable JetStream for the server and for the user's account"
 _MAJORITY = "check that a majority of the servers run and can reach each other"
+# Followers answer a heartbeat at least every 2 s. The leader calls a dead one current for 10 s.
+_MAX_SILENCE_NANOSECONDS = 3e9
 _ERRORS = {
     10008: (Cause.NO_LEADER, _MAJORITY),
     10039: (Cause.UNSUPPORTED, _ENABLE),
@@ -27,9 +29,7 @@ def check_stream(client: Client, name: str) -> None:
     stream = f"the stream {name}"
     match _request(client, f"$JS.API.STREAM.INFO.{name}", stream):
         case {"cluster": {"leader": str(leader), "replicas": list(followers)}} if leader:
-            # A leader that has lost its majority keeps its role for up to 20 seconds.
-            up = (peer for peer in followers if isinstance(peer, dict) and not peer.get("offline"))
-            current, total = 1 + sum(peer.get("current") is True for peer in up), 1 + len(followers)
+            current, total = 1 + sum(map(_is_current, followers)), 1 + len(followers)
             if current <= total // 2:
                 seen = f"{client.peer}: {stream} has {current} current replicas of {total}"
                 raise blocked(Cause.NO_QUORUM, seen, _MAJORITY)
@@ -37,6 +37,13 @@ def check_stream(client: Client, name: str) -> None:
             pass  # Only the server that stores the stream sends this reply.
         case _:
             raise blocked(Cause.NO_LEADER, f"{client.peer}: {stream} has no leader", _MAJORITY)
+
+
+def _is_current(follower: object) -> bool:
+    match follower:
+        case {"current": True, "active": int(silence), **rest}:
+            return silence < _MAX_SILENCE_NANOSECONDS and not rest.get("offline")
+    return False
 
 
 def _request(client: Client, subject: str, about: str) -> dict[str, object]:
