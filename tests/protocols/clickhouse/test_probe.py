@@ -42,6 +42,7 @@ def test_replies(
     [
         ("clickhouse+http://app:p%40ss@db/shop", "app:p%40ss@db:8123/shop"),
         ("clickhouse+http://db/shop?protocol=https", "db:8443/shop#tls"),
+        ("clickhouse+tls://db:1", "db:1#tls"),
         ("clickhouse+https://db:1", "db:1#tls"),
         ("clickhouse+native://db/shop?secure=True", "db:8443/shop#tls"),
         ("clickhousedb://db:8443/shop", "db:8443/shop#tls"),

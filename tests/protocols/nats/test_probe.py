@@ -39,6 +39,8 @@ def test_list_of_urls(login: str, comma: str) -> None:
         ("nats://hidden@a,nats://other@b", "different logins"),
         ("nats://a,tls://hidden@b", "nats://HOST:PORT"),
         ("nats://a,nats://b?tls=true", "nats://HOST:PORT"),
+        ("nats+tls://hidden@a", "#tls"),
+        ("nats+wss://hidden@a", "write nats://"),
         ("nats://a/ORDERS", "#stream=NAME"),
         ("nats://a#stream=orders.new", "not a subject"),
         ("nats://a#user=app", "needs a password"),

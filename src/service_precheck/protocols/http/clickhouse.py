@@ -91,7 +91,7 @@ def read(_scheme: str, driver: str, url: str) -> drivers.Address:
     protocols = (driver, protocol, given.pop("protocol", ""), given.pop("interface", ""))
     flags = {given.pop(name, "false").lower() for name in ("secure", "ssl")}
     if (
-        any(name.lower().startswith(("https", "tcps", "grpcs", "r2dbcs")) for name in protocols)
+        any(re.search(r"(?i)https|tcps|grpcs|r2dbcs|secure|ssl|tls", name) for name in protocols)
         or flags - {"false", "0", "no", "off"}
         # clickhouse-connect, too, chooses TLS by the port.
         or any(host.endswith((":443", ":8443", ":9440")) for host in address.hosts)

@@ -6,8 +6,10 @@ from service_precheck.targets.drivers import Address, split
 from service_precheck.targets.values import Wrong
 
 
-def read(_scheme: str, _driver: str, url: str) -> Address:
+def read(_scheme: str, driver: str, url: str) -> Address:
     """Return one address with the hosts of all URLs. Raises Wrong."""
+    if driver:
+        raise Wrong("the gate does not know this variant of NATS; write nats://, with #tls for TLS")
     servers = [split(part) for part in re.split(", *nats:(?=//)", url)]
     if "?" in url or any(server.path or not server.hosts for server in servers):
         raise Wrong("the list of servers is not valid; write nats://HOST:PORT,nats://HOST:PORT")
