@@ -59,7 +59,11 @@ _CLIENT_CERTIFICATE_ALERTS = (
 )
 
 _PLAINTEXT_HINT = "connect without TLS, or use the server's TLS port"
-_SMTP_HINT = "if this is a mail server, write tls://HOST:PORT#starttls=smtp"
+# These servers send a greeting before they start TLS.
+_GREETINGS = {
+    (b"220", b"421", b"554"): "if this is a mail server, write tls://HOST:PORT#starttls=smtp",
+    (b"INFO {",): "this is a NATS server; write nats://HOST:PORT#tls",
+}
 
 
 class TlsClient:
@@ -113,8 +117,8 @@ class TlsClient:
             if data[0] == 0 and data[3:9] == b"\x04\0\0\0\0\0":
                 reply = "it speaks HTTP/2 without TLS"
             seen = f"{self._peer} does not speak TLS: {reply}"
-            is_smtp = data.startswith((b"220", b"421", b"554"))
-            raise blocked(Cause.TLS_PLAINTEXT, seen, _SMTP_HINT if is_smtp else _PLAINTEXT_HINT)
+            hints = (hint for starts, hint in _GREETINGS.items() if data.startswith(starts))
+            raise blocked(Cause.TLS_PLAINTEXT, seen, next(hints, _PLAINTEXT_HINT))
         self._incoming.write(data)
 
     def take(self) -> bytes:

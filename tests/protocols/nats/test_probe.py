@@ -93,3 +93,9 @@ def test_invalid_seed(text: str, tmp_path: Path, ask: Ask) -> None:
     verdict = ask(f"nats://127.0.0.1:1#creds-file={tmp_path}/seed")
     assert verdict.cause == "local"
     assert text not in verdict.seen
+
+
+def test_tls_url_of_other_clients(ask: Ask) -> None:
+    """NATS clients write tls:// for TLS after the greeting. The hint gives our form."""
+    with Server(say(GREETING)) as server:
+        assert "nats://HOST:PORT#tls" in ask(f"tls://{server.address}").hint
