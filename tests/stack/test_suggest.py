@@ -50,7 +50,10 @@ SERVERS = [
     *server("locked", "redis", 6379, REDIS_PASSWORD=FROM_SECRET),
     *server("secure", "redis", 6379, REDIS_TLS_ENABLED="yes"),
     *server("docs", "mongo", 27017, MONGODB_REPLICA_SET_NAME="rs0"),
-    *server("bus", "nats", 4222),
+    *server("bus", "nats", 4222, SERVER_NAME="bus-0"),
+    *server("verne", "vernemq", 1883),
+    *server("open", "vernemq", 1883, DOCKER_VERNEMQ_ALLOW_ANONYMOUS="on"),
+    *server("renamed", "clickhouse-server", 8123, CLICKHOUSE_USER="app"),
     *server("broker", "eclipse-mosquitto", 1883),
     *server("facts", "clickhouse-server", 8123, CLICKHOUSE_DB="shop", PASSWORD=FROM_SECRET),
     *server("owned", "clickhouse-server", 8123, CLICKHOUSE_USER="app", PASSWORD=FROM_SECRET),
@@ -108,6 +111,12 @@ def gates(component: str) -> dict[str, Object]:
         ({"A_URL": "nats://bus"}, "nats://bus:4222"),
         ({"A_URL": "nats://hunter2@bus"}, "bus:4222"),
         ({"P": FROM_SECRET, "A": "nats://u:$(P)@bus"}, "nats://bus:4222#user=u#password-env=P"),
+        ({"P": FROM_SECRET, "A": "nats://u:$(P)@a.example.org:7422"}, "a.example.org:7422"),
+        ({"P": FROM_SECRET, "A_URL": "nats://u:$(P)@bus", "A_CA_FILE": "/ca"}, "bus:4222"),
+        ({"A_HOST": "verne"}, "verne:1883"),
+        ({"MQTT_HOST": "open"}, "mqtt://open:1883"),
+        ({"A_HOST": "renamed"}, "renamed:8123"),
+        ({"A_URL": "clickhouse://native/shop"}, "native:9000"),
         ({"A_URL": "tcp://broker:1883"}, "mqtt://broker:1883"),
         ({"A_URL": "mqtts://a.example.org"}, "a.example.org:8883"),
         (
@@ -151,6 +160,10 @@ def test_address_in_a_secret(tmp_path: Path, value: str, target: str) -> None:
     [
         ("nats", 4222, '{"authorization": {"token": "hunter2"}}'),
         ("nats", 4222, "operator: /keys/operator.jwt"),
+        ("nats", 4222, ""),
+        ("nats", 4222, "--auth hunter2"),
+        ("nats", 4222, "exec nats-server -auth hunter2"),
+        ("eclipse-mosquitto", 1883, "include_dir /data/conf.d"),
         ("eclipse-mosquitto", 1883, "password_file /data/users"),
         ("clickhouse-server", 8123, "<users><default><password>hunter2</password>"),
     ],
@@ -160,9 +173,24 @@ def test_login_in_the_servers_file(tmp_path: Path, image: str, port: int, settin
     service, far = server("far", image, port)
     far["spec"]["volumes"] = [{"name": "file", "configMap": {"name": "file"}}]
     far["spec"]["containers"][0]["volumeMounts"] = [{"name": "file", "mountPath": "/etc/far"}]
-    file = new("ConfigMap", "file", data={"far.conf": settings})
+    file = new("ConfigMap", "file" if settings else "other", data={"far.conf": settings})
     output = suggested(tmp_path, [service, far, file, pod("shop", {"A_HOST": "far"})])
     assert gates(output)["shop"]["args"] == [f"far:{port}"]
+
+
+@pytest.mark.parametrize("scheme", ["clickhouse", "clickhouse+https", "mqtt+ssl", "nats-leaf"])
+def test_no_default_port(tmp_path: Path, scheme: str) -> None:
+    """If clients differ in their default port, the command does not guess one."""
+    output = suggested(tmp_path, [pod("shop", {"A_URL": f"{scheme}://a.example.org"})])
+    assert "the port is unknown" in output
+
+
+def test_broker_with_several_protocols(tmp_path: Path) -> None:
+    """The name of the variable selects the port."""
+    service, far = server("far", "rabbitmq", 5672)
+    service["spec"]["ports"].append({"port": 1883})
+    output = suggested(tmp_path, [service, far, pod("shop", {"MQTT_HOST": "far"})])
+    assert gates(output)["shop"]["args"] == ["far:1883"]
 
 
 def test_absent_secret(tmp_path: Path) -> None:

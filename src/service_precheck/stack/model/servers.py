@@ -100,6 +100,8 @@ _STORES = (
 )
 _WEB_PORTS = {"http": 80, "https": 443, "ws": 80, "wss": 443}
 _DEFAULT_PORTS = _WEB_PORTS | {"amqps": 5671, "mqtts": 8883}
+# For `clickhouse://`, `mqtt+ssl://` or `nats-leaf://`, the default port depends on the client.
+_NO_DEFAULT_PORT = re.compile(r"ch$|clickhouse|(?:mqtt|nats)\W")
 
 
 def server_of(edge: Edge, stack: Stack) -> Server:
@@ -110,12 +112,16 @@ def server_of(edge: Edge, stack: Stack) -> Server:
         return _TELEMETRY.at(port)
     for store in _STORES:
         if store.is_in(edge.scheme):
-            return store.at(port or (*store.ports, *store.common_ports)[0])
+            usual = [*store.ports, *store.common_ports]
+            if _NO_DEFAULT_PORT.match(edge.scheme):
+                usual = [p for p in store.common_ports if edge.service and p in edge.service.ports]
+            return store.at(port or next(iter(usual), None))
     ports = (port,) if port or not edge.service else edge.service.ports
     found = [_at_port(edge, candidate, stack) for candidate in ports or (None,)]
     stores = [server for server in found if server.category.is_store]
     services = [server for server in found if server.category is Category.SERVICE]
-    likely = stores or services or found
+    named = [s for s in stores if s.scheme and names_scheme(edge.evidence.name, s.scheme)]
+    likely = named or stores or services or found
     return likely[0] if stores or len(likely) == 1 else Server(likely[0].category)
 
 

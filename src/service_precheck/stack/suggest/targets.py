@@ -44,8 +44,8 @@ _BUILT_IN_USERS = {
 # These can be ready without a login, even if the server requires one.
 _ANONYMOUS = ("amqp", "cassandra", "etcd", "kafka", "mongodb", "mysql", "postgresql", "zookeeper")
 _SQL = ("clickhouse", "mysql", "postgresql")
-# On other ports, these servers may expect TLS, WebSocket or a native protocol.
-_PLAIN_PORTS = {"clickhouse": 8123, "mqtt": 1883}
+# On other ports, these servers may expect TLS, WebSocket, a native protocol or other servers.
+_PLAIN_PORTS = {"clickhouse": 8123, "mqtt": 1883, "nats": 4222}
 _LOGIN_VARIABLE = re.compile(
     r"(?P<stem>\w*?)_*(?:(?P<user>USER(?:_?NAME)?)|(?P<password>PASS(?:W(?:OR)?D)?|PWD)(?:_FILE)?"
     r"|(?P<database>DATABASE|DB|DBNAME|NAME|VHOST))",
@@ -63,6 +63,7 @@ _IS_ON = r"""[\w.-]*+(?!["' =:]*(?:no|false|off|0|disabled?|prefer(?:red)?)\b)""
 _OBSTACLES = {
     "only the port: the server may use TLS": re.compile(
         rf"(?i)(?:https|rediss|amqps|mqtts|wss)://|(?<![a-z])(?:tls|ssl){_IS_ON}"
+        r"|\bsecure=true|_ca(?:_?(?:cert|file|path))*="
     ),
     "only the port: a client may have to form the cluster": re.compile(
         rf"(?i)(?:repl(?:ica_)?set|cluster-enabled){_IS_ON}"
@@ -70,10 +71,12 @@ _OBSTACLES = {
 }
 _NEEDS_PASSWORD = re.compile(
     r"(?i)requirepass|aclfile|\buser default\b"  # Redis
-    r"|--auth|--pass|\b(?:accounts|authorization|operator)\W*[:={]"  # NATS
+    r"|\B-(?:auth|pass)|\b(?:accounts|authorization|operator)\W*[:={]"  # NATS
     r"|allow_anonymous\W+(?:false|off)|password_file|plugin\s|authentication(?:__|\s*=)"  # MQTT
     r"|<password|<users|\busers:"  # ClickHouse
 )
+# Most MQTT brokers refuse anonymous clients by default, or keep their users in a database.
+_OPEN_BROKER = re.compile(r"(?i)allow_anonymous\W+(?:true|on)|mosquitto-no-auth")
 _MODES = ("*.defaultMode", "*.items.*.mode", "*.sources.*.*.items.*.mode")
 _REQUIRED_PASSWORD = re.compile(r"""requirepass\s+["']?(?:\$[({]?(\w+)|([^\s"']+))""")
 # The gate negotiates such TLS on its own, and needs no certificate for it.
@@ -171,9 +174,12 @@ class _Client:
         self.has_password = "@" in self._own.value or any(
             "password" in n for n in self._logins.values()
         )
+        # The name of a file's variable counts even if the input does not have the file.
+        names = (text(item, "name") for item in parts(self._container, "env"))
+        files = {name: Variable("", {}) for name in names if name.endswith("_FILE")}
         self.settings = "\n".join(
             f"{name}={variable.value}"
-            for name, variable in self._variables.items()
+            for name, variable in (files | self._variables).items()
             if name == self._name or (stem and name.lower().startswith(stem))
         )
         host = public_host(edge, stack)
@@ -272,7 +278,7 @@ class _Backend:
 
     def __init__(self, container: Json, scheme: str, workload: Workload, stack: Stack) -> None:
         started = " ".join(command(container))
-        files = map(revealed, mounted(container, workload, stack).values())
+        files = list(map(revealed, mounted(container, workload, stack).values()))
         script = re.sub(r"(?m)^[ \t]*#.*", "", "\n".join((started, *files)))
         # With `envFrom`, a server also gets settings that are only for its clients.
         used = {text(item, "name") for item in parts(container, "env")}
@@ -286,6 +292,7 @@ class _Backend:
             (role, variables[name].value)
             for names in _roles(variables).values()
             for role, name in names.items()
+            if role != "database" or scheme not in ("mqtt", "nats")
         }
         for kind, name in _CREATE.findall(script):
             self._known.add(("database" if kind.lower() == "database" else "user", name))
@@ -294,15 +301,22 @@ class _Backend:
             self._known.add(("password", variables[name].value if name in variables else literal))
         self._known.update(("root", v.value) for n, v in variables.items() if "ROOT_USER" in n)
         self._shows_logins = bool(self._known)
+        has_users = any(role == "user" and name != "default" for role, name in self._known)
         if user := _BUILT_IN_USERS.get(scheme):
             self._known.add(("user", user))
         settings = "\n".join((script, *(f"{name}={v.value}" for name, v in variables.items())))
         self.obstacle = _obstacle(settings)
         image = text(container, "image").rpartition("/")[2]
         self._names, self._is_proxy = f"{image} {started}", bool(_PROXY.search(image))
+        mounts_config = any("configMap" in volume for volume in parts(workload.pod, "volumes"))
+        is_bare = image.startswith("eclipse-mosquitto") and not container.get("volumeMounts")
         self._may_need_password = bool(
             _NEEDS_PASSWORD.search(settings)
             or "password" in dict(self._known)
+            or has_users
+            or (scheme == "mqtt" and not is_bare and not _OPEN_BROKER.search(settings))
+            # The input does not contain the server's configuration file.
+            or (scheme != "redis" and not any(files) and (".conf" in started or mounts_config))
             or any("secretRef" in source for source in parts(container, "envFrom"))
             or any("secret" in volume for volume in parts(workload.pod, "volumes"))
         )
