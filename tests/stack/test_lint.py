@@ -1079,3 +1079,12 @@ def test_a_selected_pod_is_ready_while_it_waits(kind: str, rules: list[str]) -> 
     main = shell("kubectl wait --for=condition=Available deployment/a")
     other = with_pod(workload("b", kind="Job"), containers=[main])
     assert rules_besides_role(workload("a", f"kube://{kind}#selector=app=b"), other) == rules
+
+
+@pytest.mark.parametrize(("port", "rules"), [(8123, []), (9000, ["port"]), (9440, ["port"])])
+def test_native_port_of_clickhouse(port: int, rules: list[str]) -> None:
+    """Most applications' URLs have a native port, on which the gate cannot open."""
+    target = f"clickhouse://db.example.org:{port}"
+    gate = {"name": "gate", "image": "service-precheck", "args": [target]}
+    graph = graph_of(with_pod(workload("a"), initContainers=[gate]))
+    assert [finding.rule for finding in findings(graph)] == rules

@@ -67,6 +67,7 @@ def check_gates(workload: Workload, stack: Stack) -> Iterator[Finding]:
             yield from _links(found.unknown, container, workload, stack)
             yield from _programs(found, container, workload, stack)
             yield from _extras(found, container, workload)
+        yield from _native_ports(found, workload)
         limit = "--timeout" if found.options.get("timeout") else ""
         if any(node.option("timeout") and not node.option("optional") for node in found.targets):
             limit = limit or "#timeout="
@@ -114,6 +115,14 @@ def _extras(found: Gate, container: Json, workload: Workload) -> Iterator[Findin
             "the default image does not have"
         )
         yield Finding(Level.ERROR, Rule.PROGRAM, workload, problem, f"use the image {FULL_IMAGE}")
+
+
+def _native_ports(found: Gate, workload: Workload) -> Iterator[Finding]:
+    """Yield a warning for each target with a native port of ClickHouse."""
+    for target in (leaf for node in found.targets for leaf in leaves(node)):
+        if target.scheme.name == "clickhouse" and target.port in (9000, 9440):
+            problem = f"it waits for ClickHouse's native port {target.port}, but the gate uses HTTP"
+            yield Finding(Level.WARNING, Rule.PORT, workload, problem, "use 8123, or 8443 for TLS")
 
 
 def _links(
