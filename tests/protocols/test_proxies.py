@@ -125,6 +125,8 @@ def test_proxy_proves_no_absence(scheme: str, pages: ScriptedHTTP) -> None:
     [
         page(502),
         page(403),
+        page(200, b"", ("Via", "1.1 proxy"), ("Server", "squid/5.7")),
+        page(403, b"", ("Via", "1.1 proxy"), ("X-Squid-Error", "ERR_ACCESS_DENIED 0")),
         page(503, b"", ("Via", "1.1 proxy"), ("Server", "squid/5.7")),
         page(404, b"", ("Via", "1.1 proxy"), ("Proxy-Status", "proxy; error=dns_error")),
     ],
@@ -133,6 +135,16 @@ def test_error_page_is_not_ready(reply: bytes, pages: ScriptedHTTP, ask: Ask) ->
     """A proxy's error page does not count, even if the target expects its status."""
     pages.on("*", reply)
     assert ask(f"http://x.example#status=200-599#proxy={pages.url}").cause == "unreachable"
+
+
+@pytest.mark.parametrize("option", ["#contains=maintenance", "#json=state:maintenance"])
+def test_other_content_proves_no_absence(option: str, pages: ScriptedHTTP) -> None:
+    """A page with the status 200 counts in `not(...)` only if the proxy has forwarded it."""
+    target, body = f"http://x.example{option}#proxy={pages.url}", b'{"state": "other"}'
+    pages.on("*", page(200, body))
+    assert not is_gone(target)
+    pages.on("*", page(200, body, ("Via", "1.1 proxy")))
+    assert is_gone(target)
 
 
 def test_data_after_the_reply_to_connect(pages: ScriptedHTTP, ask: Ask) -> None:

@@ -201,7 +201,7 @@ def request(
         cause = Cause.AUTH_REFUSED if stream.proxy.login else Cause.AUTH_REQUIRED
         hint = "write the proxy's URL with its login: http://USER:PASSWORD@HOST:PORT"
         raise blocked(cause, f"the proxy returned {response}", hint)
-    if stream.proxy and response.status >= 300 and (method == "CONNECT" or _is_by_proxy(response)):
+    if stream.proxy and (response.status >= 300 if method == "CONNECT" else _is_by_proxy(response)):
         seen = f"{stream.peer} returned {response} to {method} {printable(stream.origin or target)}"
         hint = "check that the server is up, and that the proxy allows this host, port and login"
         raise blocked(Cause.UNREACHABLE, seen, hint)
@@ -211,7 +211,10 @@ def request(
 def _is_by_proxy(response: Response) -> bool:
     """Return True if a proxy has marked a response as its own (see also RFC 9209)."""
     is_signed = response.header("server").startswith(("squid", "tinyproxy"))
-    return is_signed or "error=" in response.header("proxy-status")
+    return is_signed or any(
+        name == "x-squid-error" or (name == "proxy-status" and "error=" in value)
+        for name, value in response.headers
+    )
 
 
 def connect_through(proxy: Proxy, server: Location, attempt: Attempt) -> Stream:

@@ -179,7 +179,12 @@ def _judge(
         seen = f"{request} returned {response}, which may come from {connection.peer} itself"
         raise blocked(Cause.UNREACHABLE, seen, "check the server, or let the proxy send Via")
     if spec.contains or spec.json:
-        found = page.check(response, request, spec)
+        try:
+            found = page.check(response, request, spec)
+        except NotReady as error:
+            if is_doubtful:
+                raise NotReady(error.verdict.replace(inconclusive=True)) from error
+            raise
         return ready(f"{request} returned {response.status}, {found}")
     connection.deadline = min(connection.deadline, clock.monotonic() + DRAIN_SECONDS)
     response.read_start(MAX_DRAIN_BYTES)
