@@ -1,5 +1,6 @@
 """`#body=` and `#body-file=`."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -74,6 +75,7 @@ def test_secrets(pages: ScriptedHTTP, ask: Ask, tmp_path: Path, body: str) -> No
         ("#body=c4nary", "#contains="),
         ("#method=HEAD#body-file=/a", "#contains="),
         ("#method=POST#body=c4nary#body-file=/a", "keep one"),
+        ("#method=POST#body=@/c4nary.json", "#body-file="),
     ],
 )
 def test_mistakes(options: str, advice: str) -> None:
@@ -82,3 +84,22 @@ def test_mistakes(options: str, advice: str) -> None:
     assert done.status == 2
     assert advice in done.stderr
     assert "c4nary" not in done.stderr
+
+
+@pytest.mark.parametrize("value", ["my old red fox", 'c4n"ary', "c4n<a'ry"])
+def test_strings_in_json(pages: ScriptedHTTP, ask: Ask, value: str) -> None:
+    """A value is masked even if spaces or quotes divide it. The name of its field is not."""
+    pages.on("*", page(400, f"bad phrase: {value}".encode()))
+    body = json.dumps({"phrase": value})
+    assert "(bad phrase: ***)" in ask(f"{pages.url}/#method=POST#body={body}").seen
+
+
+@pytest.mark.parametrize("body", ['{"id": 1, "c4nary": "{"}', '[{"q":"{a(b:1){c4nary}}"}]'])
+def test_json_in_a_group(body: str) -> None:
+    """If a group cuts the body, the error gives advice that works."""
+    group = "any(http://127.0.0.1:1#method=POST#body={}, 127.0.0.1:2)"
+    done = run(group.format(body))
+    assert done.status == 2
+    assert "write %2C or %29, or use #body-file=" in done.stderr
+    assert "c4nary" not in done.stderr
+    grammar.parse(group.format(body.replace(",", "%2C").replace(")", "%29")))

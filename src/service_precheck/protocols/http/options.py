@@ -25,7 +25,13 @@ from service_precheck.targets.security import (
     check_login,
     mask_header,
 )
-from service_precheck.targets.target import Option, Target, enclosed, query_secrets
+from service_precheck.targets.target import (
+    MAX_UNMASKED_LENGTH,
+    Option,
+    Target,
+    enclosed,
+    query_secrets,
+)
 from service_precheck.targets.values import (
     PATH,
     SECRET_PATH,
@@ -38,6 +44,8 @@ from service_precheck.targets.values import (
 
 # The names of other methods are case-sensitive.
 _METHODS = frozenset(("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"))
+# A string in JSON, and the colon that makes it the name of a field.
+_JSON_STRING = re.compile(r'"((?:[^"\\]|\\.)*)"?\s*(:?)')
 
 
 class Redirects(StrEnum):
@@ -224,12 +232,17 @@ def read_body(target: Target) -> bytes:
     text = body.decode("utf-8", "replace")
     for value in (*query_secrets("&".join((text, *text.split())), ()), *enclosed(text)):
         keep_secret(value)
+    for value, colon in _JSON_STRING.findall(text):
+        if len(value) > MAX_UNMASKED_LENGTH and not colon:
+            keep_secret(value)
     return body
 
 
 def _check_body(target: Target) -> tuple[str, ...]:
     if target.text("body") and target.text("body-file"):
         return ("the target has #body= and #body-file=; keep one of them",)
+    if re.fullmatch(r"@[\w./-]+", target.text("body")):
+        return ("#body= does not read a file after @; write #body-file=PATH",)
     method = target.text("method")
     if (target.text("body") or target.text("body-file")) and method in ("GET", "HEAD"):
         advice = "write #contains=TEXT to check the page, or #method=POST to send a body"
