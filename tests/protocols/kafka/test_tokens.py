@@ -181,6 +181,7 @@ def test_imports(broker: Broker) -> None:
         ("#token-file=/t#tls#scope=a", "add #token-url="),
         ("#mechanism=OAUTHBEARER", "add #token-file="),
         ("#extension=a=b", "add #token-file="),
+        ("#extension=logicalCluster=lkc-1,identityPoolId=pool-1", "for each"),
         ("#extension=auth=b", "logicalCluster="),
         ("#extension=a=%01", "logicalCluster="),
         ("#token-url=https://a", "add #user=ID"),

@@ -126,6 +126,8 @@ def _check_token(target: Target, spec: Spec) -> Iterator[str]:
     file, url, mechanism = map(target.text, ("token-file", "token-url", "mechanism"))
     if not all(map(_EXTENSION.fullmatch, target.texts("extension"))):
         yield "#extension= is not valid (RFC 7628); write one like #extension=logicalCluster=lkc-1"
+    if any(re.search(r", ?[A-Za-z]+=", text) for text in target.texts("extension")):
+        yield "#extension= takes one extension; write #extension=NAME=VALUE for each"
     for option in _FOR_ENDPOINT:
         if target.option(option.name) and not url:
             yield f"#{option.name}= needs a token endpoint; add #token-url=URL"
