@@ -139,6 +139,24 @@ def test_errors_of_the_agent_are_masked(cloud: Cloud, pages: ScriptedHTTP) -> No
         gate.wait_output("bad token ***")
 
 
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"https_proxy": "http://me:c4nary/v4lue@127.0.0.1:1", "no_proxy": ""},
+        {"https_proxy": "me:c4nary#v4lue@127.0.0.1:1", "no_proxy": ""},
+        {"AWS_WEB_IDENTITY_TOKEN_FILE": "eyJhbGciOi.c4nary.v4lue"},
+    ],
+)
+def test_bad_variables_are_masked(
+    cloud: Cloud, ask: Ask, monkeypatch: pytest.MonkeyPatch, change: dict[str, str]
+) -> None:
+    """An error shows neither a proxy's unencoded password, nor a token in place of a path."""
+    use(monkeypatch, cloud.env | change)
+    verdict = ask(cloud.target, 30)
+    assert verdict.cause == "local"
+    assert "c4nary" not in verdict.seen
+
+
 def test_cached_keys_are_masked(cloud: Cloud, ask: Ask) -> None:
     """Each attempt masks the keys, even if another one has fetched them."""
     cloud.s3.on("*", error("InvalidToken", f"{SECRET} and {SESSION}"))

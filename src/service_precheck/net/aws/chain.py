@@ -11,7 +11,7 @@ from botocore.exceptions import BotoCoreError, ClientError, NoCredentialsError
 from botocore.session import Session
 
 from service_precheck.core.errors import NotReady
-from service_precheck.core.secrets import Secrets, printable
+from service_precheck.core.secrets import Secrets, keep_secret, printable
 from service_precheck.system.command import keep_variables
 from service_precheck.system.files import read_secret
 
@@ -23,9 +23,7 @@ _TEMPORARY_ERRORS = ("IDPCommunicationError", "Throttling")
 def run() -> dict[str, object]:
     """Return the keys and their lifetime in seconds, or a masked error."""
     with Secrets():
-        keep_variables({k: v for k, v in os.environ.items() if not k.endswith(("_FILE", "_URI"))})
-        with suppress(KeyError, NotReady):
-            read_secret(os.environ["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"])
+        _mask_environment()
         try:
             return _find_keys()
         except ClientError as error:
@@ -37,6 +35,17 @@ def run() -> dict[str, object]:
         except Exception as error:
             # The message may quote a damaged reply, with keys in it.
             return {"error": f"botocore raised {type(error).__name__}"}
+
+
+def _mask_environment() -> None:
+    """Mask the secrets that botocore's errors may quote, but not paths and URLs."""
+    for name, value in os.environ.items():
+        if name.lower().endswith("_proxy"):
+            keep_secret(value.rpartition("@")[0].split("://", 1)[-1])
+        if not (name.endswith(("_FILE", "_URI")) and value.startswith(("/", "http"))):
+            keep_variables({name: value})
+    with suppress(KeyError, NotReady):
+        read_secret(os.environ["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"])
 
 
 def _find_keys() -> dict[str, object]:
