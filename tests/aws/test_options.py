@@ -65,9 +65,10 @@ def test_contradictions(target: str, advice: str) -> None:
         "jdbc:mysql://db/shop?user=app&sslMode=REQUIRED",
     ],
 )
-def test_verification_is_implied(url: str) -> None:
+@pytest.mark.parametrize("flag", ["#aws-iam", "#aws-iam=true"])
+def test_verification_is_implied(url: str, flag: str) -> None:
     """The gate verifies the certificate even if the application's driver does not."""
-    target = grammar.parse(f"{url}#aws-iam")
+    target = grammar.parse(url + flag)
     assert isinstance(target, Target)
     assert wants_tls(target)
     assert not target.flag("insecure")

@@ -280,7 +280,7 @@ def _without_conflicts(options: list[str], given: list[str]) -> list[str]:
         names |= _ABOUT_TLS
     elif names & (_ABOUT_TLS - _IDENTITY):
         names |= {"tls", "insecure"}
-    elif "aws-iam" in given:
+    elif "aws-iam" in given or "aws-iam=true" in given:
         # A token needs verified TLS, even if the URL asks for less.
         options = [option for option in options if option not in ("insecure", "tls=prefer")]
     return [option for option in options if option.partition("=")[0] not in names]
