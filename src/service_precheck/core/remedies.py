@@ -236,7 +236,8 @@ ADVICE = {
         "that are older than the last change of the Secret. The user may also not exist yet. Many "
         "logins can lock an account, so the pauses between attempts grow from 1 s to 30 s. If you "
         "set an interval, it limits them, but not to less than 1 s. The gate retries at once when "
-        "the password file changes.",
+        "the password file changes. With `#aws-iam`, check the role's trust policy and its "
+        "permission `rds-db:connect`, and that the database and its user allow IAM logins.",
     ),
     Cause.NO_SUCH_DATABASE: Advice(
         "The service accepts the login, but the database does not exist.",
