@@ -74,6 +74,10 @@ def test_notes_about_tls() -> None:
         (f"{THIN}u/canary", "USER/PASSWORD@"),
         ("mssql://u:12/canary@db/shop", "%2F"),
         ("mssql://u:a@canary/b@db/shop", "%40"),
+        ("mssql://db#query=SELECT 1.COMMIT", "single SELECT"),
+        ("mssql://db#query=SELECT 1 KILL 55", "single SELECT"),
+        ("mssql://db#query=SELECT 1 /* /* */ ' */ COMMIT --'", "single SELECT"),
+        ("mssql://db#query=SELECT 1 AS [a]]'] COMMIT --'", "single SELECT"),
         ("oracle://db#ca=/ca", "only for pymssql"),
         ("orcale://u:canary@db", "did you mean oracle://"),
         ("mssql+pymsql://u:canary@db", "did you mean mssql+pymssql://"),
@@ -117,3 +121,17 @@ def test_missing_package(
     with pytest.raises(OperatorError, match="service-precheck:full") as raised:
         parse_all([(url, "")], {})
     assert f"pip install {package}" in str(raised.value)
+
+
+@pytest.mark.parametrize(
+    "query",
+    [
+        "SELECT 1 FROM v$pdbs WHERE open_mode = 'READ WRITE'",
+        "SELECT create_date, step2update, t1.commit, [delete] FROM t1 WITH (NOLOCK)",
+        ";WITH a AS (SELECT 1 x) SELECT * FROM a",
+        "/* don't drop */ SELECT truncate(1.5); -- update",
+    ],
+)
+def test_reading_queries(query: str) -> None:
+    """Names, texts and comments may resemble statements that write."""
+    assert read(f"mssql://db#query={query}").text("query") == query.lstrip(";")

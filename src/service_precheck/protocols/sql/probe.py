@@ -22,18 +22,20 @@ from service_precheck.targets.values import LINE, TEXT, Kind, Wrong
 _PORTS = {"mssql": 1433, "oracle": 1521, "firebird": 3050}
 # Other packages' dialects often use one of these without installing it.
 _SHARED_DRIVERS = ("asyncpg", "fdb", "psycopg", "psycopg2", "pymysql", "pyodbc", "turbodbc")
-_QUOTED = re.compile(r"""'[^']*'|"[^"]*"|`[^`]*`|\[[^][]*]|--[^\r\n]*|/\*.*?(\*/|$)""", re.DOTALL)
-# A rollback is not enough: DDL may commit, and SQL Server needs no ; between statements.
+_QUOTED = re.compile(r"""'[^']*'|"[^"]*"|`[^`]*`|\[(]]|[^]])*+]|--[^\r\n]*|/\*((?!/\*)[\s\S])*?\*/""")
+# A rollback is not enough: DDL may commit, and SQL Server needs no ; between statements. It needs
+# no space after a number either. Databases disagree about where a nested comment ends.
 _WRITING = re.compile(
-    r";|(?<![a-z_$.])(alter|begin|commit|create|delete|drop|exec|execute|grant|insert|into|merge"
-    r"|revoke|rollback|shutdown|truncate|update)\b"
+    r";|/\*|(?<![\w$.@])([$.]{0,2}\d[\w.]*?)?(alter|backup|begin|commit|create|dbcc|delete|deny"
+    r"|drop|exec|execute|grant|insert|into|kill|merge|restore|revoke|rollback|shutdown"
+    r"|truncate(?!\s*\()|update)\b"
 )
 
 
 def _read_query(text: str) -> str:
     """Return a query that only reads. Strings, quoted names and comments may have any words."""
-    text = text.strip().removesuffix(";")
-    code = _QUOTED.sub(" ", text).lower()
+    text = text.strip().strip(";")
+    code = _QUOTED.sub(" ", text).lower().rstrip().removesuffix(";")
     if not re.match(r"[\s(]*(select|show|values|with)\b", code) or _WRITING.search(code):
         raise Wrong("the query may write; use a single SELECT, and quote names that are keywords")
     return text

@@ -16,7 +16,7 @@ from service_precheck.net.sql import check_row
 from .errors import explain
 
 MAX_MESSAGE_CHARACTERS = 4096
-_WRITING_PARAMETER = re.compile("auto_?commit|isolation_level|(auto_?)?create", re.IGNORECASE)
+_WRITING_PARAMETER = re.compile("(?i)auto_?commit|isolation_level|(auto_?)?create|conn_properties")
 
 
 def run(url: str, ca: str, tables: list[str], query: str) -> tuple[Cause | None, str]:
