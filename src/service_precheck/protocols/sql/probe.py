@@ -57,6 +57,11 @@ def _requires(target: Target) -> tuple[Requirement, ...]:
 
 
 def _check(target: Target) -> tuple[str, ...]:
+    dialect = target.scheme.name.partition("+")[0]
+    if dialect in ("sqlite", "duckdb") and (target.path == "/" or ":memory:" in target.path):
+        return (f"the URL names no file; write {dialect}:///FILE or {dialect}:////FOLDER/FILE",)
+    if dialect in ("mssql", "oracle") and not (target.host or target.query):
+        return (f"the host is missing; write {dialect}://USER@HOST:PORT/DATABASE",)
     if target.text("ca") and _driver(target) != "mssql+pymssql":
         return ("#ca= is only for pymssql; use the driver's own parameters for TLS",)
     return check_login(target, user_alone=True, password_alone=True)
