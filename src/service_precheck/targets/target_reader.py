@@ -7,6 +7,7 @@ of a URL. The functions in this module raise Rejected.
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
+from urllib.parse import quote
 
 from service_precheck.core.errors import origin
 from service_precheck.core.secrets import Secrets
@@ -145,7 +146,11 @@ def _check_file_path(scheme: Scheme, path: str) -> None:
 def _with_url(target: Target, authority: str, tail: str) -> Target:
     scheme = target.scheme
     login, at, where = authority.rpartition("@")
+    if scheme.name.startswith("oracle") and where.startswith("("):
+        where, tail = "", f"?dsn={quote(where + tail, safe='%?&=').replace('?', '&')}"
     if scheme.name.startswith("mssql"):
+        # People rarely encode the spaces in `driver=ODBC Driver 18 for SQL Server`.
+        tail = re.sub(r"(?i)(?<=driver=)[\w {}.]+(?=[&;]|$)", lambda name: quote(name[0]), tail)
         # Microsoft's tools write a comma before the port.
         where = re.sub(r",(?=\d+$)", ":", where)
     if "," in where and scheme.form != Form.HOSTS:

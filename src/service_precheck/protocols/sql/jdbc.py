@@ -14,10 +14,11 @@ from service_precheck.targets.target import unknown_notes
 # `;NAME=VALUE`, or `;NAME={VALUE}` with `}}` for a brace.
 _PROPERTY = re.compile(r";([\w. ]++)= *+(?:\{((?:[^}]|\}\})*+)\} *|(?!\{)([^;]*))(?=;|$)")
 _SYNONYMS = {"databasename": "database", "username": "user", "portnumber": "port"}
+_SYNONYMS |= {"initial catalog": "database", "uid": "user", "user id": "user", "pwd": "password"}
 _SYNONYMS |= {"tns_admin": "config_dir", "my_wallet_directory": "wallet_location"}
 # `USER/PASSWORD@ADDRESS`. The login is optional, and the password may be in quotes.
 _ORACLE = re.compile(r'jdbc:oracle:(?:thin|oci8?):(?:([^/@]*)(?:/(?:"(.*)"|(.*)))?)@([^@]+)')
-_ORACLE_PARAMETERS = ("config_dir", "ssl_server_cert_dn", "wallet_location")
+_ORACLE_PARAMETERS = ("config_dir", "ssl_server_cert_dn", "wallet_location", "wallet_password")
 # `HOST:PORT:SID` or `HOST:PORT/SERVICE`. The port is optional.
 _EASY_CONNECT = re.compile(r"([\w.-]+|\[[\w:]+\])(?::(\d+))?+(?::([\w.$-]+)|/([\w.$-]+))")
 # `tcps://HOST:PORT/`, or a descriptor with a single `(HOST=...)(PORT=...)`.
@@ -66,8 +67,11 @@ def _properties(text: str) -> dict[str, str]:
         advice = "write jdbc:sqlserver://HOST:PORT;NAME=VALUE, with { } around a value with a ;"
         raise rejected("this is not a URL of SQL Server", advice)
     parts = found.groupdict("")
-    pairs = parse_qsl(parts.pop("query"))
-    pairs += ((name, unquote(value)) for name, value in parts.items() if value)
+    if parts["port"] and parts["instancename"]:
+        # The port makes an instance needless. Rails and Doctrine write the database here.
+        parts["database"] = parts.pop("instancename")
+    query = parse_qsl(parts.pop("query"))
+    pairs = [(name, unquote(value)) for name, value in parts.items() if value] + query
     for name, braced, plain in _PROPERTY.findall(properties):
         pairs.append((name.strip(), unquote(braced.replace("}}", "}") or plain.strip())))
     return _by_name(pairs)

@@ -100,6 +100,10 @@ def test_attempts_do_not_pile_up(url: str, program: tuple[str, str]) -> None:
             "jdbc:oracle:thin:app/canary@(DESCRIPTION=(ADDRESS=(HOST=127.0.0.1)(PORT={}))"
             "(CONNECT_DATA=(SERVICE_NAME=shop)))"
         ),
+        (
+            "oracle://app:canary@(DESCRIPTION = (ADDRESS=(HOST=127.0.0.1)(PORT={}))"
+            "(CONNECT_DATA=(SERVICE_NAME=shop)))?retry_count=0"
+        ),
         "oracle+oracledb_async://app:canary@127.0.0.1:{}?service_name=shop",
     ],
 )
