@@ -14,7 +14,7 @@ KNOWN = {
         ("oracle oracle+oracledb oracle+oracledb_async", "oracledb", "oracledb"),
         ("oracle+cx_oracle", "cx_Oracle", "cx_Oracle"),
         ("sqlite+aiosqlite", "aiosqlite", "aiosqlite"),
-        ("db2 db2+ibm_db", "ibm-db-sa", "ibm_db_sa"),
+        ("db2 db2+ibm_db ibm_db_sa", "ibm-db-sa", "ibm_db_sa"),
         ("duckdb", "duckdb-engine", "duckdb_engine"),
         ("firebird firebird+firebird", "sqlalchemy-firebird", "sqlalchemy_firebird"),
         ("hana hana+hdbcli", "sqlalchemy-hana", "sqlalchemy_hana"),

@@ -155,7 +155,8 @@ def unknown_scheme(address: str) -> Problem:
     for_sql = f". For a SQLAlchemy dialect, {INSTALL_DIALECT}"
     if service in services.WITHOUT_SCHEME:
         problem = services.suggest(message, service, address)
-        return problem if service == name else replace(problem, remark=problem.remark + for_sql)
+        is_sql = service in ("cockroachdb", "redshift") and name == start.lower()
+        return replace(problem, remark=problem.remark + for_sql) if is_sql else problem
     if re.fullmatch(_KINDS, name):
         return Problem(message, f"write kube://{name}/NAME", corrected=f"kube://{name}/{rest}")
     names = schemes.names()

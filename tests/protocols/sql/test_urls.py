@@ -1,6 +1,7 @@
 """The URLs of SQLAlchemy's dialects, and the JDBC URLs of SQL Server and Oracle."""
 
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -87,6 +88,7 @@ def test_notes_about_tls() -> None:
         ("sqlite://app.db", "sqlite:///FILE"),
         ("duckdb:///:memory:", "names no file"),
         ("mssql://u:canary@/shop", "host is missing"),
+        ("cockroachdb://u:canary@db", "pip install 'service-precheck[sql]'"),
         ("oracle://db#ca=/ca", "only for pymssql"),
         ("orcale://u:canary@db", "did you mean oracle://"),
         ("mssql+pymsql://u:canary@db", "did you mean mssql+pymssql://"),
@@ -144,3 +146,13 @@ def test_missing_package(
 def test_reading_queries(query: str) -> None:
     """Names, texts and comments may resemble statements that write."""
     assert read(f"mssql://db#query={query}").text("query") == query.lstrip(";")
+
+
+def test_missing_default_driver(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """CockroachDB's dialect does not install its driver, and the URL need not name it."""
+    (info := tmp_path / "roach-1.dist-info").mkdir()
+    (info / "entry_points.txt").write_text("[sqlalchemy.dialects]\ncockroachdb = roach:Dialect\n")
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setitem(sys.modules, "psycopg2", None)
+    with pytest.raises(OperatorError, match="pip install psycopg2"):
+        parse_all([("cockroachdb://db/x", "")], {})

@@ -45,11 +45,12 @@ def _driver(target: Target) -> str:
     """Return `DIALECT+DRIVER`. Unlike SQLAlchemy, prefer the drivers that need no C library."""
     is_odbc = any(name.lower() in ("driver", "odbc_connect") for name, _ in target.parameters)
     defaults = {"mssql": f"mssql+{'pyodbc' if is_odbc else 'pymssql'}", "oracle": "oracle+oracledb"}
+    defaults |= {name: f"{name}+psycopg2" for name in ("cockroachdb", "redshift")}
     return defaults.get(target.scheme.name, target.scheme.name)
 
 
 def _requires(target: Target) -> tuple[Requirement, ...]:
-    driver = target.scheme.name.partition("+")[2]
+    driver = _driver(target).partition("+")[2]
     package = dialects.KNOWN.get(_driver(target))
     if package is None and driver in _SHARED_DRIVERS:
         package = Requirement(driver, driver, in_full_image=False)
