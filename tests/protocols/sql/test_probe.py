@@ -62,6 +62,7 @@ def test_installed_dialect(tmp_path: Path, host: str, status: int, text: str) ->
     ("options", "cause"),
     [
         ("#table=main.order#query=SELECT 'drop; :a %25' AS last_update;", None),
+        ('#table=[main].[order]#table="order"', None),
         ("#table=main.absent", "missing-object"),
         ('#query=SELECT * FROM "order"', "missing-object"),
         ("#query=SELECT 0.0", "missing-object"),

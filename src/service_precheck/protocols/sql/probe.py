@@ -22,7 +22,12 @@ from service_precheck.targets.values import LINE, TEXT, Kind, Wrong
 _PORTS = {"mssql": 1433, "oracle": 1521, "firebird": 3050}
 # Other packages' dialects often use one of these without installing it.
 _SHARED_DRIVERS = ("asyncpg", "fdb", "psycopg", "psycopg2", "pymysql", "pyodbc", "turbodbc")
-_QUOTED = re.compile(r"""'[^']*'|"[^"]*"|`[^`]*`|\[(]]|[^]])*+]|--[^\r\n]*|/\*((?!/\*)[\s\S])*?\*/""")
+_LOGIN_PARAMETER = re.compile("password|pwd|token|key", re.IGNORECASE)
+# Oracle's random ID would make each attempt look like news. The rest is from pymssql.
+_NOISE = re.compile(r" \(CONNECTION_ID=\S*\)|DB-Lib error message (20018(?s:.*)|.*:\n)")
+_QUOTED = re.compile(
+    r"""'[^']*'|"[^"]*"|`[^`]*`|\[(]]|[^]])*+]|--[^\r\n]*|/\*((?!/\*)[\s\S])*?\*/"""
+)
 # A rollback is not enough: DDL may commit, and SQL Server needs no ; between statements. It needs
 # no space after a number either. Databases disagree about where a nested comment ends.
 _WRITING = re.compile(
@@ -128,9 +133,11 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 def _failure(target: Target, cause: Cause, message: str) -> Verdict:
     """Return the verdict for a driver's error, with a masked message."""
-    # Oracle's random ID would make each attempt look like news.
-    seen = printable(" ".join(re.sub(r" \(CONNECTION_ID=\S*\)", "", redacted(message)).split()))
-    if cause == Cause.AUTH_REFUSED and not target.has_login():
+    seen = printable(" ".join(_NOISE.sub("", redacted(message)).split()))
+    # Without a user, pymssql tries Kerberos, and reports only that the connection has failed.
+    may_need_login = cause == Cause.NOT_READY and _port(target) and "pymssql" in _driver(target)
+    has_login = target.has_password() or _LOGIN_PARAMETER.search(target.query)
+    if (cause == Cause.AUTH_REFUSED or may_need_login) and not has_login:
         return Verdict(Cause.AUTH_REQUIRED, seen, f"add {LOGIN}", urgent=True)
     if cause == Cause.LOCAL:
         return Verdict(cause, seen, INSTALL_DIALECT, final=True)

@@ -6,6 +6,7 @@ import re
 import ssl
 import sys
 from pathlib import Path
+from urllib.parse import unquote
 
 import sqlalchemy as sa
 
@@ -21,8 +22,20 @@ _WRITING_PARAMETER = re.compile("(?i)auto_?commit|isolation_level|(auto_?)?creat
 
 def run(url: str, ca: str, tables: list[str], query: str) -> tuple[Cause | None, str]:
     """Log in and check. Return the cause of a failure, or None, and an unmasked message."""
+    # SQLAlchemy 2.0 does not decode this name.
+    database = unquote(url.partition("://")[2].partition("?")[0].partition("/")[2])
+    parsed = sa.make_url(url).set(database=database or None)
+    cause, message = _attempt(parsed, ca, tables, query)
+    # SQL Server's drivers report a missing database as a refused login: pymssql/pymssql#804.
+    is_unclear = cause == Cause.AUTH_REFUSED and parsed.get_backend_name() == "mssql" and database
+    if is_unclear and _attempt(parsed.set(database="master"), ca, [], "")[0] is None:
+        return Cause.NO_SUCH_DATABASE, f"the login works, but cannot open the database {database}"
+    return cause, message
+
+
+def _attempt(url: sa.URL, ca: str, tables: list[str], query: str) -> tuple[Cause | None, str]:
     try:
-        engine = _engine(sa.make_url(url))
+        engine = _engine(url)
         # Older versions of pymssql ignore this parameter: pymssql/pymssql#924.
         needs_tls = engine.url.query.get("encryption") == "require" and sys.platform == "linux"
         if ca or (needs_tls and "FREETDSCONF" not in os.environ):
@@ -94,7 +107,7 @@ def _check(connection: sa.Connection, tables: list[str], query: str) -> None:
 
 
 def _check_table(connection: sa.Connection, table: str) -> None:
-    schema, _, name = table.rpartition(".")
+    schema, _, name = map(_identifier, table.rpartition("."))
     source = sa.table(name, schema=schema or None)
     try:
         connection.execute(sa.select(sa.text("*")).select_from(source).where(sa.text("1=0"))).all()
@@ -103,6 +116,11 @@ def _check_table(connection: sa.Connection, table: str) -> None:
         if sa.inspect(connection).has_table(name, source.schema):
             raise
         raise blocked(Cause.MISSING_OBJECT, f"the table {table} does not exist") from None
+
+
+def _identifier(text: str) -> str:
+    """Keep the case of a name in quotes or brackets, such as Oracle's "flyway_schema_history"."""
+    return sa.quoted_name(text[1:-1], True) if re.fullmatch(r'"[^"]+"|\[[^]]+]', text) else text
 
 
 def _as_text(value: object) -> str | None:

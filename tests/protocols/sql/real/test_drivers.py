@@ -11,7 +11,7 @@ from tests.bed.ports import free_port
 from tests.bed.process import Gate, run
 from tests.bed.sockets import Connection, Server, hang
 from tests.bed.tls import Authority
-from tests.protocols.sql.scripted import refuse_login, refuse_service
+from tests.protocols.sql.scripted import refuse_login, refuse_service, sql_server
 
 MSSQL = "mssql+pymssql://app:canary@{}/shop"
 ORACLE = "oracle+oracledb://app:canary@{}/?service_name=shop"
@@ -149,3 +149,23 @@ def test_sql_server_certificate(
     assert verdict.cause == ("auth-refused" if logs_in else "not-ready"), verdict
     assert logs_in or "#ca=" in verdict.hint
     assert "canary" not in verdict.seen
+
+
+@pytest.mark.parametrize(
+    ("properties", "cause"),
+    [
+        ("user=app;password=canary;database=my shop#table=orders#query=SELECT 1", None),
+        ("user=app;password=canary;database=absent", "no-such-database"),
+        ("user=app;password=wrong;database=shop", "auth-refused"),
+        ("database=shop", "auth-required"),
+    ],
+)
+def test_sql_server_login(ask: Ask, properties: str, cause: str | None) -> None:
+    """A missing database, a wrong login and no login have their own causes. Nothing commits."""
+    with Server(sql_server) as server:
+        verdict = ask(f"jdbc:sqlserver://{server.address};{properties}", 30)
+        sent = b"".join(connection.received for connection in server.connections)
+    assert verdict.cause == cause, verdict
+    assert "DB-Lib" not in verdict.seen
+    assert cause or "my shop".encode("utf-16-le") in sent
+    assert "commit tran".encode("utf-16-le") not in sent.lower()
