@@ -10,9 +10,10 @@ from importlib.util import find_spec
 from .problems import Problem
 
 FULL_IMAGE = "service-precheck:full"
+_OTHER_DRIVER = f" (the image {FULL_IMAGE} has only pymssql and oracledb)"
 INSTALL_DIALECT = (
-    "run `pip install 'service-precheck[sql]'` with the packages of the dialect and its driver, "
-    f"or extend the image {FULL_IMAGE}"
+    "run `pip install 'service-precheck[sql]'` with the packages of the dialect and its driver"
+    + _OTHER_DRIVER
 )
 
 
@@ -37,8 +38,9 @@ def missing(requirements: Iterable[Requirement]) -> Iterator[Problem]:
     # Shells treat brackets as a pattern.
     names = (f"'{package.name}'" if "[" in package.name else package.name for package in absent)
     modules = " and ".join(package.module for package in absent)
-    image = "use" if all(package.in_full_image for package in absent) else "extend"
+    is_in_image = all(package.in_full_image for package in absent)
+    image = f", or use the image {FULL_IMAGE}" if is_in_image else _OTHER_DRIVER
     yield Problem(
         f"this target needs {modules}, which {'are' if absent[1:] else 'is'} not installed",
-        f"run `pip install {' '.join(names)}`, or {image} the image {FULL_IMAGE}",
+        f"run `pip install {' '.join(names)}`{image}",
     )
