@@ -77,6 +77,7 @@ def test_notes_about_tls() -> None:
         (f"{JDBC}db;password={{canary", "{ }"),
         (f"{JDBC}db;password=a;canary", "{ }"),
         (f"{JDBC}db;password=canary;encrypt=strict", "encrypt=true"),
+        ("sqlserver://sa:12;canary=1@db", "%3B"),
         (f"{THIN}u/canary", "USER/PASSWORD@"),
         ("mssql://u:12/canary@db/shop", "%2F"),
         ("mssql://u:a@canary/b@db/shop", "%40"),

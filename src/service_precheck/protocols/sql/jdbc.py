@@ -13,6 +13,7 @@ from service_precheck.targets.target import unknown_notes
 
 # `;NAME=VALUE`, or `;NAME={VALUE}` with `}}` for a brace.
 _PROPERTY = re.compile(r";([\w. ]++)= *+(?:\{((?:[^}]|\}\})*+)\} *|(?!\{)([^;]*))(?=;|$)")
+_LOGIN_PROPERTY = re.compile("user|uid|password|pwd|secret", re.IGNORECASE)
 _SYNONYMS = {"databasename": "database", "username": "user", "portnumber": "port"}
 _SYNONYMS |= {"initial catalog": "database", "uid": "user", "user id": "user", "pwd": "password"}
 _SYNONYMS |= {"tns_admin": "config_dir", "my_wallet_directory": "wallet_location"}
@@ -73,6 +74,9 @@ def _properties(text: str) -> dict[str, str]:
     query = parse_qsl(parts.pop("query"))
     pairs = [(name, unquote(value)) for name, value in parts.items() if value] + query
     for name, braced, plain in _PROPERTY.findall(properties):
+        if "@" in plain and not _LOGIN_PROPERTY.search(name):
+            # In `sa:12;a=b@db`, the port and the property are really a password.
+            raise rejected("a property contains an @", "put its value in { }, or write ; as %3B")
         pairs.append((name.strip(), unquote(braced.replace("}}", "}") or plain.strip())))
     return _by_name(pairs)
 
