@@ -91,6 +91,7 @@ def test_notes_about_tls() -> None:
         ("mssql://u:canary@/shop", "host is missing"),
         ("cockroachdb://u:canary@db", "pip install 'service-precheck[sql]'"),
         ("trino://db#query=SELECT ARRAY[ARRAY[1]]; COMMIT; SELECT ARRAY[1]", "single SELECT"),
+        ("mssql://u:canary@db/shop?encrypt=true", "sqlserver://"),
         ("oracle://db#ca=/ca", "only for pymssql"),
         ("orcale://u:canary@db", "did you mean oracle://"),
         ("mssql+pymsql://u:canary@db", "did you mean mssql+pymssql://"),

@@ -70,6 +70,9 @@ def _check(target: Target) -> tuple[str, ...]:
         return (f"the host is missing; write {dialect}://USER@HOST:PORT/DATABASE",)
     if target.text("ca") and _driver(target) != "mssql+pymssql":
         return ("#ca= is only for pymssql; use the driver's own parameters for TLS",)
+    names = {name.lower() for name, _ in target.parameters}
+    if names & {"encrypt", "trustservercertificate"} and _driver(target) == "mssql+pymssql":
+        return ("pymssql lacks these TLS parameters; start with sqlserver://HOST:PORT/ instead",)
     return check_login(target, user_alone=True, password_alone=True)
 
 
