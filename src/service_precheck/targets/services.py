@@ -22,6 +22,7 @@ RENAMED = {
     "cql": "cassandra",
     "scylla": "cassandra",
     "scylladb": "cassandra",
+    "mqtt+ssl": "mqtts",
     "rabbit": "amqp",
     "rabbitmq": "amqp",
     "plaintext": "kafka",
