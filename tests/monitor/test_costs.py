@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import time
 import urllib.request
@@ -25,11 +26,6 @@ def test_a_hundred_dependencies() -> None:
             text = page.read().decode()
         return sum(map(int, re.findall(r"probe_seconds_count\S* (\d+)", text)))
 
-    def wakes_per_probe() -> float:
-        made, wakes = probes(), sum(sleeps(monitor).values())
-        time.sleep(2.0)
-        return (sum(sleeps(monitor).values()) - wakes) / (probes() - made)
-
     with ExitStack() as stack:
         servers = [stack.enter_context(Server(hang)) for _ in range(100)]
         targets = [server.address for server in servers]
@@ -38,8 +34,14 @@ def test_a_hundred_dependencies() -> None:
         monitor.wait_output("watching 100 targets")
         until(lambda: probes() >= 200)
         urllib.request.urlopen(f"http://127.0.0.1:{port}/", timeout=10).close()
-        # A busy machine adds wake-ups, so one calm period is enough.
-        assert any(wakes_per_probe() < 10 for _ in range(10))
+        # On several cores, the threads also sleep whenever they compete for the GIL.
+        for thread in sleeps(monitor):
+            os.sched_setaffinity(thread, {min(os.sched_getaffinity(0))})
+        made, wakes = probes(), sum(sleeps(monitor).values())
+        time.sleep(2.0)
+        wakes = sum(sleeps(monitor).values()) - wakes
+        made = probes() - made
         # Some threads serve pages, decide, and wait for signals.
         assert len(monitor.threads()) <= 16 + 5
         assert int(monitor.status_line("VmHWM").split()[0]) <= 48 * KIB_PER_MIB
+    assert wakes < 10 * made
