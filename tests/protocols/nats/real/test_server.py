@@ -215,7 +215,7 @@ def test_cluster(tmp_path: Path, enter: Enter, ask: Ask) -> None:
     first, second, third = servers
     url = f"nats://{enter(first).wait_listening().place}"
     assert ask(url).ready
-    with Gate("--output=json", f"{url}#jetstream") as gate:
+    with Gate("--output=json", f"{url}#jetstream#attempt-timeout=1s") as gate:
         gate.wait_output('"no-leader"')
         enter(second)
         enter(third)
@@ -229,7 +229,8 @@ def test_cluster(tmp_path: Path, enter: Enter, ask: Ask) -> None:
     third.stop(signal.SIGKILL)
     assert not publishes(url)
     first.wait_until(lambda: ask(f"{url}#jetstream", timeout=1).cause == "no-leader", 60)
-    with Gate("--output=json", f"{url}#stream=ORDERS") as gate:
+    with Gate("--output=json", f"{url}#stream=ORDERS#attempt-timeout=1s") as gate:
         gate.wait_output('"no-leader"')
         second.start()
-        opened(gate, lambda: publishes(url))
+        # The stream and JetStream elect their leaders independently. The gate needs both.
+        opened(gate, lambda: publishes(url) and works(url, lambda js: js.account_info()))
