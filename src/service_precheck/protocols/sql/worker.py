@@ -73,7 +73,7 @@ def _engine(url: sa.URL) -> sa.Engine:
 
 def _configure_freetds(ca: str) -> None:
     """Make pymssql require TLS. With `ca`, it also checks the certificate."""
-    if not os.path.isdir("/proc/self/fd"):
+    if sys.platform != "linux" or not os.path.isdir("/proc/self/fd"):
         raise blocked(Cause.UNSUPPORTED, "checking a certificate with pymssql needs Linux's /proc")
     # Its own copy of OpenSSL does not know where this system keeps its authorities.
     paths = ssl.get_default_verify_paths()
