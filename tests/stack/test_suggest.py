@@ -165,6 +165,7 @@ def test_address_in_a_secret(tmp_path: Path, value: str, target: str) -> None:
         ("nats", 4222, "exec nats-server -auth hunter2"),
         ("eclipse-mosquitto", 1883, "include_dir /data/conf.d"),
         ("eclipse-mosquitto", 1883, "password_file /data/users"),
+        ("eclipse-mosquitto", 1883, "allow_anonymous true\nuse_username_as_clientid true"),
         ("clickhouse-server", 8123, "<users><default><password>hunter2</password>"),
     ],
 )

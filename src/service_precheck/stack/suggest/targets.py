@@ -59,7 +59,7 @@ _URL = re.compile(
 _USER_OPTION = re.compile(r"\s--user(?:name)?[= ](\w[\w.-]*)(?!\S)")
 _CREATE = re.compile(r"""(?i)create (user|role|database) (?:if not exists )?["'`]?([\w-]+)""")
 _IS_ON = r"""[\w.-]*+(?!["' =:]*(?:no|false|off|0|disabled?|prefer(?:red)?)\b)"""
-# TLS may need certificates, and a client may have to form the cluster.
+# The reasons against a login, and their signs in the settings.
 _OBSTACLES = {
     "only the port: the server may use TLS": re.compile(
         rf"(?i)(?:https|rediss|amqps|mqtts|wss)://|(?<![a-z])(?:tls|ssl){_IS_ON}"
@@ -67,6 +67,9 @@ _OBSTACLES = {
     ),
     "only the port: a client may have to form the cluster": re.compile(
         rf"(?i)(?:repl(?:ica_)?set|cluster-enabled){_IS_ON}"
+    ),
+    "only the port: a login would disconnect the user's other client": re.compile(
+        rf"(?i)use_username_as_client_?id{_IS_ON}"
     ),
 }
 _NEEDS_PASSWORD = re.compile(
