@@ -128,7 +128,7 @@ def targets(draw: st.DrawFn, common: tuple[Option, ...]) -> Target:
         parts["path"] = draw(st.just("/") | TAILS.map("/{}".format))
         # The parser encodes or rejects an @ in the path of a driver's URL, because it may end a
         # password.
-        assume(scheme.name not in schemes.DRIVERS or "@" not in str(parts["path"]))
+        assume(scheme.name in ("http", "https") or "@" not in str(parts["path"]))
         # The parser replaces a driver's parameters with options.
         parts["query"] = "" if scheme.name in schemes.DRIVERS else draw(st.just("") | QUERIES)
         parts["user"] = draw(st.just("") | TEXTS)
