@@ -1,4 +1,4 @@
-"""Behaviours that stand in for Oracle and SQL Server."""
+"""Behaviours that imitate Oracle and SQL Server."""
 
 import ssl
 import struct
