@@ -7,7 +7,6 @@ module writes it as a target.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from importlib import import_module
 
 from service_precheck.core.errors import split_advice
 from service_precheck.core.text import percent_decoded
@@ -149,12 +148,12 @@ def translate(text: str) -> tuple[str, list[str]]:
     """
     url, *given = text.split("#")
     if url.startswith((*SQL_SERVER, "jdbc:oracle:")):
-        target, notes = import_module("service_precheck.protocols.sql.jdbc").read(url, given)
+        target, notes = schemes.protocol("sql.jdbc").read(url, given)
         return "#".join((target, *given)), list(notes)
     driver, name, rest = _driver(url)
     if name not in schemes.DRIVERS or not _is_for_driver(url):
         return "", []
-    module = import_module(f"service_precheck.protocols.{schemes.DRIVERS[name]}")
+    module = schemes.protocol(schemes.DRIVERS[name])
     scheme = schemes.load(name.partition("+")[0])
     assert scheme is not None
     try:

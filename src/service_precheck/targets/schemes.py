@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from importlib import import_module
+from types import ModuleType
 from typing import TYPE_CHECKING
 
 from . import dialects
@@ -98,11 +99,16 @@ def canonical(name: str) -> str:
     return ALIASES.get(name, name)
 
 
+def protocol(module: str) -> ModuleType:
+    """Load a module under `protocols`, such as `redis.urls`, because a target needs it."""
+    return import_module(f"service_precheck.protocols.{module}")
+
+
 def load(name: str) -> Scheme | None:
     """Return the scheme with this name, or None if there is none. Raises Unusable."""
     scheme = built_in(name) or _from_entry_points(name)
     if scheme is None and is_dialect(name):
-        scheme = replace(import_module("service_precheck.protocols.sql.probe").SCHEME, name=name)
+        scheme = replace(protocol("sql.probe").SCHEME, name=name)
     return scheme
 
 
@@ -120,7 +126,7 @@ def built_in(name: str) -> Scheme | None:
     name = canonical(name)
     if name not in BUILT_IN:
         return None
-    module = import_module(f"service_precheck.protocols.{BUILT_IN[name]}")
+    module = protocol(BUILT_IN[name])
     schemes: tuple[Scheme, ...] = module.SCHEMES
     return next(scheme for scheme in schemes if scheme.name == name)
 
