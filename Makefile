@@ -33,7 +33,7 @@ LIBRARY_TESTS = $(LOCAL_TESTS) -m 'not system' tests/cli tests/report tests/stac
 	tests/net/test_http1.py tests/net/test_http2.py tests/net/test_tls.py \
 	tests/protocols/test_tls.py tests/protocols/http tests/protocols/grpc tests/protocols/mysql \
 	tests/kubernetes/test_kubeconfig.py tests/monitor/test_pages.py tests/monitor/test_server.py \
-	tests/monitor/test_status_page.py tests/test_imports.py tests/aws
+	tests/monitor/test_status_page.py tests/test_imports.py tests/aws tests/protocols/sql/test_probe.py
 # uv can write one lock file for all supported versions of Python. It has its own environment, so
 # that `make lock` works even if the lock files are broken.
 UV := uv==0.13.9
