@@ -229,7 +229,9 @@ def test_explain_runs_next_to_a_waiting_gate(
 def test_every_module_imports(start: Start) -> None:
     """The image can import each of our modules, and all that they import, even in functions."""
     names = set()
-    for path in SOURCE.rglob("*.py"):
+    # Only the image `full` runs these. test_logins.py checks them there.
+    of_extras = {SOURCE / "net/aws/chain.py", SOURCE / "protocols/sql/worker.py"}
+    for path in set(SOURCE.rglob("*.py")) - of_extras:
         # The integrations need the application's own framework.
         if path.name != "__main__.py" and not path.is_relative_to(SOURCE / "integrations"):
             parts = path.relative_to(SOURCE.parent).with_suffix("").parts
