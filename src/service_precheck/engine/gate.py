@@ -72,6 +72,7 @@ class Gate:
             self.begun,
             interval=settings.interval,
             once=settings.once,
+            knocks=True,
             workers=workers,
             shared=shared,
             on_defect=on_defect,

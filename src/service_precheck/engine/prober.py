@@ -18,6 +18,7 @@ from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.net.knock import KNOCK_SECONDS
 from service_precheck.system import clock
 from service_precheck.targets import schemes
 from service_precheck.targets.target import NOBODY
@@ -30,11 +31,14 @@ FOREVER = math.inf
 # After a refused login, the pauses between attempts are long. During a pause, check at this
 # interval, in seconds, whether the target's credential files have changed.
 CREDENTIAL_CHECK_SECONDS = 1.0
-# The result of an attempt that made no probe, because it is too early to retry a refused login.
+# The result of an attempt that made no probe, for example because it is too early to retry a
+# refused login.
 TOO_EARLY = object()
 # If N targets are not ready, the delay between two attempts on one of them is at least N times this
 # many seconds, up to the longest delay. So a hundred targets cause 250 attempts per second.
 DELAY_PER_TARGET_SECONDS = 0.004
+# With more closed ports than this, nobody knocks, because each target needs a thread for it.
+MAX_KNOCKS = 25
 # Do not rely on a verdict that is older than this many seconds. See `Prober.confirm`.
 FRESH_SECONDS = 1.0
 # An attempt ends at its deadline, unless a file system or a scheme from another package hangs. If
@@ -59,6 +63,7 @@ class Prober:
         interval: float | None = None,
         once: bool = False,
         stops_at_final: bool = False,
+        knocks: bool = False,
         workers: Workers | None = None,
         shared: Shared | None = None,
         on_defect: Callable[[BaseException], None] | None = None,
@@ -71,6 +76,8 @@ class Prober:
         # If True, a final success ends a watch. A gate keeps watching, because a new job may
         # replace the old one.
         self._stops_at_final = stops_at_final
+        # If True, knock at closed ports between the attempts. See `net.knock`.
+        self._knocks = knocks
         self._workers = workers or Workers()
         self._shared = shared or Shared()
         # A heap of (when, number, leaf, soonest). Ignore an entry if its leaf is now due at another
@@ -104,7 +111,7 @@ class Prober:
         If another leaf is due a little earlier, the attempt starts together with that one, but not
         before `soonest`. So the gate wakes up less often.
         """
-        leaf.due = when
+        leaf.due, leaf.knock_until = when, None
         self._plans += 1
         heappush(self._planned, (when, self._plans, leaf, soonest))
 
@@ -168,7 +175,8 @@ class Prober:
             attempt.deadline = min(attempt.deadline, deadline)
             return leaf.target.scheme.probe(leaf.target, attempt)
 
-        self._workers.submit(leaf, lambda: self._attempt(leaf, probe))
+        run = self._attempt if leaf.knock_until is None else self._knock_first
+        self._workers.submit(leaf, lambda: run(leaf, probe))
 
     @property
     def shortage(self) -> str:
@@ -194,8 +202,18 @@ class Prober:
 
         return lambda report: self._attempt(leaf, lambda attempt: report_all(attempt, report))
 
+    def _knock_first(self, leaf: Leaf, probe: Callable[[Attempt], Verdict]) -> object:
+        """Knock during the pause before an attempt, then make it. This runs in a worker."""
+        assert leaf.knock_until is not None
+        try:
+            leaf.knocker.knock(leaf.knock_until, lambda: self._closed)
+            return TOO_EARLY if self._closed else self._attempt(leaf, probe)
+        finally:
+            leaf.knocker.discard_results()
+
     def _attempt(self, leaf: Leaf, probe: Callable[[Attempt], Verdict]) -> object:
         """Make one attempt and return its verdict, or TOO_EARLY. This runs in a worker."""
+        leaf.knocker.closed.clear()
         leaf.late_at = clock.monotonic() + leaf.longest_attempt + LATE_SECONDS
         # Get the version of the credential files before the attempt reads them. If a file changes
         # in between, the next check notices the change.
@@ -212,6 +230,7 @@ class Prober:
             kept=leaf.kept,
             lifetime=leaf.lifetime,
             memory=leaf.memory,
+            knocker=leaf.knocker,
             sends_login=leaf.target.has_login,
             note=lambda text: self._note(leaf, text),
             is_abandoned=lambda: self._workers.closed,
@@ -226,6 +245,8 @@ class Prober:
             return _run_probe(probe, leaf, attempt)
         finally:
             leaf.kept, leaf.lifetime = attempt.kept, attempt.lifetime
+            if attempt.accepted:
+                leaf.knocker.closed.clear()
             leaf.is_slow = clock.monotonic() - attempt.started > FRESH_SECONDS
             if self._closed:
                 leaf.drop()
@@ -335,8 +356,25 @@ class Prober:
             # Cancel an earlier plan, which would repeat the verdict.
             leaf.due = FOREVER
             return
-        if not verdict.final and not self._once:
+        if verdict.final or self._once:
+            return
+        if self._knocks and self._can_knock(leaf, verdict):
+            self.plan(leaf, leaf.checked + min(wait, KNOCK_SECONDS))
+            leaf.knock_until = leaf.checked + wait
+        else:
             self.plan(leaf, leaf.checked + wait, leaf.checked + soonest)
+
+    def _can_knock(self, leaf: Leaf, verdict: Verdict) -> bool:
+        """Return True if a leaf only waits for a closed port, and knocks are affordable."""
+        return (
+            verdict.cause == Cause.REFUSED
+            and verdict.retry_after is None
+            and leaf.wanted
+            and leaf.target.scheme.watch is None
+            and 0 < len(leaf.knocker.closed) * self._tree.unsettled <= MAX_KNOCKS
+            and leaf.checked - self._begun < schedule.STEADY_SECONDS
+            and not self._workers.shortage
+        )
 
     def confirm(self, now: float) -> bool:
         """Return True once everything is ready, and was so a moment ago.

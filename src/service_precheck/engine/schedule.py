@@ -3,7 +3,7 @@
 A delay is 2% of the time waited so far, within two limits. If the last attempt reached a server,
 the lower limit depends on the scheme. The upper limit is one second for the first five minutes.
 Then it grows with the time waited, up to 30 s. So a gate is at most 2% late, and makes at most 520
-attempts in five minutes and 1,300 in an hour.
+attempts in five minutes and 1,300 in an hour. If a port is closed, `net.knock` ends a delay early.
 """
 
 from __future__ import annotations

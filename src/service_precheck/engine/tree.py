@@ -14,6 +14,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.secrets import Secrets
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Kept
+from service_precheck.net.knock import Knocker
 from service_precheck.system import clock
 from service_precheck.system.files import file_version
 from service_precheck.targets.groups import Group, GroupKind
@@ -87,6 +88,10 @@ class Leaf:
         self.credentials: object = None
         # What an attempt left open for the next one, such as a connection.
         self.kept: Kept | None = None
+        # The ports that refused the last attempt, if it reached no server.
+        self.knocker = Knocker()
+        # If set, the next attempt first knocks at these ports until this time.
+        self.knock_until: float | None = None
         # If an attempt is still running at this time, something is wrong. See `Prober.due`.
         self.late_at = math.inf
         # How long the target has kept connections open before it closed them.

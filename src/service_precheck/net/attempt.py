@@ -14,6 +14,7 @@ from service_precheck.system import clock
 
 from .addresses import host_port, is_address
 from .dns.resolver import Resolver
+from .knock import Knocker
 
 if TYPE_CHECKING:
     from .tls import Contexts
@@ -81,11 +82,13 @@ class Attempt:
     # Writes a sentence to the gate's log at once.
     note: Callable[[str], None] = lambda _: None
 
-    # The next attempt inherits these three: an open connection (`Stream.keep`), how long the target
-    # has kept connections open (`Stream.check_stays_open`), and whatever the scheme stores.
+    # The next attempt inherits these: an open connection (`Stream.keep`), how long the target has
+    # kept connections open (`Stream.check_stays_open`), whatever the scheme stores, and the ports
+    # that were closed.
     kept: Kept | None = None
     lifetime: float = 0.0
     memory: dict[str, Any] = field(default_factory=dict)
+    knocker: Knocker = field(default_factory=Knocker)
 
     # If another target's look-up of the same name has failed after this time, that counts.
     since: float = math.inf
@@ -116,6 +119,7 @@ class Attempt:
             is_abandoned=self.is_abandoned,
             sends_login=self.sends_login,
             note=self.note,
+            knocker=self.knocker,
             reuses_addresses=self.reuses_addresses,
         )
 

@@ -92,7 +92,8 @@ def connect_any(host: str, addresses: tuple[str, ...], port: int, attempt: Attem
     local = attempt.shared.local
     # Only connections to other machines can be intercepted.
     remote = [address for address in addresses if address not in local]
-    accepted, refused = mesh.tcp_counters() if remote else mesh.TcpCounters()
+    before = attempt.knocker.counters
+    accepted, refused = (before or mesh.tcp_counters()) if remote else mesh.TcpCounters()
     failures: list[tuple[Cause, str]] = []
     silent: list[str] = []
     connection = _race(host, addresses, port, attempt, failures, silent)
@@ -127,6 +128,12 @@ def _race(
     Add the cause of each failure to `failures`, and the peers that do not answer before the
     deadline to `silent`.
     """
+
+    def fail(address: str, code: int) -> None:
+        failures.append(_failure(attempt.describe(host, address, port), code))
+        if code == errno.ECONNREFUSED:
+            attempt.knocker.closed.add((address, port))
+
     pending: dict[socket.socket, str] = {}
     untried = list(addresses)
     next_start = clock.monotonic()
@@ -134,12 +141,11 @@ def _race(
         while (now := clock.monotonic()) < attempt.deadline:
             if untried and (now >= next_start or not pending):
                 address = untried.pop(0)
-                peer = attempt.describe(host, address, port)
                 next_start = now + NEXT_ADDRESS_SECONDS
                 try:
-                    pending[sockets.start_connecting(address, port)] = peer
+                    pending[attempt.knocker.start_connecting(address, port)] = address
                 except OSError as error:
-                    failures.append(_failure(peer, error.errno or 0))
+                    fail(address, error.errno or 0)
                     next_start = now
                     continue
             if not pending:
@@ -147,34 +153,18 @@ def _race(
             until = min(attempt.deadline, next_start) if untried else attempt.deadline
             events = polling.wait((), pending, until)
             for sock in [sock for sock in pending if sock.fileno() in events]:
-                peer = pending.pop(sock)
-                code = _outcome(sock)
+                address = pending.pop(sock)
+                code = sockets.outcome(sock)
                 if code == 0:
-                    return sock, peer
+                    return sock, attempt.describe(host, address, port)
                 sock.close()
-                failures.append(_failure(peer, code))
+                fail(address, code)
                 next_start = now
-        silent += pending.values()
+        silent += (attempt.describe(host, address, port) for address in pending.values())
         return None
     finally:
         for sock in pending:
             sock.close()
-
-
-def _outcome(sock: socket.socket) -> int:
-    """Return the errno of a finished connection attempt, or 0 if it succeeded.
-
-    The kernel may give a socket the very port that it connects to. If nothing listens there, the
-    socket then connects to itself (RFC 9293 section 3.5), which counts as refused.
-    """
-    code = sockets.connect_error(sock)
-    if code:
-        return code
-    try:
-        return errno.ECONNREFUSED if sock.getsockname() == sock.getpeername() else 0
-    except OSError:
-        # The peer accepted the connection and reset it at once. The first read will report this.
-        return 0
 
 
 def connect_unix(path: str, attempt: Attempt) -> Stream:

@@ -96,6 +96,22 @@ def connect_error(sock: socket.socket) -> int:
     return sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
 
 
+def outcome(sock: socket.socket) -> int:
+    """Return the errno of a finished connection attempt, or 0 if it succeeded.
+
+    The kernel may give a socket the very port that it connects to. If nothing listens there, the
+    socket then connects to itself (RFC 9293 section 3.5), which counts as refused.
+    """
+    code = connect_error(sock)
+    if code:
+        return code
+    try:
+        return errno.ECONNREFUSED if sock.getsockname() == sock.getpeername() else 0
+    except OSError:
+        # The peer accepted the connection and reset it at once. The first read will report this.
+        return 0
+
+
 def is_local(address: str) -> bool:
     """Return True if an IP address belongs to this machine, and False if that is not certain."""
     try:

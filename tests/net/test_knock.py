@@ -1,0 +1,176 @@
+"""While a port is closed, the gate knocks between its attempts. No server gets more work."""
+
+from __future__ import annotations
+
+import socket
+from collections.abc import Callable, Iterator
+
+import pytest
+
+from service_precheck import WaitTimeout, wait
+from service_precheck.engine import schedule
+from service_precheck.net import knock, sockets
+from tests.bed.fixtures import Enter
+from tests.bed.mesh import SERVER, Mesh
+from tests.bed.names import ScriptedDNS
+from tests.bed.pages import ScriptedHTTP, page
+from tests.bed.process import Gate, own_threads
+from tests.bed.sockets import Server, close, hang
+from tests.bed.world import PORT, Etc, resolv_conf
+from tests.monitor.running import until
+
+
+@pytest.fixture(autouse=True)
+def long_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make each pause an hour long, so that only a knock can end it."""
+    monkeypatch.setattr(schedule, "next_wait", lambda *_: 3600.0)
+    # The last attempt before a time limit would end the pause, too.
+    monkeypatch.setattr("service_precheck.engine.gate.LAST_ATTEMPT_SECONDS", 3600.0)
+
+
+@pytest.fixture
+def dialled(monkeypatch: pytest.MonkeyPatch) -> list[int]:
+    """Return the port of each connection attempt in this process."""
+    ports: list[int] = []
+    start_connecting = sockets.start_connecting
+
+    def record(address: str, port: int) -> socket.socket:
+        ports.append(port)
+        return start_connecting(address, port)
+
+    monkeypatch.setattr(sockets, "start_connecting", record)
+    return ports
+
+
+def test_a_knock_ends_the_pause(enter: Enter) -> None:
+    """The attempt uses the knock's connection, so the server gets only this one."""
+    pages = enter(ScriptedHTTP(opened=False))
+    pages.on("*", page(200))
+    pages.open_after(0.5)
+    assert wait(f"{pages.url}/", timeout=30).ready
+    assert (len(pages.connections), len(pages.requests)) == (1, 1)
+
+
+def test_a_starting_server_gets_the_whole_pause(enter: Enter) -> None:
+    """Once the port is open, the gate stops knocking."""
+    pages = enter(ScriptedHTTP(opened=False))
+    pages.on("*", page(503))
+    pages.open_after(0.3)
+    with pytest.raises(WaitTimeout, match="503"):
+        wait(f"{pages.url}/", timeout=2)
+    assert len(pages.connections) == 1
+
+
+def test_a_knock_does_not_trust_a_proxy(enter: Enter) -> None:
+    """A connection from a knock must stay open like any other."""
+    proxy = enter(Server(close, opened=False))
+    proxy.open_after(0.3)
+    with pytest.raises(WaitTimeout, match="closed-early"):
+        wait(f"{proxy.address}#settle=1s", timeout=2)
+    assert len(proxy.connections) == 1
+
+
+def test_no_knocks_after_another_server_was_reached(enter: Enter, dialled: list[int]) -> None:
+    """Each attempt costs the first server a request, so a closed port must not hasten it."""
+    closed = enter(Server(hang, opened=False))
+    pages = enter(ScriptedHTTP())
+    pages.on("*", page(302, b"", ("Location", f"http://{closed.address}/")))
+    with pytest.raises(WaitTimeout, match="refused"):
+        wait(f"{pages.url}/#redirects=any", timeout=1)
+    assert dialled == [pages.port, closed.port]
+
+
+def test_no_knocks_for_many_targets(enter: Enter, dialled: list[int]) -> None:
+    """Many targets keep their slower pace."""
+    closed = enter(Server(hang, opened=False))
+    targets = [f"{closed.address}#name=n{number}" for number in range(30)]
+    with pytest.raises(WaitTimeout):
+        wait(*targets, timeout=1)
+    assert len(dialled) == len(targets)
+
+
+def test_no_knocks_in_a_long_wait(
+    enter: Enter, dialled: list[int], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """After the first minutes, only the schedule counts."""
+    monkeypatch.setattr(schedule, "STEADY_SECONDS", 1e-9)
+    with pytest.raises(WaitTimeout):
+        wait(enter(Server(hang, opened=False)).address, timeout=1)
+    assert len(dialled) == 1
+
+
+def test_knocks_end_with_the_wait(enter: Enter) -> None:
+    """After `wait` has returned, no thread keeps knocking."""
+    with pytest.raises(WaitTimeout):
+        wait(enter(Server(hang, opened=False)).address, timeout=0.5)
+    until(lambda: not own_threads())
+
+
+@pytest.fixture
+def network() -> Iterator[Mesh]:
+    """Return a pod, and a network at the other end of a cable."""
+    with Mesh(redirected=False) as mesh:
+        yield mesh
+
+
+@pytest.mark.system
+def test_services_without_endpoints(network: Mesh, enter: Enter) -> None:
+    """kube-proxy refuses with ICMP, at most once a second for all Services together.
+
+    The cause stays `refused`, each name needs less than a query a second, and each server gets one
+    connection.
+    """
+    dns = enter(ScriptedDNS(host=SERVER, port=53, place=network.network))
+    servers = [enter(Server(hang, host=SERVER, place=network.network)) for _ in range(3)]
+    for server in servers:
+        dns.add(f"db{server.port}.example", "A", SERVER, ttl=0)
+        network.network.reject(SERVER, server.port, PORT)
+    targets = [f"db{server.port}.example.:{server.port}" for server in servers]
+    gate = enter(Gate("-v", *targets, inside=[network.pod, enter(Etc(resolv_conf(SERVER)))]))
+    # The kernel's first six refusals have no limit.
+    until(lambda: gate.stderr.count("[refused]") >= 18)
+    assert "[connect-timeout]" not in gate.stderr
+    assert dns.count(rdtype="A") <= gate.stderr.count("[refused]") + len(servers)
+    network.network.clear()
+    assert gate.wait().status == 0
+    assert [len(server.connections) for server in servers] == [1, 1, 1]
+
+
+@pytest.mark.system
+@pytest.mark.parametrize(("remembered", "cause"), [(60.0, "refused"), (0.0, "connect-timeout")])
+def test_a_port_that_falls_silent(
+    network: Mesh, enter: Enter, monkeypatch: pytest.MonkeyPatch, remembered: float, cause: str
+) -> None:
+    """Silence counts as a refusal only for a while."""
+    monkeypatch.setattr(schedule, "next_wait", lambda *_: 0.2)
+    monkeypatch.setattr(knock, "ANSWER_SECONDS", 0.2)
+    monkeypatch.setattr(knock, "SILENCE_SECONDS", remembered)
+    server = enter(Server(hang, host=SERVER, place=network.network, opened=False))
+    first_knock = knock.Knocker.knock
+
+    def drop_and_knock(self: knock.Knocker, until: float, stop: Callable[[], bool]) -> None:
+        network.network.drop(SERVER, server.port)
+        first_knock(self, until, stop)
+
+    monkeypatch.setattr(knock.Knocker, "knock", drop_and_knock)
+    with pytest.raises(WaitTimeout, match=cause):
+        network.pod.inside(lambda: wait(f"{server.address}#attempt-timeout=300ms", timeout=4))
+
+
+@pytest.mark.system
+def test_a_knock_that_a_mesh_accepts(enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
+    """If a mesh's proxy accepts a knock, the gate notices the proxy, as after any connection."""
+    mesh = enter(Mesh())
+    server = enter(Server(hang, host=SERVER, place=mesh.network))
+    # Make the proxy's refusal look like the server's.
+    monkeypatch.setattr("service_precheck.net.mesh.explain", lambda error, *_: error)
+    first_knock = knock.Knocker.knock
+
+    def start_and_knock(self: knock.Knocker, until: float, stop: Callable[[], bool]) -> None:
+        mesh.start_proxy()
+        first_knock(self, until, stop)
+
+    monkeypatch.setattr(knock.Knocker, "knock", start_and_knock)
+    (state,) = mesh.pod.inside(lambda: wait(server.address, timeout=30)).states
+    assert state.verdict is not None
+    assert "a proxy in this pod kept it open" in state.verdict.seen
