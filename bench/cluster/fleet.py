@@ -113,7 +113,7 @@ def waited(
     for rival in kinds:
         if rival not in field.rivals:
             raise Failed(field.missing.get(rival, f"{rival} is not available"))
-    network = Network(cluster)
+    network = Network(cluster.first)
     server = renewed(cluster, network, corefile)
     namespace = Namespace(cluster, "fleet")
     namespace.create()

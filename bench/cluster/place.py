@@ -42,13 +42,13 @@ UPSTREAM = """.:53 {
 
 
 class Network:
-    """The network namespace of the first node, in which programs can run."""
+    """The network namespace of a process, in which programs can run."""
 
     rank = 10
     new_pids = False
 
-    def __init__(self, cluster: Cluster) -> None:
-        self.file = f"/proc/{cluster.first}/ns/net"
+    def __init__(self, pid: int) -> None:
+        self.file = f"/proc/{pid}/ns/net"
         self.prefix = ["nsenter", f"--net={self.file}", "--"]
 
 
@@ -61,7 +61,7 @@ def running_cluster() -> Iterator[Cluster]:
         if run.up(owner=os.getpid()) != 0:
             raise Failed("the cluster did not start")
         cluster = Cluster()
-        with account.kept(cluster), upstream(Network(cluster)):
+        with account.kept(cluster), upstream(Network(cluster.first)):
             yield cluster
     finally:
         run.down()
