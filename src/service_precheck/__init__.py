@@ -2,6 +2,8 @@
 
 The library consists of `wait`, `check` and `wait_async`, their results and their exceptions. Each
 of these is loaded when it is first used, which keeps the gate's start short.
+
+PYTEST_DONT_REWRITE: without this mark, pytest warns if a program imports the package before it.
 """
 
 from importlib import import_module

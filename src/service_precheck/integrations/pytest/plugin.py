@@ -1,0 +1,77 @@
+"""The plugin's hooks. Every pytest run loads this module, so it imports nothing else of ours."""
+
+from __future__ import annotations
+
+import sys
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+TARGETS, TIMEOUT, MARKER = "precheck_targets", "precheck_timeout", "precheck"
+_FOLDER = pytest.StashKey[Path]()
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    """Declare the settings."""
+    parser.addini(TARGETS, "targets that all tests wait for, one per line", "linelist")
+    parser.addini(TIMEOUT, "how long tests wait for a target (default: 60s)", default="60s")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """Declare the marker."""
+    config.addinivalue_line(
+        "markers", f"{MARKER}(*targets, timeout=None): wait until these targets are ready"
+    )
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_configure_node(node: Any) -> None:  # noqa: ANN401 xdist may not be installed
+    """Give all of xdist's workers on this machine the same folder for their results."""
+    if not node.gateway.spec.ssh and not node.gateway.spec.socket:
+        node.workerinput["precheck_folder"] = str(_folder(node.config))
+
+
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    """Wait for the targets of a test that is not skipped, before its fixtures start."""
+    try:
+        targets, timeout = item.config.getini(TARGETS), item.config.getini(TIMEOUT)
+    except (TypeError, pytest.UsageError):
+        # pytest's own message would repeat the value, which may contain a password.
+        failure = f'{TARGETS} must be a list of strings, and {TIMEOUT} a string like "30s"'
+    else:
+        failure = _wait(item, TARGETS, targets, timeout) if targets else ""
+    if failure:
+        # All other tests would fail with the same message.
+        item.session.shouldfail = f"stopping, because all tests need {TARGETS}"
+        pytest.fail(failure, pytrace=False)
+    for mark in item.iter_markers(MARKER):
+        if not mark.args or mark.kwargs.keys() - {"timeout"}:
+            usage = f'write @pytest.mark.{MARKER}("db:5432", ..., timeout=30)'
+            pytest.fail(f"the marker takes targets and a timeout; {usage}", pytrace=False)
+        own = mark.kwargs.get("timeout")
+        if failure := _wait(
+            item, f"the marker {MARKER}", mark.args, timeout if own is None else own
+        ):
+            pytest.fail(failure, pytrace=False)
+
+
+def _wait(item: pytest.Item, source: str, targets: Sequence[object], timeout: object) -> str:
+    if sys.platform == "win32":
+        return "service-precheck cannot wait on Windows; run the tests in WSL"
+    from .waiting import wait_once  # noqa: PLC0415 it loads the gate
+
+    return wait_once(targets, str(timeout), source, _folder(item.config))
+
+
+def _folder(config: pytest.Config) -> Path:
+    """Return the folder for the results of this run."""
+    if shared := getattr(config, "workerinput", {}).get("precheck_folder"):
+        return Path(shared)
+    if _FOLDER not in config.stash:
+        folder = tempfile.TemporaryDirectory(prefix="precheck-")
+        config.add_cleanup(folder.cleanup)
+        config.stash[_FOLDER] = Path(folder.name)
+    return config.stash[_FOLDER]

@@ -1,0 +1,89 @@
+"""Wait for each target only once in a pytest run, even if several processes need it.
+
+Each target has a file, whose lock chooses the process that waits. The file then contains the result
+as JSON: the failure's text, or "" if the target is ready.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import hashlib
+import json
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from dataclasses import replace
+from pathlib import Path
+from textwrap import fill
+from typing import TextIO, cast
+
+from service_precheck.core.errors import OperatorError
+from service_precheck.core.remedies import ADVICE
+from service_precheck.engine.state import Outcome, Settings, blocking
+from service_precheck.library import DependencyError, wait_for
+from service_precheck.report import words
+from service_precheck.targets.grammar import parse_all
+from service_precheck.targets.values import DURATION, Wrong
+
+
+def wait_once(targets: Sequence[object], timeout: str, source: str, folder: Path) -> str:
+    """Return why the targets are not ready, or "" if they are. Mistakes are failures, too.
+
+    `timeout` is a duration like `30s`, and `source` names the origin of the targets in errors.
+    """
+    texts = [target for target in targets if isinstance(target, str)]
+    if len(texts) != len(targets):
+        return f"each target of {source} must be a str; to pass a list, write *targets"
+    places = {text: f"target {number} of {source}" for number, text in enumerate(texts, 1)}
+    with ExitStack() as stack:
+        # All processes take the locks in the same order, so they cannot deadlock.
+        files = {text: stack.enter_context(_locked(folder, text)) for text in sorted(places)}
+        failures = {text: json.loads(files[text].read() or "null") for text in places}
+        new = {text: places[text] for text, failure in failures.items() if failure is None}
+        if new and not any(failures.values()):
+            try:
+                results = _wait(new, timeout)
+            except OperatorError as error:
+                return str(error)
+            except Wrong as error:
+                return f"the timeout of {source}: {error}"
+            for text, failure in results.items():
+                json.dump(failure, files[text])
+            failures |= results
+        return "\n\n".join(filter(None, failures.values()))
+
+
+@contextmanager
+def _locked(folder: Path, target: str) -> Iterator[TextIO]:
+    """Open and lock the file of a target. Its name must not reveal a password."""
+    with (folder / hashlib.sha256(os.fsencode(target)).hexdigest()).open("a+") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        file.seek(0)
+        yield file
+
+
+def _wait(places: dict[str, str], timeout: str) -> dict[str, str]:
+    """Wait for the keys of `places`, and return their results. Raises OperatorError and Wrong."""
+    settings = Settings(cast("float", DURATION.read(timeout)))
+    try:
+        wait_for(parse_all(places.items(), os.environ), settings)
+    except DependencyError as error:
+        outcome = error.outcome
+    else:
+        return dict.fromkeys(places, "")
+    # If one target has failed, the others did not get their time, and have no result yet.
+    blocked = blocking(outcome.states)
+    failed = [state for state in blocked if state.failed] or blocked or outcome.states
+    return {
+        text: _explain(replace(outcome, states=(state,))) if state in failed else ""
+        for text, state in zip(places, outcome.states, strict=True)
+        if state in failed or state not in blocked
+    }
+
+
+def _explain(outcome: Outcome) -> str:
+    """Return why a wait has failed, and the remedy for each cause."""
+    causes = dict.fromkeys(state.cause for state in words.leaves(outcome.states) if state.cause)
+    remedies = (f"What to do: {ADVICE[cause].remedy}".replace("`", "") for cause in causes)
+    wrapped = (fill(remedy, 78, break_on_hyphens=False) for remedy in remedies)
+    return "\n".join((str(DependencyError(outcome)), *wrapped))

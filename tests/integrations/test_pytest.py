@@ -1,0 +1,183 @@
+"""The pytest plugin, in real runs of pytest."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from tests.bed.fixtures import Enter
+from tests.bed.pages import ScriptedHTTP, page
+from tests.bed.sockets import Server, hang
+
+Run = Callable[..., subprocess.CompletedProcess[str]]
+MANY = """
+import pytest
+
+@pytest.mark.precheck({marker})
+@pytest.mark.parametrize("number", range(6))
+def test_marked(number): pass
+
+def test_plain(): pass
+"""
+
+
+@pytest.fixture
+def run(tmp_path: Path) -> Run:
+    """Return a function that runs pytest on a test file, with warnings as errors."""
+
+    def run_pytest(
+        tests: str, *options: str, settings: tuple[str, str] = ("pytest.ini", "")
+    ) -> subprocess.CompletedProcess[str]:
+        (tmp_path / "test_it.py").write_text(tests)
+        (tmp_path / settings[0]).write_text(settings[1])
+        temporary = tmp_path / "tmp"
+        temporary.mkdir(exist_ok=True)
+        inherited = {name: value for name, value in os.environ.items() if "PYTEST" not in name}
+        plugins = ("-p", "precheck", "-p", "xdist", "--disable-plugin-autoload")
+        done = subprocess.run(
+            [sys.executable, "-m", "pytest", *plugins, "-Werror", "--strict-markers", *options],
+            cwd=tmp_path,
+            env=inherited | {"TMPDIR": str(temporary), "PASSWORD": "hunter2hunter2"},
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
+        assert list(temporary.glob("precheck-*")) == []
+        assert "hunter2" not in done.stdout
+        return done
+
+    return run_pytest
+
+
+@pytest.mark.parametrize("workers", ["0", "2"])
+def test_tests_wait_once(run: Run, pages: ScriptedHTTP, workers: str) -> None:
+    """All tests and workers share one wait, which ends before the first fixture starts."""
+    pages.on("/ready", page(503), page(503), page(200))
+    pages.on("/fixture", page(200))
+    fixture = f"""
+import urllib.request
+
+@pytest.fixture(scope="session")
+def client():
+    urllib.request.urlopen("{pages.url}/fixture").close()
+"""
+    tests = MANY.format(marker=repr(f"{pages.url}/ready")).replace("(number)", "(number, client)")
+    done = run(tests + fixture, "-n", workers)
+    assert "7 passed" in done.stdout
+    paths = [request.target for request in pages.requests]
+    assert paths[:3] == ["/ready"] * 3
+    assert set(paths[3:]) == {"/fixture"}
+
+
+@pytest.mark.parametrize("workers", ["0", "2"])
+def test_a_failure_is_shared(run: Run, pages: ScriptedHTTP, workers: str) -> None:
+    """Each marked test reports the cause and the remedy. The server refuses only one login."""
+    pages.on("*", page(401))
+    target = f"{pages.url}/#user=app#password-env=PASSWORD#on-auth-refused=fail"
+    done = run(MANY.format(marker=repr(target)), "-n", workers, "--showlocals", "--tb=long")
+    assert "1 passed, 6 errors" in done.stdout
+    assert "[auth-refused]" in done.stdout
+    assert "What to do: Compare the user and the password" in done.stdout
+    assert "plugin.py" not in done.stdout
+    assert len(pages.requests) == 1
+
+
+def test_each_target_has_its_own_result(run: Run, pages: ScriptedHTTP, enter: Enter) -> None:
+    """A target that is down fails only the tests that name it. A module's marker counts, too."""
+    pages.on("*", page(200))
+    closed = enter(Server(hang, opened=False)).address
+    tests = f"""
+import pytest
+pytestmark = pytest.mark.precheck("{pages.url}/a")
+
+@pytest.mark.precheck("{pages.url}/b", "{closed}", timeout=2)
+def test_both(): pass
+
+@pytest.mark.precheck("{pages.url}/b", "{closed}#optional")
+def test_one(): pass
+
+@pytest.mark.skip
+@pytest.mark.precheck("{pages.url}/skipped")
+def test_skipped(): pass
+"""
+    done = run(tests)
+    assert "1 passed, 1 skipped, 1 error" in done.stdout
+    assert f"gave up after 2 s: {closed} is not ready" in done.stdout
+    assert [request.target for request in pages.requests] == ["/b", "/a"]
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        ("pytest.ini", "[pytest]\nprecheck_timeout = 1s\nprecheck_targets =\n  TARGET\n"),
+        ("setup.cfg", "[tool:pytest]\nprecheck_timeout = 1\nprecheck_targets = TARGET\n"),
+        ("pyproject.toml", '[tool.pytest]\nprecheck_timeout="1s"\nprecheck_targets=["TARGET"]'),
+    ],
+    ids=lambda settings: settings[0],
+)
+def test_the_setting(run: Run, pages: ScriptedHTTP, settings: tuple[str, str]) -> None:
+    """If a target of all tests is not ready, the run stops. A `#` does not start a comment."""
+    pages.on("*", page(200, b"down"))
+    name, text = settings
+    tests = "def test_one(): pass\ndef test_two(): pass"
+    settings = name, text.replace("TARGET", f"{pages.url}/#contains=up")
+    done = run(tests, settings=settings)
+    assert done.returncode == pytest.ExitCode.TESTS_FAILED
+    assert "[unexpected-body]" in done.stdout
+    assert " 1 error in " in done.stdout
+    assert "2 passed" in run(tests, "-o", "precheck_targets=", settings=settings).stdout
+
+
+def test_the_setting_stops_all_workers(run: Run, enter: Enter) -> None:
+    """With xdist, too, no test runs without the targets of all tests."""
+    closed = enter(Server(hang, opened=False)).address
+    options = "-n2", f"-oprecheck_targets={closed}", "-oprecheck_timeout=1"
+    done = run("\n".join(f"def test_{number}(): pass" for number in range(50)), *options)
+    assert done.returncode != 0
+    assert "passed" not in done.stdout
+    assert 1 <= done.stdout.count("ERROR at setup") <= 2
+
+
+def test_mistakes(run: Run) -> None:
+    """A mistake fails the test without a traceback, and says what to write."""
+    remedies = {
+        "": "write @pytest.mark.precheck(",
+        '"db:1", time=3': "write @pytest.mark.precheck(",
+        '["db:1"]': "write *targets",
+        '"db:1", timeout="soon"': "use a value like 500ms",
+        '"db:1", "postgresq://app:hunter2@db"': "target 2 of the marker precheck",
+    }
+    tests = "import pytest\n" + "".join(
+        f"@pytest.mark.precheck({marker})\ndef test_{number}(): pass\n"
+        for number, marker in enumerate(remedies)
+    )
+    done = run(tests, "--showlocals")
+    reports = done.stdout.split("ERROR at setup")[1:]
+    for report, remedy in zip(reports, remedies.values(), strict=True):
+        assert remedy in report
+    assert "plugin.py" not in done.stdout
+
+
+def test_a_setting_of_the_wrong_type(run: Run) -> None:
+    """pytest's own error would show the password."""
+    settings = "pyproject.toml", '[tool.pytest]\nprecheck_targets = "redis://:hunter2@cache"'
+    done = run("def test_it(): pass", settings=settings)
+    assert "precheck_targets must be a list of strings" in done.stdout
+
+
+def test_unused(tmp_path: Path) -> None:
+    """pytest finds the plugin, which loads nothing else. A program may import the package first."""
+    (tmp_path / "test_it.py").write_text(
+        "import sys\n"
+        "def test_it():\n"
+        "    print(*sorted(name for name in sys.modules if name.startswith('service_precheck.')))"
+    )
+    script = "import sys, pytest, service_precheck; sys.exit(pytest.main(['-qs', '-Werror']))"
+    output = subprocess.check_output([sys.executable, "-c", script], cwd=tmp_path, text=True)
+    modules = [name.removeprefix("service_precheck.") for name in output.splitlines()[0].split()]
+    assert modules == ["integrations", "integrations.pytest", "integrations.pytest.plugin"]
