@@ -1,16 +1,20 @@
-# This job fails if a pod in the folder `deploy` can never start, for example because two workloads
-# wait for each other. If the manifests do not set their namespace, add `-n NAMESPACE`.
+# This job fails if a pod in the folder `deploy` can never start. Code scanning shows the findings.
 name: manifests
-on: [pull_request]
+on: [push, pull_request]
 permissions:
+  actions: read
   contents: read
+  security-events: write
 jobs:
   lint:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
+      - uses: OWNER/service-precheck@main
         with:
-          python-version: "3.13"
-      - run: pip install service-precheck
-      - run: precheck lint deploy
+          lint: deploy
+          sarif-file: precheck.sarif
+      - uses: github/codeql-action/upload-sarif@v4
+        if: ${{ !cancelled() }}
+        with:
+          sarif_file: precheck.sarif

@@ -2,7 +2,7 @@
 # wait for each other. If the manifests do not set their namespace, add `-n NAMESPACE`.
 # To render kustomize folders, also install kubectl or kustomize.
 lint:
-  image: python:3.13-slim
+  image: python:3.13
   script:
-    - pip install service-precheck
+    - pip install git+https://github.com/OWNER/service-precheck
     - precheck lint deploy

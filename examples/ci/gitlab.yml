@@ -7,5 +7,5 @@ integration:
   variables:
     MARIADB_RANDOM_ROOT_PASSWORD: "1"
   script:
-    - pip install service-precheck
+    - pip install git+https://github.com/OWNER/service-precheck
     - service-precheck --timeout 2m mysql://db -- make integration-test

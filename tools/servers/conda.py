@@ -14,7 +14,10 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 # Each package with its version and build, and the programs in it that the tests use.
-BASE = {"kustomize=5.7.1=ha8f183a_0": ("kustomize",)}
+BASE = {
+    "actionlint=1.7.12=h8bc977c_0": ("actionlint",),
+    "kustomize=5.7.1=ha8f183a_0": ("kustomize",),
+}
 PYTHON = {"python=3.15.1=h6e52b48_100_cp315": ("python3.15",)}
 SERVICES = {
     "consul=1.7.3=h375a9b1_0": ("consul",),

@@ -36,6 +36,7 @@ BASE = (
     "prometheus",
     "python3",
     "runc",
+    "shellcheck",
     "strace",
     "tinyproxy-bin",
     "tmux",

@@ -1,0 +1,80 @@
+name: service-precheck
+description: Wait until services are ready, or lint Kubernetes manifests.
+branding:
+  icon: check-circle
+  color: green
+
+inputs:
+  targets:
+    description: The targets to wait for, one per line.
+  timeout:
+    description: Give up waiting after this long.
+    default: 5m
+  lint:
+    description: The files and folders to lint, one per line.
+  namespace:
+    description: For lint, the namespace of objects that do not name one.
+  sarif-file:
+    description: For lint, also write the findings to this file, for code scanning.
+  full:
+    description: Write true to install the extras sql and aws, as in the image full.
+    default: "false"
+
+# Inputs reach the scripts only as environment variables, so they cannot become commands.
+runs:
+  using: composite
+  steps:
+    - name: Check the inputs
+      if: inputs.targets == '' && inputs.lint == ''
+      shell: bash
+      run: |
+        echo "::error::service-precheck has nothing to do; set the input targets or lint"
+        exit 2
+
+    - id: python
+      uses: actions/setup-python@v6
+      with:
+        python-version: "3.13"
+        update-environment: false
+
+    - name: Install service-precheck
+      shell: bash
+      env:
+        PYTHON: ${{ steps.python.outputs.python-path }}
+        VARIANT: ${{ inputs.full == 'true' && 'image-full' || 'image' }}
+      run: |
+        "$PYTHON" -m venv "$RUNNER_TEMP/service-precheck"
+        pip=("$RUNNER_TEMP/service-precheck/bin/python" -m pip install --quiet --no-deps)
+        export PIP_DISABLE_PIP_VERSION_CHECK=1
+        "${pip[@]}" --require-hashes -r "$GITHUB_ACTION_PATH/requirements/$VARIANT.txt" \
+          -r "$GITHUB_ACTION_PATH/requirements/build.txt"
+        "${pip[@]}" --no-build-isolation "$GITHUB_ACTION_PATH"
+
+    - name: Lint
+      if: inputs.lint != ''
+      shell: bash
+      env:
+        PATHS: ${{ inputs.lint }}
+        NAMESPACE: ${{ inputs.namespace }}
+        SARIF_FILE: ${{ inputs.sarif-file }}
+      run: |
+        lint=("$RUNNER_TEMP/service-precheck/bin/precheck" lint)
+        [ -z "$NAMESPACE" ] || lint+=("--namespace=$NAMESPACE")
+        while read -r path; do
+          # A path must not become an option.
+          [ -z "$path" ] || lint+=("${path/#-/./-}")
+        done <<<"$PATHS"
+        # The second run reports the same findings and errors.
+        [ -z "$SARIF_FILE" ] || "${lint[@]}" --output=sarif >"$SARIF_FILE" 2>/dev/null || true
+        echo "::add-matcher::$GITHUB_ACTION_PATH/.github/lint-matcher.json"
+        trap 'echo "::remove-matcher owner=precheck-lint::"' EXIT
+        "${lint[@]}"
+
+    - name: Wait
+      if: inputs.targets != ''
+      shell: bash
+      env:
+        PRECHECK_TARGETS: ${{ inputs.targets }}
+        PRECHECK_TIMEOUT: ${{ inputs.timeout || '5m' }}
+      run: |
+        "$RUNNER_TEMP/service-precheck/bin/service-precheck"
