@@ -8,16 +8,12 @@ replaces everything between them:
 
 | mark             | table                                                                    |
 |------------------|--------------------------------------------------------------------------|
-| `options:NAME`   | the options of a scheme, without those that all schemes have             |
-| `options:common` | the options that all targets have, and whether groups also have them     |
-| `schemes`        | all schemes, with an example, what ready proves and what it does not     |
-| `services`       | the schemes that use a service's own protocol                            |
 | `gate`           | the options of the gate and their variables                              |
 | `verb:NAME`      | the options of a `precheck` command                                      |
 | `verbs`          | all `precheck` commands                                                  |
-| `causes`         | each cause, what it means and what to do                                 |
 
-`bench.docs_tables` adds the tables with results of the benchmark.
+`tools.scheme_tables` has the marks for schemes and causes. `bench.docs_tables` adds the tables with
+results of the benchmark.
 """
 
 from __future__ import annotations
@@ -27,20 +23,15 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from service_precheck.cli import check, explain, graph, lint, monitor, rbac, why
-from service_precheck.core import remedies
 from service_precheck.stack.why.answer import KINDS
-from service_precheck.targets import schemes
 from service_precheck.targets.command_line import GATE_OPTIONS, VERBS, spellings, variable
-from service_precheck.targets.groups import GROUP_OPTIONS
-from service_precheck.targets.security import LOGIN_OPTIONS, ON_AUTH_REFUSED, TLS, TLS_OPTIONS
-from service_precheck.targets.target import COMMON
-from service_precheck.targets.values import FLAG, write_duration
-from tests.bed.facts import facts_of
+from service_precheck.targets.values import FLAG
+from tools import scheme_tables
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from service_precheck.targets.target import Option, Scheme
+    from service_precheck.targets.target import Option
 
 ROOT = Path(__file__).resolve().parent.parent
 DOCS = ROOT / "docs"
@@ -62,18 +53,13 @@ VERB_OPTIONS = {
 def content(mark: str, docs: Path) -> str:
     """Return the table that belongs to a mark. Raise KeyError for an unknown mark."""
     kind, _, name = mark.partition(":")
-    if mark == "options:common":
-        return common_options()
-    if kind == "options":
-        return options(scheme(name).options)
+    if kind in scheme_tables.KINDS:
+        return scheme_tables.content(mark, docs)
     if kind == "verb":
         return options(VERB_OPTIONS[name], "--")
     return {
-        "schemes": lambda: index(docs),
-        "services": lambda: services(docs),
         "gate": gate,
         "verbs": verbs,
-        "causes": all_causes,
         "kinds": kinds,
     }[mark]()
 
@@ -96,12 +82,6 @@ def main(
     for page in outdated:
         print(f"{page.relative_to(docs.parent)}: {'outdated' if check else 'updated'}")
     return 1 if outdated and check else 0
-
-
-def scheme(name: str) -> Scheme:
-    found = schemes.load(name)
-    assert found is not None, f"no scheme {name}"
-    return found
 
 
 def table(heads: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
@@ -144,93 +124,6 @@ def options(rows: Iterable[Option], prefix: str = "#") -> str:
     )
 
 
-def common_options() -> str:
-    groups = {option.name for option in GROUP_OPTIONS}
-    return table(
-        ("option", "value", "default", "meaning", "also for groups"),
-        (
-            (
-                code(f"#{row.name}"),
-                value(row),
-                default(row),
-                meaning(row),
-                "yes" * (row.name in groups),
-            )
-            for row in COMMON
-        ),
-    )
-
-
-def page_of(name: str, docs: Path) -> str:
-    """Return the name of the page that describes a scheme's options, or an empty string."""
-    for page in sorted((docs / "schemes").glob("*.md")):
-        if f"<!-- options:{name} -->" in page.read_text():
-            return page.name
-    return ""
-
-
-def index(docs: Path) -> str:
-    rows = []
-    for name in schemes.BUILT_IN:
-        row = scheme(name)
-        page = page_of(name, docs)
-        port = "" if row.port is None else str(row.port)
-        rows.append(
-            (
-                f"[{code(name)}]({page})" if page else code(name),
-                code(row.example),
-                row.proves,
-                row.not_proves,
-                port,
-                write_duration(row.attempt_timeout),
-                write_duration(row.floor),
-            )
-        )
-    heads = (
-        *("scheme", "example", "ready proves", "does not prove"),
-        *("default port", "time limit", "shortest delay"),
-    )
-    return table(heads, rows)
-
-
-def services(docs: Path) -> str:
-    """Return a table with one row for each service's protocol, which also names the scheme with
-    TLS."""
-    rows = []
-    modules: dict[str, list[str]] = {}
-    for name, module in schemes.BUILT_IN.items():
-        modules.setdefault(module, []).append(name)
-    for names in modules.values():
-        row = scheme(names[0])
-        if not row.cost:
-            continue
-        shared = (*LOGIN_OPTIONS, ON_AUTH_REFUSED, TLS, *TLS_OPTIONS)
-        names_of_shared = {option.name for option in shared} - {"key"} | {"cert-key"}
-        own = (
-            code(f"#{option.name}")
-            for option in row.options
-            if option.name not in names_of_shared and option not in shared
-        )
-        logins = dict.fromkeys(login for name in names for login in scheme(name).logins)
-        page = page_of(names[0], docs)
-        rows.append(
-            (
-                f"[{', '.join(map(code, names))}]({page})",
-                row.proves,
-                ", ".join(own),
-                ", ".join(f"[{code(cause)}](../causes.md#{cause})" for cause in row.causes),
-                ", ".join(logins) or "none",
-                row.cost,
-                ", ".join(facts_of(names[0]).tested) or "no real server",
-            )
-        )
-    heads = (
-        *("scheme", "ready proves", "specific options", "specific causes"),
-        *("logins", "cost of an attempt", "tested with"),
-    )
-    return table(heads, rows)
-
-
 def gate() -> str:
     rows = [
         (
@@ -254,10 +147,3 @@ def verbs() -> str:
 
 def kinds() -> str:
     return table(("kind", "meaning"), ((code(kind), meaning) for kind, meaning in KINDS.items()))
-
-
-def all_causes() -> str:
-    parts = []
-    for name, advice in remedies.ADVICE.items():
-        parts.append(f"\n## {name}\n\n{advice.meaning}\n\n**What to do:** {advice.remedy}\n")
-    return "".join(parts) + "\n"

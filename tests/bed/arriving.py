@@ -1,4 +1,4 @@
-"""Run both sides of a line of the page "What you have, what you write".
+"""Run both sides of a line of the page "Replace a wait script".
 
     @for_lines("nc -z db")                           # one test for each line that starts like this
     def test_port(line: Line) -> None:
@@ -27,7 +27,7 @@ import pytest
 
 from tests.bed.process import GATE, Gate, Wrapper
 
-PAGE = Path(__file__).parents[2] / "docs" / "arriving.md"
+PAGE = Path(__file__).parents[2] / "docs" / "guides" / "migrate.md"
 ROW = re.compile(r"^\| `(.+?)`(?: \((.*)\))? \| `(.+)` \|$", re.MULTILINE)
 ORIGINALS = os.environ.get("PRECHECK_ORIGINALS", "")
 # These programs retry by themselves. Each prints its text after an attempt has failed.

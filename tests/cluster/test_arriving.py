@@ -1,4 +1,4 @@
-"""The lines for Kubernetes on the page "What you have, what you write", on a real cluster.
+"""The lines for Kubernetes on the page "Replace a wait script", on a real cluster.
 
 Each test takes its lines from the page, and runs both sides in several states of real objects.
 `tests/bed/arriving.py` explains how to provide k8s-wait-for and kubernetes-entrypoint.

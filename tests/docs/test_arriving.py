@@ -1,8 +1,9 @@
-"""The page "What you have, what you write": the gate's messages contain the same translations."""
+"""The page "Replace a wait script": the gate's messages contain the same translations."""
 
 from __future__ import annotations
 
 import importlib
+import re
 import shlex
 
 import pytest
@@ -10,6 +11,7 @@ import pytest
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import OperatorError, suggestion
 from tests.bed.arriving import LINES, PAGE
+from tests.bed.process import GATE, run
 
 ROWS = [(line.old, line.new) for line in LINES]
 
@@ -25,6 +27,14 @@ def test_the_message_contains_the_translation(command: str, targets: str) -> Non
         assert str(caught.value).endswith(suggestion(*targets.split()))
 
 
+def test_the_gate_prints_what_the_page_shows() -> None:
+    """The example at the top of the page shows the gate's real output."""
+    ((command, output),) = re.findall(
+        r"```console\n\$ (.*?)\n(.*?)```", PAGE.read_text(), re.DOTALL
+    )
+    assert run(*shlex.split(command)[1:], command=GATE).stderr == output
+
+
 def test_the_page_contains_all_tools() -> None:
     """The page has a line for each tool that people replace most often."""
     commands = {command.partition(" ")[0].partition("=")[0] for command, _ in ROWS}
@@ -35,8 +45,7 @@ def test_the_page_contains_all_tools() -> None:
 
 def test_no_line_is_overlooked() -> None:
     """The tests can read each line in the tables of translations."""
-    translations = PAGE.read_text().partition("## Where the gate proves more")[0]
-    rows = [row for row in translations.splitlines() if row.startswith("|")]
+    rows = [row for row in PAGE.read_text().splitlines() if row.startswith("|")]
     headings = ("| you have | you write |", "| --- | --- |")
     assert len([row for row in rows if row not in headings]) == len(LINES)
 

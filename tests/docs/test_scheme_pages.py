@@ -1,4 +1,4 @@
-"""The pages about schemes contain only valid targets, and only causes that can occur."""
+"""The pages about schemes and targets show only valid targets, and all options."""
 
 from __future__ import annotations
 
@@ -7,131 +7,121 @@ import shlex
 from pathlib import Path
 
 import pytest
+import yaml
 
+from service_precheck.cli.gate import understand
 from service_precheck.core.errors import OperatorError, suggestion
 from service_precheck.targets import grammar, schemes
-from tests.docs.test_tables import DOCS, OF_CONNECTIONS, PACKAGE, causes_in, module_of
-from tools import docs_tables
+from service_precheck.targets.target import COMMON
+from tests.docs.test_tables import DOCS
+from tools import scheme_tables
 
-PAGES = sorted((DOCS / "schemes").glob("*.md"))
+TARGETS = DOCS / "reference/targets.md"
+AWS = DOCS / "guides/aws.md"
+PAGES = [*sorted((DOCS / "schemes").glob("*.md")), TARGETS, AWS, DOCS / "guides/migrate.md"]
 page_by_page = pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
-TARGET = re.compile(r"(?:[a-z0-9+]+://|(?:all|any|quorum|atleast|not)\()\S")
-# In sentences, `http://HOST:PORT` and `kube://shop/pod#selector=...` show a pattern, not a real
-# target.
-PATTERN = re.compile(r"\b[A-Z]{4,}\b|\.\.\.|…")
-# The first targets are examples of mistakes. The last one needs the package in
+NAMES = (*schemes.BUILT_IN, "mssql")
+TARGET = re.compile(r"(?:[a-z0-9+:]+://|(?:all|any|quorum|atleast|not)\()\S")
+# In sentences, `tcp://HOST:PORT`, `not(...)` and `any(A, B)` show a pattern, not a real target.
+PATTERN = re.compile(r"\b(?:HOST|NAME|A)\b|\.\.\.")
+# The first target is an example of a mistake. The second needs the package in
 # examples/custom-scheme.
-INVALID = {
-    *("kube://pod/A_b", "neo4j://graph:7687", "s3://uploads", "s3://uploads/orders/"),
-    "smtp://mail.shop.svc:25",
+INVALID = {"neo4j://graph:7687", "smtp://mail.shop.svc:25"}
+VARIABLES = {
+    "DATABASE_URL": "postgresql://app@db/shop",
+    "DB_HOST": "db",
+    "DB_PASSWORD": "secret",
+    "DB_PORT": "5432",
 }
 
 
 def in_blocks(text: str) -> list[str]:
     """Return the targets in the code blocks of a page, either on their own lines or in commands."""
     found = []
-    for block in re.findall(r"^```\w*\n(.*?)^```$", text, re.MULTILINE | re.DOTALL):
+    for language, block in re.findall(r"^```(\w*)\n(.*?)^```$", text, re.MULTILINE | re.DOTALL):
         for line in block.splitlines():
             if line.startswith("service-precheck "):
                 found += shlex.split(line)[1:]
             elif line.startswith("$ precheck "):
                 found += filter(TARGET.match, shlex.split(line))
-            elif TARGET.match(line):
-                found.append(line)
+            elif language == "text" and (target := re.sub(r"(^|\s+)# .*", "", line)):
+                found.append(target)
     return found
 
 
 def in_sentences(text: str) -> list[str]:
-    """Return the targets in the sentences and tables of a page."""
+    """Return the texts between backquotes in the sentences and tables of a page."""
     prose = re.sub(r"^```.*?^```$", "", text, flags=re.MULTILINE | re.DOTALL)
-    spans = [span.replace("\\|", "|") for span in re.findall(r"`([^`\n]+)`", prose)]
-    return [span for span in spans if TARGET.match(span) and not PATTERN.search(span)]
+    return re.findall(r"`([^`\n]+)`", prose)
+
+
+def parse(target: str) -> None:
+    """Raise OperatorError if a target is invalid, even with the variables that the pages use."""
+    grammar.parse_all([(target, "")], VARIABLES, probed=False)
 
 
 @page_by_page
 def test_targets_are_valid(page: Path) -> None:
     """All targets on the page are valid, except for examples of mistakes."""
     text = page.read_text()
-    for example in (*in_blocks(text), *in_sentences(text)):
+    spans = [span for span in in_sentences(text) if TARGET.match(span) and not PATTERN.search(span)]
+    # The table for other tools has several targets in one cell.
+    words = [word for span in spans for word in re.split(r" (?=kube://)", span)]
+    for example in (*in_blocks(text), *words):
         if example in INVALID:
             with pytest.raises(OperatorError):
-                grammar.parse(example)
+                parse(example)
                 pytest.fail(
                     f"{example} is valid now; for a new scheme, see step 6 in CONTRIBUTING.md"
                 )
         else:
-            grammar.parse(example)
+            parse(example)
 
 
-def schemes_of(page: Path) -> list[str]:
-    """Return the schemes that a page describes."""
-    found = re.findall(r"^<!-- options:(\w+) -->$", page.read_text(), re.MULTILINE)
-    return [name for name in found if name in schemes.BUILT_IN]
+@page_by_page
+def test_options_exist(page: Path) -> None:
+    """Each option that the sentences of a page name belongs to a scheme."""
+    rows = [*COMMON, *(row for name in NAMES for row in scheme_tables.scheme(name).options)]
+    spans = [span for span in in_sentences(page.read_text()) if span.startswith("#")]
+    assert set(re.findall(r"#([a-z-]+)", " ".join(spans))) <= {row.name for row in rows}
 
 
-SECTIONS = ("Options", "Logins", "Permissions", "TLS", "Causes", "Cost", "Limits", "Examples")
+def test_rules_for_json_are_valid() -> None:
+    """The gate accepts each rule for JSON on the page about HTTP."""
+    text = (DOCS / "schemes/http.md").read_text().partition("## Values in JSON")[2]
+    rules = [span for span in in_sentences(text) if span.startswith("#json=")]
+    assert rules
+    for rule in rules:
+        parse(f"http://api/{rule}")
 
 
-@pytest.mark.parametrize(
-    "page", [page for page in PAGES if schemes_of(page)], ids=lambda page: page.stem
-)
-def test_pages_have_the_same_sections(page: Path) -> None:
-    """The pages about schemes have the same sections in the same order.
-
-    A page with a section about logins also explains what the gate checks without a login.
-    """
-    text = page.read_text()
-    found = [name for name in re.findall(r"^## (.+)$", text, re.MULTILINE) if name in SECTIONS]
-    assert found == [name for name in SECTIONS if name in found]
-    assert {"Options", "Causes", "Examples"} <= set(found)
-    assert ("Logins" in found) == ("\n**Without a login**, " in text)
+def test_urls_of_drivers_are_targets() -> None:
+    """Each URL and connection string in the table of drivers is a target."""
+    text = TARGETS.read_text().partition("## Your application's URL")[2].partition("\n## ")[0]
+    urls = re.findall(r"^\| `(.+?)` \|", text, re.MULTILINE)
+    assert urls
+    for url in urls:
+        parse(url)
 
 
-@pytest.mark.parametrize("name", schemes.BUILT_IN)
-def test_page_has_examples(name: str) -> None:
-    """The page about each scheme has at least two examples in code blocks."""
-    page = docs_tables.page_of(name, DOCS)
-    assert page
-    shown = in_blocks((DOCS / "schemes" / page).read_text())
-    assert any(example.startswith(f"{name}://") for example in shown), (
-        f"add an example with {name}:// to {page}"
-    )
-    assert len(shown) >= 2
+def test_manifest_for_aws_is_valid() -> None:
+    """The gate accepts the arguments in the guide for AWS."""
+    (block,) = re.findall(r"```yaml\n(.*?)```", AWS.read_text(), re.DOTALL)
+    (container,) = yaml.safe_load(block)["initContainers"]
+    assert len(understand(container["args"], {}).root.members) == len(container["args"])
 
 
-def causes_on(page: Path) -> set[str]:
-    """Return the causes in the table of a page."""
-    table = page.read_text().partition("\n## Causes")[2].partition("\n## ")[0]
-    cells = re.findall(r"^\| (\[?`[^|]*) \|", table, re.MULTILINE)
-    return {word for cell in cells for word in re.findall(r"`([a-z-]+)`", cell)}
-
-
-@pytest.mark.parametrize(
-    "page", [page for page in PAGES if schemes_of(page)], ids=lambda page: page.stem
-)
-def test_causes_match_the_code(page: Path) -> None:
-    """The page about a scheme lists all causes that are specific to the scheme, and only causes
-    that can occur."""
-    listed = causes_on(page)
-    own: set[str] = set()
-    known = set(OF_CONNECTIONS)
-    # The pages refer to these three tables. Causes such as `protocol` also occur without TLS, so
-    # the table of `tls` does not cover them.
-    shared = causes_on(DOCS / "schemes/tcp.md") | causes_on(DOCS / "schemes/dns.md")
-    shared |= {cause for cause in causes_on(DOCS / "schemes/tls.md") if cause.startswith("tls-")}
-    for name in schemes_of(page):
-        scheme = docs_tables.scheme(name)
-        own |= set(scheme.causes) | (causes_in(module_of(name), set()) - shared)
-        known |= causes_in(module_of(name), set())
-        if scheme.option("ca") is not None:
-            known |= causes_in(PACKAGE / "net/tls.py", set())
-        if name == "unix":
-            known |= causes_in(PACKAGE / "net/connect.py", set())
-    missing, impossible = sorted(own - listed), sorted(listed - known)
-    where = f"the table of causes in docs/schemes/{page.name}"
-    assert not missing, f"add {missing} to {where}"
-    assert not impossible, f"the code never reports {impossible}; remove them from {where}"
-    assert len(listed) >= 3, f"list at least three causes in {where}"
+@pytest.mark.parametrize("name", NAMES)
+def test_every_scheme_has_a_complete_page(name: str) -> None:
+    """A scheme's page has all marks and an example. It or the index explains each option."""
+    scheme = scheme_tables.scheme(name)
+    text = scheme_tables.page_of(name, DOCS).read_text()
+    for kind in ("proves", "options", "details"):
+        assert f"<!-- {kind}:{scheme.plain or name} -->" in text
+    assert any(example.startswith(f"{name}://") for example in in_blocks(text))
+    both = text + (DOCS / "schemes/index.md").read_text()
+    rows = set(re.findall(r"^\| `#([a-z-]+)", both, re.MULTILINE))
+    assert {option.name for option in (*scheme.options, *COMMON)} <= rows
 
 
 def test_suggestions_are_on_their_page() -> None:

@@ -14,9 +14,8 @@ from service_precheck.core import remedies
 from service_precheck.core.causes import Cause
 from service_precheck.targets import schemes
 from service_precheck.targets.command_line import GATE_OPTIONS, VERBS, variable
-from service_precheck.targets.target import COMMON
 from tests.bed.process import GATE, TOOLBOX, Gate, run
-from tools import docs_tables
+from tools import docs_tables, scheme_tables
 
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
@@ -55,7 +54,7 @@ def test_outdated_pages_are_found_and_updated(
     assert "stale" in page.read_text()
     assert docs_tables.main([], page.parent) == 0
     text = page.read_text()
-    assert text.startswith("before\n<!-- sidecar -->\n<!-- options:tcp -->\n| option |")
+    assert text.startswith("before\n<!-- sidecar -->\n<!-- options:tcp -->\n\n| option |")
     assert "stale" not in text
     assert text.endswith("<!-- end -->\nafter `<!-- causes -->`\n")
     assert docs_tables.main(["--check"], page.parent) == 0
@@ -68,18 +67,6 @@ def test_unknown_mark_is_an_error(tmp_path: Path) -> None:
         docs_tables.main([], tmp_path)
 
 
-@pytest.mark.parametrize("name", schemes.BUILT_IN)
-def test_every_scheme_has_a_page_with_its_options(name: str) -> None:
-    """Each scheme has a page with a table of its options, and the index links to this page."""
-    page = docs_tables.page_of(name, DOCS)
-    assert page, f"no page under docs/schemes has <!-- options:{name} -->"
-    scheme = schemes.load(name)
-    assert scheme is not None
-    listed = first_column(DOCS / "schemes" / page, f"options:{name}") if scheme.options else []
-    assert listed == [f"#{option.name}" for option in scheme.options]
-    assert f"[`{name}`]({page})" in (DOCS / "schemes/index.md").read_text()
-
-
 def test_help_docs_and_table_list_the_same_schemes() -> None:
     """`--help`, the index page and the code list the same schemes.
 
@@ -89,7 +76,8 @@ def test_help_docs_and_table_list_the_same_schemes() -> None:
     section = help_text.partition("\nschemes:\n")[2].partition("\n\n")[0]
     listed = section.replace(",", " ").split()
     assert listed == [*schemes.BUILT_IN, "mssql", "oracle"]
-    assert first_column(DOCS / "schemes/index.md", "schemes") == list(schemes.BUILT_IN)
+    index = scheme_tables.index(DOCS)
+    assert re.findall(r"`(\w+)://`", index) == listed
     for name in schemes.BUILT_IN:
         scheme = schemes.load(name)
         assert scheme is not None
@@ -118,8 +106,6 @@ def test_help_docs_and_table_list_the_same_options() -> None:
     for option in GATE_OPTIONS:
         assert f"[{variable(option)}]" in help_text
         assert f"`{variable(option)}`" in page.read_text()
-    common = first_column(DOCS / "schemes/index.md", "options:common")
-    assert common == [f"#{option.name}" for option in COMMON]
 
 
 def test_exit_statuses_are_on_the_page() -> None:
@@ -148,7 +134,7 @@ def test_every_cause_has_an_explanation() -> None:
             assert text.endswith(".")
             assert text.count("`") % 2 == 0
             assert text == " ".join(text.split())
-    page = (DOCS / "causes.md").read_text()
+    page = (DOCS / "reference/causes.md").read_text()
     assert tuple(re.findall(r"^## (.+)$", page, re.MULTILINE)) == tuple(Cause)
 
 
@@ -228,16 +214,15 @@ def causes_in(module: Path, seen: set[Path]) -> set[str]:
 
 
 @pytest.mark.parametrize(
-    "name", [name for name in schemes.BUILT_IN if docs_tables.scheme(name).cost]
+    "name", [name for name in schemes.BUILT_IN if scheme_tables.scheme(name).cost]
 )
 def test_causes_of_services_match_the_code(name: str) -> None:
     """Each service's scheme lists all specific causes that its code can report, and no others."""
-    listed = set(docs_tables.scheme(name).causes)
+    listed = set(scheme_tables.scheme(name).causes)
     in_code = causes_in(module_of(name), set())
     missing, impossible = sorted(in_code - OF_CONNECTIONS - listed), sorted(listed - in_code)
     where = f"`causes` in {module_of(name).relative_to(PACKAGE)}"
     assert not missing, (
-        f"the probe or a module that it imports can report {missing}; add them to {where}, "
-        "and to the table of causes on the scheme's page"
+        f"the probe or a module that it imports can report {missing}; add them to {where}"
     )
     assert not impossible, f"the code never reports {impossible}; remove them from {where}"

@@ -5,9 +5,6 @@
 
 from __future__ import annotations
 
-import re
-from pathlib import Path
-
 import pytest
 
 from service_precheck.core.errors import OperatorError
@@ -109,10 +106,7 @@ def test_named_settings_for_tls() -> None:
     assert note.endswith("the gate requires TLS but does not verify the certificate")
 
 
-def test_the_page_lists_the_parameters_without_effect() -> None:
-    """The gate ignores a parameter silently only if the documentation says so."""
-    page = Path("docs/schemes/mysql.md").read_text("utf-8")
-    (line,) = (line for line in page.splitlines() if line.startswith("These parameters change"))
-    assert set(re.findall("`(.*?)`", line)) == HARMLESS
+def test_parameters_without_effect() -> None:
+    """The gate ignores these parameters silently, and names any other in a note."""
     (target,) = leaves(parse(f"{ONE}?{'=1&'.join(HARMLESS)}=1&magic=2"))
     assert target.notes == ("the gate does not know ?magic=, and ignores it",)

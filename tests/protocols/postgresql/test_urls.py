@@ -5,8 +5,6 @@
 
 from __future__ import annotations
 
-import re
-from pathlib import Path
 from urllib.parse import unquote
 
 import psycopg
@@ -201,11 +199,8 @@ def test_connection_strings_agree_with_libpq(
     assert unquote(target.path).removeprefix("/") == theirs.get("dbname", "")
 
 
-def test_the_page_lists_the_parameters_without_effect() -> None:
-    """The gate ignores a parameter silently only if the documentation says so."""
-    page = Path("docs/schemes/postgresql.md").read_text("utf-8")
-    (line,) = (line for line in page.splitlines() if line.startswith("These parameters change"))
-    assert set(re.findall("`(.*?)`", line)) == HARMLESS
+def test_parameters_without_effect() -> None:
+    """The gate ignores these parameters silently, and names any other in a note."""
     harmless = "&".join(name if "=" in name else f"{name}=1" for name in HARMLESS)
     (target,) = leaves(parse(f"{ONE}?{harmless}&magic=2"))
     assert target.notes == ("the gate does not know ?magic=, and ignores it",)

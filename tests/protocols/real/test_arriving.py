@@ -1,4 +1,4 @@
-"""The page "What you have, what you write": both commands succeed in the same states of real
+"""The page "Replace a wait script": both commands succeed in the same states of real
 servers.
 
 Each test takes a line from the page, replaces the addresses in it, and runs both sides.
