@@ -16,6 +16,7 @@ replaces everything between them:
 | `verb:NAME`      | the options of a `precheck` command                                      |
 | `verbs`          | all `precheck` commands                                                  |
 | `causes`         | each cause, what it means and what to do                                 |
+| `file:PATH`      | a file as a fenced block; PATH starts at the root of the repository      |
 
 `bench.docs_tables` adds the tables with results of the benchmark.
 """
@@ -46,7 +47,7 @@ ROOT = Path(__file__).resolve().parent.parent
 DOCS = ROOT / "docs"
 # Tests find examples by similar marks, which have no end.
 MARKS = re.compile(
-    r"^<!-- ([a-z]+(?::[a-z0-9-]+)?) -->\n((?:(?!<!--).*\n)*)<!-- end -->$", re.MULTILINE
+    r"^<!-- ([a-z]+(?::[\w./-]+)?) -->\n((?:(?!<!--).*\n)*)<!-- end -->$", re.MULTILINE
 )
 VERB_OPTIONS = {
     "check": check.OPTIONS,
@@ -66,6 +67,8 @@ def content(mark: str, docs: Path) -> str:
         return common_options()
     if kind == "options":
         return options(scheme(name).options)
+    if kind == "file":
+        return fenced(ROOT / name)
     if kind == "verb":
         return options(VERB_OPTIONS[name], "--")
     return {
@@ -111,6 +114,13 @@ def table(heads: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
     return "".join(
         f"| {' | '.join(cell.replace('|', chr(92) + '|') for cell in row)} |\n" for row in lines
     )
+
+
+def fenced(path: Path) -> str:
+    """Return a file as a block of code, without the `---` at the start of a manifest."""
+    language = {".py": "python", ".yml": "yaml", "": "text"}.get(path.suffix, path.suffix[1:])
+    text = path.read_text().removeprefix("---\n")
+    return f"```{language}\n{text}```\n"
 
 
 def code(text: str) -> str:

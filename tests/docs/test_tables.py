@@ -61,6 +61,15 @@ def test_outdated_pages_are_found_and_updated(
     assert docs_tables.main(["--check"], page.parent) == 0
 
 
+def test_page_shows_a_file(tmp_path: Path) -> None:
+    """The mark `file:PATH` becomes a block of code with the file's content."""
+    mark = "<!-- file:examples/compose/db-password -->\n"
+    page = tmp_path / "page.md"
+    page.write_text(f"{mark}<!-- end -->\n")
+    docs_tables.main([], tmp_path)
+    assert page.read_text() == f"{mark}```text\nchange-me\n```\n<!-- end -->\n"
+
+
 def test_unknown_mark_is_an_error(tmp_path: Path) -> None:
     """An unknown mark for a table raises an error, so that a typo cannot produce an empty table."""
     (tmp_path / "page.md").write_text("<!-- option:tcp -->\n<!-- end -->\n")
