@@ -1,4 +1,4 @@
-"""Create `docs/monitor.svg`, a picture of the monitor's page for people: `make docs`.
+"""Create `docs/pictures/monitor.svg`, a picture of the monitor's page for people: `make docs`.
 
 It contains the page itself, so it follows the reader's choice of light or dark mode. The outage is
 invented, because a real one with a history would take hours.
@@ -27,7 +27,7 @@ from service_precheck.monitor.health import (
 )
 from service_precheck.monitor.status_page import STYLE, render
 
-PICTURE = Path(__file__).resolve().parent.parent / "docs" / "monitor.svg"
+PICTURE = Path(__file__).resolve().parent.parent / "docs/pictures/monitor.svg"
 # Some fonts need less space than this.
 WIDTH, HEIGHT = 640, 1100
 # 2026-06-21 02:53:07 UTC

@@ -1,4 +1,4 @@
-"""Create `docs/live.svg`, the picture of the live table in the README: `make picture`.
+"""Create `docs/pictures/live.svg`, the picture of the live table in the README: `make picture`.
 
 The picture replays a real run. The gate waits for real servers that start one after another, and we
 record what it writes to a terminal. The servers run in a network namespace, where they have the
@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     Frame = tuple[Line, ...]
 
 SVG = "http://www.w3.org/2000/svg"
-PICTURE = Path(__file__).resolve().parent.parent / "docs" / "live.svg"
+PICTURE = Path(__file__).resolve().parent.parent / "docs/pictures/live.svg"
 COLUMNS, ROWS = 100, 12
 DNS, DATABASE, CACHE, WEB = (f"10.96.0.{last}" for last in (10, 21, 22, 23))
 TARGETS = (
