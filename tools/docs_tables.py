@@ -16,6 +16,9 @@ replaces everything between them:
 | `verb:NAME`      | the options of a `precheck` command                                      |
 | `verbs`          | all `precheck` commands                                                  |
 | `causes`         | each cause, what it means and what to do                                 |
+| `kinds`          | the kinds of cause that `precheck why` names                             |
+| `rules`          | the rules of `precheck lint`                                             |
+| `api:NAME`       | the signature and the docstring of a public name of the library          |
 | `file:PATH`      | a file as a fenced block; PATH starts at the root of the repository      |
 
 `bench.docs_tables` adds the tables with results of the benchmark.
@@ -27,8 +30,9 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from service_precheck.cli import check, explain, graph, lint, monitor, rbac, why
+from service_precheck.cli import check, demo, explain, graph, lint, monitor, rbac, suggest, why
 from service_precheck.core import remedies
+from service_precheck.stack.lint.findings import DESCRIPTIONS
 from service_precheck.stack.why.answer import KINDS
 from service_precheck.targets import schemes
 from service_precheck.targets.command_line import GATE_OPTIONS, VERBS, spellings, variable
@@ -37,6 +41,7 @@ from service_precheck.targets.security import LOGIN_OPTIONS, ON_AUTH_REFUSED, TL
 from service_precheck.targets.target import COMMON
 from service_precheck.targets.values import FLAG, write_duration
 from tests.bed.facts import facts_of
+from tools import docs_api
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -57,6 +62,8 @@ VERB_OPTIONS = {
     "monitor": monitor.OPTIONS,
     "graph": graph.OPTIONS,
     "rbac": rbac.OPTIONS,
+    "suggest": suggest.OPTIONS,
+    "demo": demo.OPTIONS,
 }
 
 
@@ -67,10 +74,12 @@ def content(mark: str, docs: Path) -> str:
         return common_options()
     if kind == "options":
         return options(scheme(name).options)
+    if kind == "api":
+        return docs_api.describe(name)
     if kind == "file":
         return fenced(ROOT / name)
     if kind == "verb":
-        return options(VERB_OPTIONS[name], "--")
+        return verb_options(name)
     return {
         "schemes": lambda: index(docs),
         "services": lambda: services(docs),
@@ -78,6 +87,7 @@ def content(mark: str, docs: Path) -> str:
         "verbs": verbs,
         "causes": all_causes,
         "kinds": kinds,
+        "rules": rules,
     }[mark]()
 
 
@@ -241,18 +251,36 @@ def services(docs: Path) -> str:
     return table(heads, rows)
 
 
+def option_row(option: Option, names: Iterable[str], *more: str) -> tuple[str, str]:
+    """Return the usage of an option, and its meaning. Two columns also fit a phone."""
+    # The site would show the backslash that a table needs before a `|`.
+    choices = option.kind.shape.split("|")
+    usage = ", ".join(map(code, names))
+    if len(choices) > 1 and option.kind is not FLAG:
+        more = (f"Values: {', '.join(map(code, choices))}.", *more)
+    else:
+        usage = f"{usage} {value(option)}".strip()
+    text = meaning(option)
+    if default(option):
+        text += f" (default: {default(option)})"
+    return usage, " ".join((f"{text}.", *more)) if more else text
+
+
+def verb_options(name: str) -> str:
+    rows = (option_row(option, [f"--{option.name}"]) for option in VERB_OPTIONS[name])
+    return table(("option", "meaning"), rows)
+
+
 def gate() -> str:
-    rows = [
-        (
-            ", ".join(map(code, spellings(option))),
-            value(option),
-            default(option),
-            code(variable(option)),
-            meaning(option),
-        )
+    rows = (
+        option_row(option, spellings(option), f"Variable: {code(variable(option))}.")
         for option in GATE_OPTIONS
-    ]
-    return table(("option", "value", "default", "variable", "meaning"), rows)
+    )
+    return table(("option", "meaning"), rows)
+
+
+def rules() -> str:
+    return table(("rule", "mistake"), ((code(rule), text) for rule, text in DESCRIPTIONS.items()))
 
 
 def verbs() -> str:
