@@ -1,4 +1,3 @@
-# Try it with `docker compose up --build`. Compose starts the app after the gate has exited with status 0.
 services:
   db:
     image: mariadb:11
@@ -12,14 +11,12 @@ services:
     image: redis:7
   ready:
     image: service-precheck
-    # The folder with the gate's Dockerfile. Remove this line if you have the image.
     build: ../..
     command:
       - --timeout=5m
       - "mysql://app@db/shop#role=primary#password-file=/run/secrets/db"
       - "redis://cache#role=primary"
     secrets: [db]
-    # Without this line, `docker compose run app` would not start the database and the cache.
     depends_on: [db, cache]
   app:
     # Your application.

@@ -1,11 +1,4 @@
 ---
-# A first try: a pod that waits for a service that does not exist yet.
-#
-#     kubectl apply -f first.yaml
-#     kubectl logs first -c precheck --follow     # it waits for "cache"
-#     kubectl create service clusterip cache --tcp=80
-#
-# As soon as the service exists, its name resolves, and the application starts.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -18,7 +11,7 @@ spec:
       args: ["cache"]
   containers:
     - name: app
-      # The application. Here the same image prints its help text and ends.
+      # Your application. This one only prints a help text.
       image: service-precheck
       imagePullPolicy: IfNotPresent
       args: ["--help"]

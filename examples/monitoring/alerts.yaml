@@ -1,4 +1,4 @@
-# Alerts for Prometheus about the dependencies that monitors watch. See docs/monitor.md.
+# Alerts for Prometheus about the dependencies that monitors watch. See docs/reference/monitor.md.
 groups:
   - name: service-precheck
     rules:

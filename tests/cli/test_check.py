@@ -117,9 +117,10 @@ def test_json_is_one_object(enter: Enter) -> None:
     assert single["name"] == single["target"] == shut.address
     assert single["seen"] == f"{shut.address} refused the connection"
     assert single["hint"] is None
-    page = (Path(__file__).parents[2] / "docs/toolbox.md").read_text()
-    for field in document.keys() | single.keys():
-        assert f"\n| `{field}` |" in page
+    page = (Path(__file__).parents[2] / "docs/reference/output.md").read_text()
+    (row,) = [line for line in page.splitlines() if line.startswith("| `check` |")]
+    for field in (document.keys() | single.keys()) - {"v"}:
+        assert f"`{field}`" in row
 
 
 def test_targets_come_from_everywhere(enter: Enter, tmp_path: Path) -> None:

@@ -31,6 +31,7 @@ from tools.cluster.settings import BIN, STATE
 
 ROOT = Path(__file__).parents[2]
 EXAMPLES = ROOT / "examples" / "kubernetes"
+EXPECTED = Path(__file__).with_name("expected")
 # Maps each image in the examples to the image that the tests use instead.
 IMAGES = {
     "service-precheck": f"{images.REGISTRY}/service-precheck:1",
@@ -258,14 +259,10 @@ def normalized(log: str) -> list[str]:
     return [line.partition("Z ")[2] for line in log.strip().splitlines()]
 
 
-def documented(story: str) -> list[str]:
-    """Return the lines of a log in `docs/stories.md` without the parts that differ between runs.
-
-    On the page, the marker `<!-- log:STORY -->` precedes the log.
-    """
-    page = (ROOT / "docs" / "stories.md").read_text()
-    block = page.partition(f"<!-- log:{story} -->")[2].split("```")[1]
-    return normalized(block.removeprefix("text"))
+def expected_log(name: str) -> list[str]:
+    """Return the lines of a log in the folder `expected`, without the parts that differ between
+    runs."""
+    return normalized((EXPECTED / f"{name}.txt").read_text())
 
 
 def ready_since(pod: Object, kind: str = "Ready") -> str:

@@ -6,7 +6,8 @@ import json
 
 import pytest
 
-from tests.cluster.bed import EXAMPLES, Cluster, Namespace, until
+from tests.bed.guides import ROOT, blocks, commands, guide
+from tests.cluster.bed import Cluster, Namespace, normalized, until
 from tools.cluster.images import REGISTRY
 
 pytestmark = [pytest.mark.timeout(300)]
@@ -101,18 +102,19 @@ def test_dns_denies_only_missing_namespaces(namespace: Namespace) -> None:
 
 
 def test_the_first_example(namespace: Namespace) -> None:
-    """The pod in `first.yaml` waits until the service `cache` exists. Then it succeeds."""
-    namespace.apply(EXAMPLES / "first.yaml")
-    until(
-        lambda: (
-            "waiting: cache" in namespace.kubectl("logs", "first", "-c", "precheck", check=False)
-        ),
-        namespace.problems,
-    )
-    namespace.kubectl("create", "service", "clusterip", "cache", "--tcp=80")
-    until(
-        lambda: namespace.get("pod", "first")["status"]["phase"] == "Succeeded", namespace.problems
-    )
+    """The commands of the Kubernetes guide start a pod, show its wait, and open its gate."""
+    page = guide("kubernetes")
+    apply, logs, create, wait = (line[1:] for line in commands(page) if line[0] == "kubectl")
+    namespace.apply(ROOT / apply[-1])
+    (shown,) = normalized(blocks(page, "text")[0].replace(".default.", ".namespace."))
+
+    def log() -> list[str]:
+        text = namespace.kubectl(*logs, check=False)
+        return normalized(text.replace(namespace.name, "namespace"))
+
+    until(lambda: shown in log(), namespace.problems)
+    namespace.kubectl(*create)
+    namespace.kubectl(*wait)
 
 
 def test_pod_security_restricted(cluster: Cluster) -> None:

@@ -1,4 +1,4 @@
-"""`kubectl describe pod` prints what the documentation shows.
+"""`kubectl describe pod` shows the state of a gate.
 
 The tests check this for gates that wait, that have given up, or that have an invalid target.
 """
@@ -9,7 +9,7 @@ import re
 
 import pytest
 
-from tests.cluster.bed import IMAGES, ROOT, Namespace, until
+from tests.cluster.bed import EXPECTED, IMAGES, Namespace, until
 from tests.cluster.test_basics import BUSYBOX, OURS
 
 pytestmark = [pytest.mark.timeout(300)]
@@ -44,15 +44,6 @@ def lines(text: str, namespace: str = "namespace") -> list[str]:
     return [line for line in found if line]
 
 
-def shown(page: str, marker: str) -> list[str]:
-    """Return the output that a page of the documentation shows after a marker, without `...`
-    lines."""
-    text = (ROOT / "docs" / page).read_text()
-    block = text.partition(f"<!-- {marker} -->\n```text\n")[2].partition("\n```")[0]
-    assert block, marker
-    return [line for line in lines(block) if line != "..."]
-
-
 def missing_lines(expected: list[str], output: list[str]) -> list[str]:
     """Return expected lines that are missing from the output.
 
@@ -67,9 +58,9 @@ def missing_lines(expected: list[str], output: list[str]) -> list[str]:
     return [line for line in expected[events:] if line not in output]
 
 
-def wait_for_documented(namespace: Namespace, page: str, marker: str, *words: str) -> None:
-    """Run kubectl until its output contains the lines that the page shows after this marker."""
-    expected = shown(page, marker)
+def wait_for_output(namespace: Namespace, name: str, *words: str) -> None:
+    """Run kubectl until its output contains the lines of a file in the folder `expected`."""
+    expected = [line for line in lines((EXPECTED / f"{name}.txt").read_text()) if line != "..."]
 
     def output() -> list[str]:
         return lines(namespace.kubectl(*words, check=False), namespace.name)
@@ -93,8 +84,8 @@ def test_waiting_gate(namespace: Namespace) -> None:
     """While a gate waits, `kubectl describe` shows no restarts, and the log names the missing
     service."""
     namespace.apply(shop(f"cache.{namespace.name}.svc:6379"))
-    wait_for_documented(namespace, "kubernetes.md", "describe:waits", *DESCRIBE)
-    wait_for_documented(namespace, "kubernetes.md", "log:waits", "logs", "shop", "-c", "precheck")
+    wait_for_output(namespace, "pod-describe-waits", *DESCRIBE)
+    wait_for_output(namespace, "pod-log-waits", "logs", "shop", "-c", "precheck")
 
 
 def test_gate_that_gave_up(namespace: Namespace) -> None:
@@ -103,11 +94,11 @@ def test_gate_that_gave_up(namespace: Namespace) -> None:
     It also shows that the kubelet restarts the gate.
     """
     namespace.apply(shop("--timeout=3s", f"cache.{namespace.name}.svc:6379"))
-    wait_for_documented(namespace, "kubernetes.md", "describe:gave-up", *DESCRIBE)
+    wait_for_output(namespace, "pod-describe-gave-up", *DESCRIBE)
 
 
 def test_gate_with_an_invalid_target(namespace: Namespace) -> None:
     """If a gate has an invalid target, `kubectl describe` shows the mistake and the corrected
     target."""
     namespace.apply(shop(f"mysq://mysql.{namespace.name}.svc"))
-    wait_for_documented(namespace, "kubernetes.md", "describe:mistake", *DESCRIBE)
+    wait_for_output(namespace, "pod-describe-mistake", *DESCRIBE)

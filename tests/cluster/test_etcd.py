@@ -16,7 +16,7 @@ from tests.cluster.bed import (
     Cluster,
     Namespace,
     addresses_since,
-    documented,
+    expected_log,
     gate_result,
     ready_since,
     until,
@@ -52,14 +52,14 @@ def test_apps_start_after_their_dependencies(story: Namespace) -> None:
     assert gate_result(config)["finishedAt"] >= first_ready
 
 
-def test_logs_are_documented(story: Namespace) -> None:
-    """The gates' logs contain the lines that the documentation shows.
+def test_logs(story: Namespace) -> None:
+    """The gates' logs contain the expected lines.
 
     A gate that has opened leaves no termination message.
     """
     agent, config = story.pod("agent"), story.pod("config")
-    assert set(documented("etcd-names")) <= set(story.gate_log(agent)), story.gate_log(agent)
-    assert set(documented("etcd-quorum")) <= set(story.gate_log(config)), story.gate_log(config)
+    assert set(expected_log("etcd-names")) <= set(story.gate_log(agent)), story.gate_log(agent)
+    assert set(expected_log("etcd-quorum")) <= set(story.gate_log(config)), story.gate_log(config)
     for pod in (agent, config):
         assert "message" not in gate_result(pod)
 

@@ -27,7 +27,7 @@ from tests.cluster.bed import (
     until,
 )
 from tests.cluster.suggested import example, repository
-from tests.cluster.test_describe import wait_for_documented
+from tests.cluster.test_describe import wait_for_output
 from tests.cluster.test_kube import workload
 from tests.cluster.test_why import User
 from tests.cluster.test_why_not_up import server, why
@@ -215,10 +215,10 @@ def test_missing_dependency(shop: Shop) -> None:
     namespace = shop.namespace
     shop.create(timeout="30s", retryInterval="20s")
     revision = shop.push(1, {"shop.yaml": WAITING})
-    wait_for_documented(namespace, "flux.md", "flux:progress", "get", "kustomization", "shop")
-    wait_for_documented(namespace, "flux.md", "flux:waits", "describe", "kustomization", "shop")
-    wait_for_documented(namespace, "flux.md", "describe:waits", *DESCRIBE)
-    wait_for_documented(namespace, "flux.md", "log:waits", *LOG)
+    wait_for_output(namespace, "flux-progress", "get", "kustomization", "shop")
+    wait_for_output(namespace, "flux-waits", "describe", "kustomization", "shop")
+    wait_for_output(namespace, "flux-describe-waits", *DESCRIBE)
+    wait_for_output(namespace, "flux-log-waits", *LOG)
     events = namespace.kubectl("get", "events", "--field-selector=type=Warning", "-o=name")
     assert "pod" not in events
     namespace.apply(CACHE)
@@ -237,9 +237,9 @@ def test_missing_dependency_with_a_timeout(shop: Shop) -> None:
     limited = WAITING.replace("[cache.", '["--timeout=3s", cache.')
     shop.push(1, {"shop.yaml": limited})
     # Flux reports the same condition as for a gate without `--timeout`.
-    wait_for_documented(namespace, "flux.md", "flux:waits", "describe", "kustomization", "shop")
-    wait_for_documented(namespace, "flux.md", "describe:gave-up", *DESCRIBE)
-    wait_for_documented(namespace, "flux.md", "log:gave-up", *LOG)
+    wait_for_output(namespace, "flux-waits", "describe", "kustomization", "shop")
+    wait_for_output(namespace, "flux-describe-gave-up", *DESCRIBE)
+    wait_for_output(namespace, "flux-log-gave-up", *LOG)
     namespace.apply(CACHE)
     began = time.monotonic()
     until(lambda: not namespace.unready(), shop.problems)

@@ -12,7 +12,7 @@ from tests.cluster.bed import (
     Cluster,
     Namespace,
     Object,
-    documented,
+    expected_log,
     gate_result,
     ready_since,
 )
@@ -67,8 +67,8 @@ def test_job_writes_and_reads_a_file(story: Namespace) -> None:
     assert story.kubectl("logs", copy, "-c", "copy").endswith(CONTENT)
 
 
-def test_logs_are_documented(story: Namespace) -> None:
-    """The gates' logs contain the lines that the documentation shows.
+def test_logs(story: Namespace) -> None:
+    """The gates' logs contain the expected lines.
 
     A gate that has opened leaves no termination message.
     """
@@ -78,7 +78,7 @@ def test_logs_are_documented(story: Namespace) -> None:
         ("copy", story.pod("copy")),
     ):
         log = story.gate_log(pod)
-        assert set(documented(f"hdfs-{name}")) <= set(log), log
+        assert set(expected_log(f"hdfs-{name}")) <= set(log), log
         assert "message" not in first_gate(pod)
 
 

@@ -13,7 +13,7 @@ from tests.cluster.bed import (
     EXAMPLES,
     Cluster,
     Namespace,
-    documented,
+    expected_log,
     gate_result,
     ready_since,
     started_at,
@@ -54,15 +54,15 @@ def test_containers_start_in_order(story: Namespace) -> None:
     assert story.get("job", "migrate")["status"].get("failed", 0) == 0
 
 
-def test_logs_are_documented(story: Namespace) -> None:
-    """The gates' logs contain the lines that the documentation shows.
+def test_logs(story: Namespace) -> None:
+    """The gates' logs contain the expected lines.
 
     A gate that has opened leaves no termination message.
     """
     for app in ("migrate", "shop"):
         pod = story.pod(app)
         log = story.gate_log(pod)
-        assert set(documented(f"job-{app}")) <= set(log), log
+        assert set(expected_log(f"job-{app}")) <= set(log), log
         assert "message" not in gate_result(pod)
 
 

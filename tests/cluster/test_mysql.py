@@ -13,7 +13,7 @@ from tests.cluster.bed import (
     EXAMPLES,
     Cluster,
     Namespace,
-    documented,
+    expected_log,
     gate_result,
     ready_since,
     started_at,
@@ -48,20 +48,20 @@ def test_apps_start_after_their_dependencies(story: Namespace) -> None:
     assert started_at(orders) >= gate_result(orders)["finishedAt"] >= ready_since(pods["mysql-1"])
 
 
-def test_logs_are_documented(story: Namespace) -> None:
-    """The gates' logs contain the lines that the documentation shows.
+def test_logs(story: Namespace) -> None:
+    """The gates' logs contain the expected lines.
 
     A gate that has opened leaves no termination message.
     """
     shop, orders = story.pod("shop"), story.pod("orders")
     log = story.gate_log(shop)
-    assert set(documented("mysql-names")) <= set(log), log
+    assert set(expected_log("mysql-names")) <= set(log), log
     # `mysql-read` has a cluster IP, so its name resolves before any pod exists. This target is
     # ready first.
     ready = [line.split()[1] for line in log if line.startswith("ready: ")]
     assert ready == ["mysql-read.namespace.svc:", "mysql-0.mysql.namespace.svc:"]
     log = story.gate_log(orders)
-    assert set(documented("mysql-roles")) <= set(log), log
+    assert set(expected_log("mysql-roles")) <= set(log), log
     for pod in (shop, orders):
         assert gate_result(pod)["exitCode"] == 0
         assert "message" not in gate_result(pod)

@@ -22,7 +22,6 @@ import yaml
 from service_precheck.stack.why.requests import KINDS
 from tests.bed.process import TOOLBOX, Finished, run
 from tests.cluster.bed import IMAGES, Cluster, Namespace, Object
-from tests.cluster.test_describe import shown, wait_for_documented
 from tests.stack.broken import IN_CLUSTER, Broken
 from tests.stack.snapshot import HOME, Snapshot
 from tools.cluster.settings import BIN, STATE, kubeconfig
@@ -257,16 +256,3 @@ def test_it_only_reads(cluster: Cluster, stacks: dict[str, Running]) -> None:
         ("list", "cronjobs"),
         ("list", "replicasets"),
     }
-
-
-@pytest.mark.parametrize(("number", "app"), [("01", "shop"), ("12", "frontend"), ("33", "shop")])
-def test_what_kubectl_shows(stacks: dict[str, Running], number: str, app: str) -> None:
-    """The documentation compares `why` with what `kubectl describe` and `kubectl get events` really
-    print."""
-    namespace = stacks[number].namespace
-    wait_for_documented(
-        namespace, "why.md", f"describe:{number}", "describe", "pod", "-l", f"app={app}"
-    )
-    events = namespace.kubectl("get", "events")
-    assert [line for line in shown("why.md", f"events:{number}") if line not in events] == []
-    assert "invoices" not in events

@@ -15,7 +15,7 @@ from tests.cluster.bed import (
     Cluster,
     Namespace,
     addresses_since,
-    documented,
+    expected_log,
     gate_result,
     ready_since,
     until,
@@ -70,13 +70,15 @@ def test_servers_log_to_standard_error(story: Namespace) -> None:
     assert "binding to port" in story.kubectl("logs", "zookeeper-0")
 
 
-def test_logs_are_documented(story: Namespace) -> None:
-    """The gates' logs contain the lines that the documentation shows.
+def test_logs(story: Namespace) -> None:
+    """The gates' logs contain the expected lines.
 
     A gate that has opened leaves no termination message.
     """
     daemon, locks = story.pod("daemon"), story.pod("locks")
-    assert set(documented("zookeeper-names")) <= set(story.gate_log(daemon)), story.gate_log(daemon)
+    assert set(expected_log("zookeeper-names")) <= set(story.gate_log(daemon)), story.gate_log(
+        daemon
+    )
     log = story.gate_log(locks)
     ready = [line for line in log if line.startswith("ready: zookeeper:")]
     assert len(ready) == 1, log

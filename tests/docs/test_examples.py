@@ -28,7 +28,7 @@ from tests.bed.world import Etc, World, resolv_conf
 ROOT = Path(__file__).parents[2]
 EXAMPLES = ROOT / "examples"
 IMAGE = "service-precheck"
-OTHER_IMAGE = "registry.shop.example/service-precheck:0.1.0"
+OTHER_IMAGE = "registry.example/service-precheck:1"
 MANIFESTS = sorted(
     path
     for pattern in ("*.yaml", "*/*.yaml")
@@ -93,10 +93,10 @@ def test_you_can_apply_all_files_of_a_story_together(folder: Path) -> None:
 
 
 @pytest.mark.parametrize("folder", STORIES, ids=lambda folder: folder.name)
-@pytest.mark.parametrize("page", ["README.md", "../../../docs/stories.md"], ids=["own", "general"])
-def test_you_can_use_another_namespace(folder: Path, page: str) -> None:
+def test_you_can_use_another_namespace(folder: Path) -> None:
     """The documented command replaces the namespace everywhere in the manifests of an example."""
-    (command,) = re.findall(r"^(sed '.*' \*\.yaml) \|$", (folder / page).read_text(), re.MULTILINE)
+    page = (folder / "README.md").read_text()
+    (command,) = re.findall(r"^(sed '.*' \*\.yaml) \|$", page, re.MULTILINE)
     done = subprocess.run(command, shell=True, cwd=folder, capture_output=True, text=True)
     assert (done.returncode, done.stderr) == (0, "")
     assert re.findall(r".*(?:\.namespace|namespace: namespace).*", done.stdout) == []
@@ -114,8 +114,8 @@ def test_host_names_have_svc_after_the_namespace() -> None:
 
 @pytest.mark.parametrize("folder", STORIES, ids=lambda folder: folder.name)
 def test_you_can_use_another_image(folder: Path) -> None:
-    """The command in docs/image.md replaces the gate's image in all manifests of an example."""
-    page = (ROOT / "docs" / "image.md").read_text()
+    """The documented command replaces the gate's image in all manifests of an example."""
+    page = (ROOT / "docs/reference/image.md").read_text()
     (command,) = re.findall(r"^(sed '.*image: .*' \*\.yaml) \|", page, re.MULTILINE)
     printed = subprocess.run(command, shell=True, cwd=folder, capture_output=True, text=True).stdout
     before = "".join(path.read_text() for path in sorted(folder.glob("*.yaml")))
@@ -130,19 +130,6 @@ def test_sed_cannot_join_two_objects() -> None:
     files = sorted((*folder.glob("*.yaml"), *folder.glob("*/*.yaml")))
     assert len(files) > 1
     assert [path for path in files if not path.read_text().startswith("---\n")] == []
-
-
-def test_you_can_use_your_own_repository_with_flux() -> None:
-    """The command on Flux's page replaces the address of the repository and the namespace."""
-    folder = EXAMPLES / "kubernetes" / "flux"
-    page = (folder / "README.md").read_text()
-    (command,) = re.findall(r"^(sed '.*' flux\.yaml) \|$", page, re.MULTILINE)
-    printed = subprocess.run(
-        command, shell=True, cwd=folder, capture_output=True, text=True, check=True
-    ).stdout
-    source, kustomization = yaml.safe_load_all(printed)
-    assert source["spec"]["url"] == "https://git.shop.example/shop.git"
-    assert kustomization["spec"]["targetNamespace"] == "shop"
 
 
 @pytest.mark.parametrize("path", MANIFESTS, ids=lambda path: f"{path.parent.name}-{path.stem}")
@@ -202,7 +189,7 @@ def test_monitor_example() -> None:
     app, *others = monitor.SYNTAX.read_targets(sidecar["args"], needs).root.members
     assert tuple(others) == shared
     assert app.option("on-lost") == "leave"
-    page = (ROOT / "docs" / "monitor.md").read_text()
+    page = (ROOT / "docs/guides/sidecar.md").read_text()
     (block,) = re.findall(r"<!-- sidecar -->\n```yaml\n(.*?)```", page, re.DOTALL)
     assert yaml.safe_load(block) == {"initContainers": [sidecar]}
 

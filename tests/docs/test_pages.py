@@ -35,10 +35,20 @@ def test_links_work(page: Path) -> None:
         path, _, anchor = link.partition("#")
         target = (page.parent / path).resolve() if path else page
         assert target.exists(), f"{page.name}: {link}"
+        if page.is_relative_to(ROOT / "docs"):
+            is_on_site = target.is_file() and target.is_relative_to(ROOT / "docs")
+            assert is_on_site, f"{page.name}: the site does not contain {link}"
         if anchor:
             headings = re.findall(r"^#+ (.+)$", target.read_text(), re.MULTILINE)
             slugs = {re.sub(r"[^\w\- ]", "", h.lower()).replace(" ", "-") for h in headings}
             assert anchor in slugs, f"{page.name}: {link}"
+
+
+def test_paths_of_examples_on_pages_exist() -> None:
+    """The site cannot link to the examples, so its pages name their paths."""
+    for page in (ROOT / "docs").rglob("*.md"):
+        for path in re.findall(r"`(examples/[\w/.-]+)`", page.read_text()):
+            assert (ROOT / path).exists(), f"{page.name}: {path}"
 
 
 def test_make_targets_on_pages_exist() -> None:
@@ -166,17 +176,27 @@ def test_the_contributed_protocol_is_good_style(contribution: Path) -> None:
 
 
 def test_architecture_lists_every_room() -> None:
-    """The architecture page links to each module and folder at the top of the package."""
-    page = (ROOT / "docs/architecture.md").read_text()
-    package = ROOT / "src/service_precheck"
-    for room in package.iterdir():
-        if room.name not in ("__init__.py", "__pycache__", "py.typed"):
-            assert f"](../src/service_precheck/{room.name})" in page, room.name
+    """The architecture page lists each room in the layer that the import rules give it."""
+    page = (ROOT / "docs/explanations/architecture.md").read_text()
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text())
+    layers = project["tool"]["importlinter"]["contracts"][0]["layers"]
+    assert set(re.findall(r"^\| (\d+) \| `(\w+)", page, re.MULTILINE)) == {
+        (str(number), room)
+        for number, layer in enumerate(reversed(layers), 1)
+        for room in layer.split(" | ")
+    }
+
+
+def test_architecture_names_files_that_exist() -> None:
+    """Each path on the architecture page exists in the package or in the repository."""
+    page = (ROOT / "docs/explanations/architecture.md").read_text()
+    for path in re.findall(r"`(\w+/[\w/.]*)`", page):
+        assert (ROOT / "src/service_precheck" / path).exists() or (ROOT / path).exists(), path
 
 
 def test_architecture_names_every_import_rule() -> None:
     """The architecture page has a rule for each contract of the import linter."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())
-    page = (ROOT / "docs/architecture.md").read_text()
+    page = (ROOT / "docs/explanations/architecture.md").read_text()
     for contract in project["tool"]["importlinter"]["contracts"]:
         assert f"**{contract['name']}**" in page

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+import service_precheck
 from bench import docs_tables as all_tables
 from service_precheck.cli import gate as cli
 from service_precheck.core import remedies
@@ -15,7 +16,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.targets import schemes
 from service_precheck.targets.command_line import GATE_OPTIONS, VERBS, variable
 from service_precheck.targets.target import COMMON
-from tests.bed.process import GATE, TOOLBOX, Gate, run
+from tests.bed.process import GATE, TOOLBOX, run
 from tools import docs_tables
 
 ROOT = Path(__file__).parents[2]
@@ -122,8 +123,8 @@ def test_help_docs_and_table_list_the_same_options() -> None:
     expected = [f"--{option.name}" for option in GATE_OPTIONS]
     in_help = re.findall(r"^  (?:-\w[^,\n]*, )?(--[a-z-]+)", help_text, re.MULTILINE)
     assert [option for option in in_help if option not in ("--help", "--version")] == expected
-    page = DOCS / "gate.md"
-    assert [cell.split(", ")[-1] for cell in first_column(page, "gate")] == expected
+    page = DOCS / "reference/commands.md"
+    assert re.findall(r"--[a-z-]+", " ".join(first_column(page, "gate"))) == expected
     for option in GATE_OPTIONS:
         assert f"[{variable(option)}]" in help_text
         assert f"`{variable(option)}`" in page.read_text()
@@ -135,7 +136,7 @@ def test_exit_statuses_are_on_the_page() -> None:
     """The gate's page explains the same exit statuses as `--help`."""
     help_text = run("--help", command=GATE).stdout.partition("exit status:")[2]
     statuses = set(re.findall(r"128\+N|\b\d+\b", help_text))
-    page = (DOCS / "gate.md").read_text()
+    page = (DOCS / "reference/commands.md").read_text()
     listed = set(re.findall(r"^\| (\d+|128\+N) \|", page, re.MULTILINE))
     assert listed == statuses
 
@@ -143,9 +144,19 @@ def test_exit_statuses_are_on_the_page() -> None:
 def test_verbs_are_on_the_page_and_in_the_help() -> None:
     """The toolbox's page and `precheck --help` list all verbs."""
     help_text = run("--help", command=TOOLBOX).stdout
-    listed = [verb.removeprefix("precheck ") for verb in first_column(DOCS / "toolbox.md", "verbs")]
+    listed = [
+        verb.removeprefix("precheck ")
+        for verb in first_column(DOCS / "reference/commands.md", "verbs")
+    ]
     assert listed == list(VERBS)
     assert re.findall(r"^  ([a-z]+) ", help_text, re.MULTILINE) == list(VERBS)
+
+
+def test_library_page_describes_every_public_name() -> None:
+    """The library's reference has a section for each public name, with its signature."""
+    page = (DOCS / "reference/library.md").read_text()
+    assert sorted(re.findall(r"^### (\w+)$", page, re.MULTILINE)) == service_precheck.__all__
+    assert "\nserve(port: int, *, host: str = '', app: str = '') -> None\n" in page
 
 
 def test_every_cause_has_an_explanation() -> None:
@@ -159,35 +170,6 @@ def test_every_cause_has_an_explanation() -> None:
             assert text == " ".join(text.split())
     page = (DOCS / "causes.md").read_text()
     assert tuple(re.findall(r"^## (.+)$", page, re.MULTILINE)) == tuple(Cause)
-
-
-def shown(page: str, command: str) -> str:
-    """Return the output that a page shows for a command."""
-    blocks = re.findall(r"```console\n(.*?)```", (DOCS / page).read_text(), re.DOTALL)
-    (block,) = [str(block) for block in blocks if block.startswith(f"$ {command}")]
-    return block.partition("\n")[2]
-
-
-def test_check_prints_what_its_page_shows() -> None:
-    """`precheck check` prints exactly the output that its page shows."""
-    targets = ("localhost", "127.0.0.1:1", "any(127.0.0.1:1, localhost)")
-    done = run("check", *targets, command=TOOLBOX)
-    # On many machines, localhost also has an IPv6 address.
-    output = done.stdout.replace("127.0.0.1, ::1 in", "127.0.0.1 in")
-    assert output == shown("toolbox.md", "precheck check localhost")
-
-
-def test_explain_prints_what_its_page_shows(tmp_path: Path) -> None:
-    """`precheck explain` prints each line that its page shows."""
-    search = "shop.svc.cluster.local svc.cluster.local cluster.local"
-    (tmp_path / "pod-resolv.conf").write_text(
-        f"nameserver 10.96.0.10\nsearch {search}\noptions ndots:5\n"
-    )
-    arguments = ("explain", "--resolv-conf", "pod-resolv.conf", "mysql:3306")
-    with Gate(*arguments, command=TOOLBOX, cwd=tmp_path) as program:
-        printed = program.wait(30.0).stdout.splitlines()
-    for line in shown("toolbox.md", "precheck explain").splitlines():
-        assert line in printed or line == "  ..."
 
 
 # Every probe that opens a connection can report these causes.

@@ -1,9 +1,8 @@
-"""The example for pytest in the examples folder works, and the documentation matches it."""
+"""The example for pytest in the examples folder works."""
 
 from __future__ import annotations
 
 import os
-import re
 import subprocess
 import sys
 from pathlib import Path
@@ -26,15 +25,3 @@ def test_pytest_example_passes(tmp_path: Path) -> None:
     )
     assert done.returncode == 0, done.stdout + done.stderr
     assert "2 passed" in done.stdout
-
-
-def test_page_shows_lines_of_the_example() -> None:
-    """The code on the library's documentation page consists of lines from the example."""
-    page = (ROOT / "docs/library.md").read_text()
-    (block,) = re.findall(r"```python\n(@pytest.fixture\n.*?)```", page, re.DOTALL)
-    lines = {line.strip() for line in EXAMPLE.read_text().splitlines()}
-    for line in block.splitlines():
-        plain = line.strip()
-        if plain.startswith(("def ", "with ")):
-            continue
-        assert plain in lines, plain

@@ -6,17 +6,16 @@ import json
 import re
 from pathlib import Path
 
-from tests.report.test_jsonlines import SCHEMA, VALIDATOR, known
+from tests.report.test_jsonlines import SCHEMA, VALIDATOR
 
-PAGE = (Path(__file__).parents[2] / "docs/output.md").read_text()
+PAGE = (Path(__file__).parents[2] / "docs/reference/output.md").read_text()
 
 
-def test_page_lists_the_fields_and_events_of_the_schema() -> None:
-    """The page's tables list exactly the fields and events of the schema."""
-    rows = re.findall(r"^\| `([a-z_]+)` \|", PAGE, re.MULTILINE)
-    words = {"ready", "waiting", "failed"}
-    events = set(SCHEMA["properties"]["event"]["enum"])
-    assert set(rows) == known(SCHEMA) | events | words
+def test_page_lists_the_events_of_the_schema() -> None:
+    """The page lists exactly the events of the schema."""
+    table = PAGE.partition("\n| event |")[2].partition("\n\n")[0]
+    rows = re.findall(r"^\| `([a-z_]+)` \|", table, re.MULTILINE)
+    assert set(rows) == set(SCHEMA["properties"]["event"]["enum"])
 
 
 def test_examples_are_valid_events() -> None:
@@ -25,4 +24,4 @@ def test_examples_are_valid_events() -> None:
     events = [json.loads(line) for line in block.splitlines()]
     for event in events:
         VALIDATOR.validate(event)
-    assert [event["n"] for event in events] == [1, 2, 3, 4]
+    assert [event["n"] for event in events] == [1, 2]

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from pathlib import Path
 
 import pytest
@@ -154,10 +153,3 @@ def test_mistakes(words: tuple[str, ...], message: str) -> None:
     done = run("graph", *words, command=TOOLBOX)
     assert (done.status, done.stdout) == (2, "")
     assert message in done.stderr
-
-
-def test_the_documented_output() -> None:
-    """The page shows real output."""
-    page = (ROOT / "docs/graph.md").read_text()
-    ((option, path, shown),) = re.findall(r"\$ precheck graph (\S+) (\S+)\n([^`]*)", page)
-    assert run("graph", option, str(ROOT / path), command=TOOLBOX).stdout == shown

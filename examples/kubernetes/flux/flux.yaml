@@ -1,7 +1,4 @@
 ---
-# Flux applies a folder of a git repository and keeps it applied. The Kustomization is Ready when every
-# workload is. Until the timeout, Flux reports progress. After it, Flux reports a failure and restarts
-# nothing.
 apiVersion: source.toolkit.fluxcd.io/v1
 kind: GitRepository
 metadata:
@@ -18,7 +15,7 @@ metadata:
 spec:
   sourceRef: {kind: GitRepository, name: shop}
   path: ./
-  targetNamespace: namespace
+  targetNamespace: shop
   prune: true
   wait: true
   interval: 10m

@@ -120,7 +120,7 @@ def group_verdict(group: Group, ready: bool, members: tuple[State, ...]) -> Verd
             return Verdict(Cause.NOT_READY, f"{verdict.seen}, so it is still there", verdict.hint)
         # The usual hint is to create the object, but the operator wants it to be gone.
         is_missing = verdict.cause in (Cause.MISSING_OBJECT, Cause.NO_SUCH_DATABASE)
-        hint = "this does not prove that it is gone; see not(...) in docs/targets.md"
+        hint = "this does not prove that it is gone; see not(...) in docs/reference/targets.md"
         seen = f"{verdict.seen}, so it may still be there"
         return verdict.replace(
             seen=seen, hint=hint if is_missing and not verdict.inconclusive else verdict.hint

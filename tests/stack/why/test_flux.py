@@ -85,7 +85,7 @@ def test_the_first_failure(question: str) -> None:
     apply(chain(snapshot, target=""), snapshot.manifest("Deployment", "orders"))
     assert causes(snapshot, question) == ["flux kustomization/base"]
     assert REJECTED in snapshot.text(question)
-    assert snapshot.text("orders") in (ROOT / "docs/flux.md").read_text()
+    assert snapshot.text("orders") in (ROOT / "docs/guides/why.md").read_text()
     assert not any("secret" in request for request in snapshot.requests)
 
 

@@ -19,7 +19,7 @@ SCHEMA = json.loads((ROOT / "docs/schemas/why-v1.json").read_text())
 EXAMPLE = re.compile(r"<!-- why:(\d+) ?(\S*) -->\n```console\n\$ (.*)\n((?:(?!```).*\n)*)```")
 EXAMPLES = [
     example
-    for page in ("README.md", "docs/why.md")
+    for page in ("README.md", "docs/guides/why.md")
     for example in EXAMPLE.findall((ROOT / page).read_text())
 ]
 # Only logs show what these stacks wait for, or why.

@@ -1,6 +1,6 @@
 """Read which dependencies block a gate, from its lines, JSON events or termination log.
 
-docs/output.md describes these formats.
+docs/reference/output.md describes these formats.
 """
 
 from __future__ import annotations
