@@ -15,7 +15,7 @@ import http.client
 import shlex
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Self
 
@@ -61,14 +61,20 @@ class Shop:
         self._exit.close()
 
     @contextlib.contextmanager
-    def run(self, example: str, command: str, package: Path = SOURCE) -> Iterator[Gate]:
-        """Run a command in the folder of an example, in a new pod.
+    def run(
+        self,
+        example: str | Path,
+        command: str,
+        package: Path = SOURCE,
+        variables: Mapping[str, str] | None = None,
+    ) -> Iterator[Gate]:
+        """Run a command in the folder of an example, or in an absolute path, in a new pod.
 
         `package` contains service_precheck.
         """
         program, *arguments = shlex.split(command)
         words = [str(Path(sys.executable).with_name(program)), *arguments]
-        environment = {"PYTHONPATH": str(package)}
+        environment = {"PYTHONPATH": str(package), **(variables or {})}
         with Pod() as pod:
             place: list[Wrapper] = [self.world, self._etc, pod]
             folder = EXAMPLES / example

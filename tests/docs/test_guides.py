@@ -1,0 +1,79 @@
+"""The examples in the guides work. Those that need servers are in `tests/examples/real`, and
+those that need Kubernetes are in `tests/cluster`."""
+
+from __future__ import annotations
+
+import re
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+import yaml
+
+from service_precheck.cli.gate import understand
+from tests.bed.guides import DOCS, ROOT, blocks, commands, guide
+from tests.bed.ports import free_port
+from tests.bed.process import TOOLBOX, Gate, run
+
+RUN = re.compile(r"<!-- run -->\n```console\n\$ precheck (.*?)\n(.*?)```", re.DOTALL)
+RUNS = [found for page in sorted(DOCS.rglob("*.md")) for found in RUN.findall(page.read_text())]
+
+
+def test_first_success() -> None:
+    """The gate on the first page waits for the server, and then runs its command."""
+    port = str(free_port())
+    page = (DOCS / "README.md").read_text().replace("8000", port)
+    _, (_, *arguments), (_, *server) = commands(page)
+    with Gate(*arguments) as gate:
+        gate.wait_output("[refused]")
+        with Gate(*server, command=[sys.executable]):
+            done = gate.wait()
+    assert (done.status, done.stdout) == (0, "started\n")
+
+
+@pytest.mark.parametrize(("command", "shown"), RUNS, ids=[command for command, _ in RUNS])
+def test_shown_output(command: str, shown: str) -> None:
+    """A command after the mark `run` prints what its page shows. `...` stands for any lines."""
+    printed = run(*shlex.split(command), command=TOOLBOX, cwd=ROOT).stdout
+    pattern = ".*".join(map(re.escape, shown.split("...\n")))
+    assert re.fullmatch(pattern, printed, re.DOTALL), printed
+
+
+def test_every_sample_of_manifests_is_in_use() -> None:
+    """The guides run `graph`, `suggest` and `lint` on the samples."""
+    folder = str(Path("examples", "manifests"))
+    verbs = {command.split()[0] for command, _ in RUNS if folder in command}
+    assert verbs == {"graph", "suggest", "lint"}
+
+
+@pytest.mark.parametrize("name", ["kubernetes", "pods"])
+def test_targets_for_pods_are_valid(name: str) -> None:
+    """The gate accepts the `args` of each init container on the page."""
+    for block in map(yaml.safe_load, blocks(guide(name), "yaml")):
+        (gate,) = block.get("spec", block).get("initContainers", [block])
+        assert understand(gate["args"], {}).root.members
+
+
+def test_repository_for_flux(tmp_path: Path) -> None:
+    """The Flux guide creates a repository that has no errors in the Kustomization's namespace.
+
+    Its gates use the image that the guide has pushed.
+    """
+    page = guide("flux")
+    for name in ("clone", "shop"):
+        (tmp_path / name).mkdir()
+    (tmp_path / "clone/examples").symlink_to(ROOT / "examples")
+    push, copy, _ = blocks(page, "sh")
+    # BSD's sed needs an argument after -i.
+    subprocess.run(
+        ["sh", "-ec", copy.replace(" -i ", " -i.old ")], cwd=tmp_path / "clone", check=True
+    )
+    _, kustomization = yaml.safe_load_all(blocks(page, "yaml")[0])
+    namespace = kustomization["spec"]["targetNamespace"]
+    done = run("lint", "-n", namespace, str(tmp_path / "shop"), command=TOOLBOX)
+    assert done.status == 0, done.stdout
+    text = "".join(path.read_text() for path in (tmp_path / "shop").glob("*.yaml"))
+    assert set(re.findall(r"\.(\w+)\.svc", text)) == {namespace}
+    assert set(re.findall(r"image: (.*precheck.*)", text)) == {push.split()[-1]}

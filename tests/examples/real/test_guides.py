@@ -1,0 +1,116 @@
+"""The steps of the guides for Django, FastAPI and Compose succeed with real servers."""
+
+from __future__ import annotations
+
+import shlex
+from pathlib import Path
+
+import pytest
+import yaml
+
+from tests.bed.fixtures import Enter
+from tests.bed.guides import DOCS, ROOT, blocks, commands, guide
+from tests.bed.process import Gate
+from tests.bed.world import Etc, World
+from tests.examples.shop import APP, Shop
+from tests.protocols.mysql.mariadb import MariaDB
+from tests.protocols.redis.server import Redis
+
+pytestmark = pytest.mark.timeout(180)
+
+DATABASES = """
+DATABASES["default"] = {
+    "ENGINE": "django.db.backends.postgresql", "HOST": "db.shop.svc", "NAME": "blog", "USER": "app"
+}
+"""
+
+
+def append(path: Path, text: str) -> None:
+    path.write_text(f"{path.read_text()}\n{text}")
+
+
+def test_django(shop: Shop, tmp_path: Path) -> None:
+    """A new project waits for its database and its migrations, and then serves the pages."""
+    page = guide("django")
+    in_settings, in_wsgi = blocks(page, "python")
+    _, wait, migrate, wait_for_migrations, serve = map(shlex.join, commands(page))
+    with shop.run(tmp_path, "django-admin startproject blog .") as program:
+        assert program.wait().status == 0
+    append(tmp_path / "blog/settings.py", DATABASES + in_settings)
+    append(tmp_path / "blog/wsgi.py", in_wsgi)
+    with shop.run(tmp_path, wait) as gate:
+        gate.wait_output("[no-such-database]")
+        shop.database.sql("CREATE DATABASE blog OWNER app")
+        assert gate.wait().status == 0
+    with shop.run(tmp_path, wait_for_migrations) as gate:
+        gate.wait_output("waiting: migrations")
+        with shop.run(tmp_path, migrate) as program:
+            assert program.wait().status == 0
+        assert gate.wait().status == 0
+    with shop.run(tmp_path, serve) as server:
+        shop.wait_for(server, lambda: shop.get("/readyz") == (200, "pass\n"))
+        shop.wait_for(server, lambda: shop.get("/", APP, "localhost")[0] == 200)
+        assert shop.get("/")[0] == 200
+
+
+def test_django_settings(shop: Shop, tmp_path: Path) -> None:
+    """The app accepts the setting `PRECHECK` as the reference shows it."""
+    (setting,) = blocks((DOCS / "reference/django.md").read_text(), "python")
+    example = (ROOT / "examples/python/django/shop/settings.py").read_text()
+    broker = 'CELERY_BROKER_URL = "redis://queue.shop.svc"'
+    (tmp_path / "settings.py").write_text(f"{example}\n{broker}\n{setting}")
+    with shop.run(tmp_path, "python -m django precheck --settings=settings") as gate:
+        gate.wait_output("waiting: payments")
+        gate.wait_output("takes writes")
+
+
+def test_fastapi(shop: Shop, tmp_path: Path) -> None:
+    """The application starts after its database, and stays in service when it loses it."""
+    page = guide("fastapi")
+    (tmp_path / "main.py").write_text(*blocks(page, "python"))
+    _, (_, assignment), serve = commands(page)
+    name, _, url = assignment.partition("=")
+    shop.database.crash()
+    with shop.run(tmp_path, shlex.join(serve), variables={name: url}) as server:
+        try:
+            shop.wait_for(server, lambda: "refused" in shop.get("/")[1])
+            assert shop.get("/readyz")[0] == 503
+            assert "startup complete" not in server.stderr
+        finally:
+            shop.database.start()
+        shop.wait_for(server, lambda: shop.get("/readyz") == (200, "pass\n"))
+        assert shop.get("/", APP) == (200, '{"database":true}')
+        shop.database.crash()
+        try:
+            shop.wait_for(server, lambda: shop.get("/", APP) == (200, '{"database":false}'))
+            assert shop.get("/readyz") == (200, "warn\n")
+        finally:
+            shop.database.start()
+
+
+def test_compose(enter: Enter) -> None:
+    """The gate's command waits until both servers accept writes from the application.
+
+    There is no Docker engine here. So the test gives the servers their names, the gate its secret,
+    and the database the account that its image would create.
+    """
+    compose = yaml.safe_load(*blocks(guide("compose"), "yaml"))
+    secret = ROOT / "examples/compose" / compose["secrets"]["db"]["file"]
+    services = compose["services"]
+    arguments = [
+        word.replace("/run/secrets/db", str(secret)) for word in services["ready"]["command"]
+    ]
+    world = enter(World())
+    etc = enter(Etc(hosts="127.0.0.1 db cache\n"))
+    gate = enter(Gate(*arguments, inside=[world, etc]))
+    gate.wait_output("[refused]")
+    enter(Redis(port=6379, inside=(world,)))
+    gate.wait_output("ready: redis://cache")
+    database = enter(MariaDB("--port=3306", "--read-only", inside=[world]))
+    variables = services["db"]["environment"]
+    name, user = variables["MARIADB_DATABASE"], variables["MARIADB_USER"]
+    database.sql(f"CREATE DATABASE {name}")
+    database.sql(f"GRANT ALL ON {name}.* TO {user} IDENTIFIED BY '{secret.read_text().strip()}'")
+    gate.wait_output("[read-only]")
+    database.sql("SET GLOBAL read_only = 0")
+    assert gate.wait().status == 0
