@@ -3,7 +3,7 @@
 #   PYTHON=...   the interpreter (default: the first Python 3.11 or later that is found)
 #   WORKERS=...  the number of test processes (default: one for each core, but at least 4,
 #                because most tests mostly wait)
-#   WAIT4X=...   the full build of wait4x, for `make bench` (docs/benchmarks/README.md)
+#   WAIT4X=...   the full build of wait4x, for `make bench` (docs/explanations/benchmarks.md)
 #   ARGS=...     more arguments for the command, in the targets for tests, benchmarks, demo, docs
 #                and lock
 
@@ -65,7 +65,7 @@ newest-test: .venv/newest/stamp ## test with the newest libraries (downloads the
 	.venv/newest/bin/python -m pytest $(LIBRARY_TESTS) $(ARGS)
 
 .PHONY: system-test
-system-test: .venv/dev.stamp servers ## run the tests that need root or other programs (installs DNS servers, proxies and Chromium)
+system-test: .venv/dev.stamp .venv/docs.stamp servers ## run the tests that need root or other programs (installs DNS servers, proxies and Chromium)
 	$(PYTEST) $(LOCAL_TESTS) -m system $(ARGS)
 
 .PHONY: macos-test
@@ -106,6 +106,10 @@ docs: .venv/dev.stamp ## update the tables and the picture of the monitor's page
 	$(BIN)/python -m bench.docs_tables $(ARGS)
 	$(BIN)/python -m tools.page_picture
 
+.PHONY: site
+site: .venv/docs.stamp ## build the documentation's site in build/site, and check its links
+	$(BIN)/python -m tools.site
+
 .PHONY: picture
 picture: .venv/dev.stamp ## create the picture in the README from a real run (needs root and Debian)
 	@$(BIN)/python -m tools.servers base services
@@ -117,7 +121,7 @@ format: .venv/dev.stamp ## format the code and apply the linter's automatic fixe
 	$(BIN)/ruff check --fix .
 
 .PHONY: coverage
-coverage: .venv/dev.stamp servers ## run the main tests and report their branch coverage
+coverage: .venv/dev.stamp .venv/docs.stamp servers ## run the main tests and report their branch coverage
 	$(BIN)/coverage erase
 	$(BIN)/coverage run -m pytest $(LOCAL_TESTS) $(ARGS)
 	$(BIN)/coverage combine --quiet
@@ -170,7 +174,7 @@ lock: python ## pin the packages in requirements (ARGS=--upgrade for newer versi
 	test -x .venv-lock/bin/uv || { "$(PYTHON)" -m venv .venv-lock && \
 		.venv-lock/bin/python -m pip install --quiet $(UV); }
 	$(LOCK) --universal --output-file requirements/dev.txt requirements/dev.in pyproject.toml
-	for name in airflow build fuzz; do \
+	for name in airflow build docs fuzz; do \
 		$(LOCK) --universal --output-file requirements/$$name.txt requirements/$$name.in || exit; \
 	done
 	$(LOCK) --python-platform linux --constraints requirements/dev.txt \
@@ -184,7 +188,7 @@ lock: python ## pin the packages in requirements (ARGS=--upgrade for newer versi
 
 .PHONY: clean
 clean: ## remove all files that the other targets created here
-	rm -rf .venv .venv-lock build dist .coverage .coverage.* .hypothesis .import_linter_cache \
+	rm -rf .venv .venv-lock .cache build dist .coverage .coverage.* .hypothesis .import_linter_cache \
 		.mypy_cache .pytest_cache .ruff_cache
 	find . -path ./.git -prune -o -type d -name __pycache__ -prune -exec rm -rf {} +
 
@@ -228,6 +232,11 @@ python:
 .venv/%/stamp: requirements/%.txt pyproject.toml | .venv/%/bin/python
 	$(@D)/bin/python -m pip install --quiet --no-deps --require-hashes -r $<
 	$(@D)/bin/python -m pip install --quiet --no-deps --no-build-isolation --editable .
+	@touch $@
+
+.venv/docs.stamp: requirements/docs.txt | .venv/bin/python
+	$(BIN)/python -m venv .venv/docs
+	.venv/docs/bin/python -m pip install --quiet --no-deps --require-hashes -r $<
 	@touch $@
 
 .venv/fuzz.stamp: requirements/fuzz.txt | .venv/dev.stamp

@@ -1,5 +1,5 @@
 # Runs `.ci/run`, which includes every test, `make test` on each supported Python version, `make macos-test` on macOS,
-# and the kubectl plugin on Windows.
+# the kubectl plugin on Windows, and the build of the documentation's site.
 name: ci
 
 on:
@@ -59,6 +59,14 @@ jobs:
         if: matrix.python == '3.15'
       - run: make check
       - run: make test
+
+  # `whole` also tests the site in a browser.
+  site:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v4
+      - run: make site
 
   macos:
     runs-on: macos-latest

@@ -1,0 +1,42 @@
+# The site's navigation. `make site` fails if it lacks a page.
+nav:
+  - Get started: README.md
+  - Guides:
+      - Kubernetes: guides/kubernetes.md
+      - Flux: guides/flux.md
+      - Docker Compose: guides/compose.md
+      - CI: guides/ci.md
+      - pytest: guides/pytest.md
+      - Django: guides/django.md
+      - FastAPI: guides/fastapi.md
+  - Write gates:
+      - Generate the gates: guides/suggest.md
+      - Replace a wait loop: guides/migrate.md
+      - Configure the container: guides/pods.md
+      - Log in with AWS: guides/aws.md
+      - Check your manifests: guides/lint.md
+  - Find a fault:
+      - A stack is not up: guides/why.md
+      - A gate keeps waiting: guides/troubleshooting.md
+  - Keep watching:
+      - In Python: guides/monitor.md
+      - With a sidecar: guides/sidecar.md
+      - Track your calls: guides/calls.md
+  - Reference:
+      - reference/targets.md
+      - reference/commands.md
+      - reference/causes.md
+      - reference/output.md
+      - reference/why.md
+      - reference/lint.md
+      - reference/library.md
+      - reference/monitor.md
+      - reference/django.md
+      - reference/image.md
+  - Schemes: schemes
+  - Explanations:
+      - explanations/waiting.md
+      - explanations/benchmarks.md
+      - explanations/alternatives.md
+      - explanations/architecture.md
+      - Decisions: decisions
