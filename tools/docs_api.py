@@ -27,7 +27,7 @@ def describe(name: str) -> str:
         parts.append(signature(name, value))
     elif issubclass(value, Exception):
         parts.append(f"Inherits from {listed([base.__name__ for base in value.__bases__])}.")
-    else:
+    elif dataclasses.is_dataclass(value):
         parts.append(f"Attributes: {listed([field.name for field in dataclasses.fields(value)])}.")
     parts.append(docstring(value))
     members = vars(value) if inspect.isclass(value) else {}
