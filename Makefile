@@ -3,7 +3,7 @@
 #   PYTHON=...   the interpreter (default: the first Python 3.11 or later that is found)
 #   WORKERS=...  the number of test processes (default: one for each core, but at least 4,
 #                because most tests mostly wait)
-#   WAIT4X=...   the full build of wait4x, for `make bench` (docs/explanations/benchmarks.md)
+#   WAIT4X=...   the full build of wait4x, for `make bench` (docs/benchmarks/README.md)
 #   ARGS=...     more arguments for the command, in the targets for tests, benchmarks, demo, docs
 #                and lock
 
