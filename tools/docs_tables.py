@@ -11,6 +11,10 @@ replaces everything between them:
 | `gate`           | the options of the gate and their variables                              |
 | `verb:NAME`      | the options of a `precheck` command                                      |
 | `verbs`          | all `precheck` commands                                                  |
+| `kinds`          | the kinds of cause that `precheck why` names                             |
+| `rules`          | the rules of `precheck lint`                                             |
+| `api:NAME`       | the signature and the docstring of a public name of the library          |
+| `file:PATH`      | a file as a fenced block; PATH starts at the root of the repository      |
 
 `tools.scheme_tables` has the marks for schemes and causes. `bench.docs_tables` adds the tables with
 results of the benchmark.
@@ -22,11 +26,12 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from service_precheck.cli import check, explain, graph, lint, monitor, rbac, why
+from service_precheck.cli import check, demo, explain, graph, lint, monitor, rbac, suggest, why
+from service_precheck.stack.lint.findings import DESCRIPTIONS
 from service_precheck.stack.why.answer import KINDS
 from service_precheck.targets.command_line import GATE_OPTIONS, VERBS, spellings, variable
 from service_precheck.targets.values import FLAG
-from tools import scheme_tables
+from tools import docs_api, scheme_tables
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -37,7 +42,7 @@ ROOT = Path(__file__).resolve().parent.parent
 DOCS = ROOT / "docs"
 # Tests find examples by similar marks, which have no end.
 MARKS = re.compile(
-    r"^<!-- ([a-z]+(?::[a-z0-9-]+)?) -->\n((?:(?!<!--).*\n)*)<!-- end -->$", re.MULTILINE
+    r"^<!-- ([a-z]+(?::[\w./-]+)?) -->\n((?:(?!<!--).*\n)*)<!-- end -->$", re.MULTILINE
 )
 VERB_OPTIONS = {
     "check": check.OPTIONS,
@@ -47,6 +52,8 @@ VERB_OPTIONS = {
     "monitor": monitor.OPTIONS,
     "graph": graph.OPTIONS,
     "rbac": rbac.OPTIONS,
+    "suggest": suggest.OPTIONS,
+    "demo": demo.OPTIONS,
 }
 
 
@@ -55,12 +62,17 @@ def content(mark: str, docs: Path) -> str:
     kind, _, name = mark.partition(":")
     if kind in scheme_tables.KINDS:
         return scheme_tables.content(mark, docs)
+    if kind == "api":
+        return docs_api.describe(name)
+    if kind == "file":
+        return fenced(ROOT / name)
     if kind == "verb":
-        return options(VERB_OPTIONS[name], "--")
+        return verb_options(name)
     return {
         "gate": gate,
         "verbs": verbs,
         "kinds": kinds,
+        "rules": rules,
     }[mark]()
 
 
@@ -93,6 +105,13 @@ def table(heads: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
     )
 
 
+def fenced(path: Path) -> str:
+    """Return a file as a block of code, without the `---` at the start of a manifest."""
+    language = {".py": "python", ".yml": "yaml", "": "text"}.get(path.suffix, path.suffix[1:])
+    text = path.read_text().removeprefix("---\n")
+    return f"```{language}\n{text}```\n"
+
+
 def code(text: str) -> str:
     return f"`{text}`" if text else ""
 
@@ -108,34 +127,39 @@ def default(option: Option) -> str:
 
 def meaning(option: Option) -> str:
     repeated = " (may be repeated)" if option.many else ""
-    masked = " (its value is never shown)" if option.secret else ""
-    if option.name == "proxy":
-        masked = " (messages can show its host and port, but never its password)"
-    return f"{option.meaning}{repeated}{masked}"
+    return f"{option.meaning}{repeated}"
 
 
-def options(rows: Iterable[Option], prefix: str = "#") -> str:
-    rows = list(rows)
-    if not rows:
-        return "None.\n"
-    return table(
-        ("option", "value", "default", "meaning"),
-        ((code(f"{prefix}{row.name}"), value(row), default(row), meaning(row)) for row in rows),
-    )
+def option_row(option: Option, names: Iterable[str], *more: str) -> tuple[str, str]:
+    """Return the usage of an option, and its meaning. Two columns also fit a phone."""
+    # The site would show the backslash that a table needs before a `|`.
+    choices = option.kind.shape.split("|")
+    usage = ", ".join(map(code, names))
+    if len(choices) > 1 and option.kind is not FLAG:
+        more = (f"Values: {', '.join(map(code, choices))}.", *more)
+    else:
+        usage = f"{usage} {value(option)}".strip()
+    text = meaning(option)
+    if default(option):
+        text += f" (default: {default(option)})"
+    return usage, " ".join((f"{text}.", *more)) if more else text
+
+
+def verb_options(name: str) -> str:
+    rows = (option_row(option, [f"--{option.name}"]) for option in VERB_OPTIONS[name])
+    return table(("option", "meaning"), rows)
 
 
 def gate() -> str:
-    rows = [
-        (
-            ", ".join(map(code, spellings(option))),
-            value(option),
-            default(option),
-            code(variable(option)),
-            meaning(option),
-        )
+    rows = (
+        option_row(option, spellings(option), f"Variable: {code(variable(option))}.")
         for option in GATE_OPTIONS
-    ]
-    return table(("option", "value", "default", "variable", "meaning"), rows)
+    )
+    return table(("option", "meaning"), rows)
+
+
+def rules() -> str:
+    return table(("rule", "mistake"), ((code(rule), text) for rule, text in DESCRIPTIONS.items()))
 
 
 def verbs() -> str:
