@@ -263,28 +263,20 @@ def test_compose_example() -> None:
     assert after == {"ready": {"condition": "service_completed_successfully"}}
 
 
-@pytest.mark.parametrize("name", ["github.yml", "gitlab.yml"])
-def test_ci_examples(name: str) -> None:
-    """Each example of a CI pipeline runs the gate with valid arguments and a time limit."""
-    text = (EXAMPLES / "ci" / name).read_text()
-    yaml.safe_load(text)
-    lines = [line.strip(" -") for line in text.splitlines() if "service-precheck --" in line]
-    (line,) = [line.removeprefix("run: ") for line in lines]
+def test_gitlab_example() -> None:
+    """The example for GitLab runs the gate with valid arguments and a time limit."""
+    _, line = yaml.safe_load((EXAMPLES / "ci/gitlab.yml").read_text())["integration"]["script"]
     command = understand(shlex.split(line)[1:], {})
     assert command.options["timeout"] == 120.0
     assert [str(leaf.port) for leaf in leaves(command.root)] == ["3306"]
 
 
-@pytest.mark.parametrize("name", ["github-lint.yml", "github-code-scanning.yml", "gitlab-lint.yml"])
 @pytest.mark.parametrize(
     ("stack", "status"), [("48-all-is-up", 0), ("33-two-wait-for-each-other", 1)]
 )
-def test_lint_jobs(name: str, stack: str, status: int, tmp_path: Path) -> None:
-    """Each example of a job installs `lint`, and fails only if the manifests contain an error."""
-    pipeline = yaml.safe_load((EXAMPLES / "ci" / name).read_text())
-    job = pipeline.get("jobs", pipeline)["lint"]
-    install, lint = job.get("script") or [step["run"] for step in job["steps"] if "run" in step]
-    assert install == "pip install service-precheck"
+def test_gitlab_lint_job(stack: str, status: int, tmp_path: Path) -> None:
+    """The job fails only if the manifests contain an error."""
+    _, lint = yaml.safe_load((EXAMPLES / "ci/gitlab-lint.yml").read_text())["lint"]["script"]
     (tmp_path / "deploy").symlink_to(ROOT / "tests/stack/stacks" / stack)
     shell = ["/bin/sh", "-c", f"cd {tmp_path} && PATH={Path(PIP[0]).parent} && {lint}"]
     done = run(command=shell)

@@ -1,0 +1,117 @@
+"""The GitHub Action: actionlint accepts it, and its steps work."""
+
+from __future__ import annotations
+
+import json
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+import yaml
+
+from tests.bed.action import ACTION, ROOT, Runner
+from tests.bed.fixtures import Enter
+from tests.bed.pages import ScriptedHTTP, page
+from tests.bed.process import need, need_cached
+from tests.bed.sockets import Server, hang
+
+pytestmark = pytest.mark.timeout(300)
+
+STACKS = ROOT / "tests/stack/stacks"
+EXAMPLES = [ROOT / "examples/ci" / name for name in ("github.yml", "github-lint.yml")]
+
+
+@pytest.fixture(scope="module")
+def runner(tmp_path_factory: pytest.TempPathFactory) -> Runner:
+    """Return a job whose folder has a space in its name."""
+    return Runner(tmp_path_factory.mktemp("runner temp"))
+
+
+def test_scripts_contain_no_expressions() -> None:
+    """GitHub would paste the value of an expression into the script, where it could run."""
+    assert [step for step in ACTION["runs"]["steps"] if "${{" in step.get("run", "")] == []
+
+
+@pytest.mark.system
+def test_actionlint(tmp_path: Path) -> None:
+    """actionlint and ShellCheck accept the action, the examples and our own workflows."""
+    subprocess.run(["git", "init", "--quiet", tmp_path], check=True)
+    shutil.copy(ROOT / "action.yml", tmp_path)
+    workflows = shutil.copytree(ROOT / ".github", tmp_path / ".github") / "workflows"
+    for example in EXAMPLES:
+        # actionlint checks the inputs only of a local action.
+        text = example.read_text().replace("OWNER/service-precheck@main", "./")
+        (workflows / example.name).write_text(text)
+    # It checks only the steps of workflows, so give it a workflow with the action's steps.
+    inputs = {name: {"type": "string"} for name in ACTION["inputs"]}
+    job = {"runs-on": "ubuntu-latest", "steps": ACTION["runs"]["steps"]}
+    workflow = {"on": {"workflow_call": {"inputs": inputs}}, "jobs": {"action": job}}
+    (workflows / "steps.yml").write_text(yaml.safe_dump(workflow))
+    command = [need_cached("actionlint"), "-shellcheck", need("shellcheck", "shellcheck")]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
+    assert (done.returncode, done.stdout + done.stderr) == (0, "")
+
+
+@pytest.mark.system
+def test_wait(runner: Runner, pages: ScriptedHTTP, enter: Enter, tmp_path: Path) -> None:
+    """The step waits for each line, takes secrets from its environment, and can give up."""
+    pages.on("/", page(503), page(200))
+    port = enter(Server(hang)).address
+    targets = f"{pages.url}/#user=app#password-env=PASSWORD\n\n# a comment\n{port}\n"
+    status, log = runner.run({"targets": targets}, tmp_path, {"PASSWORD": "hunter2"})
+    assert (status, len(pages.requests)) == (0, 2), log
+    assert "both dependencies are ready" in log
+    closed = enter(Server(hang, opened=False)).address
+    status, log = runner.run({"targets": closed, "timeout": "1s"}, tmp_path)
+    assert status == 124
+    assert "[refused]" in log
+
+
+@pytest.mark.system
+def test_lint(runner: Runner, tmp_path: Path) -> None:
+    """The example fails for a deadlock, writes SARIF, and GitHub's matcher finds the line."""
+    inputs = yaml.safe_load(EXAMPLES[1].read_text())["jobs"]["lint"]["steps"][1]["with"]
+    shutil.copytree(STACKS / "33-two-wait-for-each-other", tmp_path / "deploy")
+    status, log = runner.run(inputs, tmp_path)
+    assert status == 1
+    (run,) = json.loads((tmp_path / inputs["sarif-file"]).read_text())["runs"]
+    (matcher,) = re.findall(r"^::add-matcher::(.+)$", log, re.MULTILINE)
+    (pattern,) = json.loads(Path(matcher).read_text())["problemMatcher"][0]["pattern"]
+    (found,) = re.finditer(pattern["regexp"], log, re.MULTILINE)
+    assert found[pattern["file"]] == "deploy/manifests.yaml"
+    assert int(found[pattern["line"]]) > 0
+    assert [found[pattern["code"]]] == [result["ruleId"] for result in run["results"]]
+
+
+@pytest.mark.system
+def test_hostile_inputs(runner: Runner, tmp_path: Path) -> None:
+    """No input becomes a command or an option. Odd names of folders work."""
+    attack = "$(touch hacked)`touch hacked`\"; touch hacked; '; touch hacked #"
+    folders = attack, "--download *"
+    for folder in folders:
+        shutil.copytree(STACKS / "48-all-is-up", tmp_path / folder)
+        status, log = runner.run({"lint": folder, "sarif-file": f"{attack}.sarif"}, tmp_path)
+        assert status == 0, log
+    assert runner.run({"targets": attack, "full": attack}, tmp_path)[0] == 2
+    assert runner.run({"targets": "localhost", "timeout": attack}, tmp_path)[0] == 2
+    runner.run({"lint": attack, "namespace": attack}, tmp_path)
+    assert {path.name for path in tmp_path.iterdir()} == {*folders, f"{attack}.sarif"}
+
+
+@pytest.mark.system
+def test_nothing_to_do(runner: Runner, tmp_path: Path) -> None:
+    """An empty variable must not make the step succeed."""
+    assert runner.run({}, tmp_path)[0] == 2
+    assert runner.run({"targets": "\n"}, tmp_path)[0] == 2
+    assert runner.run({"lint": "\n"}, tmp_path)[0] == 2
+
+
+@pytest.mark.system
+def test_extras(tmp_path: Path) -> None:
+    """With `full`, the action has SQLAlchemy."""
+    (tmp_path / "shop.db").touch()
+    inputs = {"targets": f"sqlite:///{tmp_path}/shop.db", "full": "true", "timeout": "60s"}
+    status, log = Runner(tmp_path).run(inputs, tmp_path)
+    assert status == 0, log
