@@ -18,7 +18,8 @@ from tests.bed.ports import free_port
 from tests.bed.process import TOOLBOX, Gate, run
 
 RUN = re.compile(r"<!-- run -->\n```console\n\$ precheck (.*?)\n(.*?)```", re.DOTALL)
-RUNS = [found for page in sorted(DOCS.rglob("*.md")) for found in RUN.findall(page.read_text())]
+PAGES = [ROOT / "README.md", *sorted(DOCS.rglob("*.md"))]
+RUNS = [found for page in PAGES for found in RUN.findall(page.read_text())]
 
 
 def test_first_success() -> None:
