@@ -32,6 +32,7 @@ nav:
       - reference/library.md
       - reference/monitor.md
       - reference/django.md
+      - reference/action.md
       - reference/image.md
   - Schemes: schemes
   - Explanations:

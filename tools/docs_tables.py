@@ -13,6 +13,7 @@ replaces everything between them:
 | `verbs`          | all `precheck` commands                                                  |
 | `kinds`          | the kinds of cause that `precheck why` names                             |
 | `rules`          | the rules of `precheck lint`                                             |
+| `action`         | the inputs of the GitHub Action                                          |
 | `api:NAME`       | the signature and the docstring of a public name of the library          |
 | `file:PATH`      | a file as a fenced block; PATH starts at the root of the repository      |
 
@@ -25,6 +26,8 @@ from __future__ import annotations
 import re
 from pathlib import Path
 from typing import TYPE_CHECKING
+
+import yaml
 
 from service_precheck.cli import check, demo, explain, graph, lint, monitor, rbac, suggest, why
 from service_precheck.stack.lint.findings import DESCRIPTIONS
@@ -73,6 +76,7 @@ def content(mark: str, docs: Path) -> str:
         "verbs": verbs,
         "kinds": kinds,
         "rules": rules,
+        "action": action,
     }[mark]()
 
 
@@ -102,6 +106,17 @@ def table(heads: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
     lines = [heads, ["---"] * len(heads), *rows]
     return "".join(
         f"| {' | '.join(cell.replace('|', chr(92) + '|') for cell in row)} |\n" for row in lines
+    )
+
+
+def action() -> str:
+    inputs = yaml.safe_load((ROOT / "action.yml").read_text())["inputs"]
+    return table(
+        ("input", "default", "meaning"),
+        (
+            (code(name), code(row.get("default")), row["description"])
+            for name, row in inputs.items()
+        ),
     )
 
 

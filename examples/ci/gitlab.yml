@@ -1,4 +1,3 @@
-# This job waits up to two minutes for its database. Then the gate starts the tests itself.
 integration:
   image: python:3.13
   services:

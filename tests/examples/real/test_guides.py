@@ -1,19 +1,23 @@
-"""The steps of the guides for Django, FastAPI and Compose succeed with real servers."""
+"""The steps of the guides succeed with real servers."""
 
 from __future__ import annotations
 
 import shlex
+import shutil
+import sys
 from pathlib import Path
 
 import pytest
 import yaml
 
+from tests.bed.action import Runner
 from tests.bed.fixtures import Enter
 from tests.bed.guides import DOCS, ROOT, blocks, commands, guide
-from tests.bed.process import Gate
+from tests.bed.process import Gate, need
 from tests.bed.world import Etc, World
 from tests.examples.shop import APP, Shop
 from tests.protocols.mysql.mariadb import MariaDB
+from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
 
 pytestmark = pytest.mark.timeout(180)
@@ -114,3 +118,39 @@ def test_compose(enter: Enter) -> None:
     gate.wait_output("[read-only]")
     database.sql("SET GLOBAL read_only = 0")
     assert gate.wait().status == 0
+
+
+def test_pytest(enter: Enter, tmp_path: Path) -> None:
+    """The example's test waits for both servers. Without one, it fails as the guide shows."""
+    shutil.copytree(ROOT / "examples/pytest", tmp_path, dirs_exist_ok=True)
+    assert (tmp_path / "test_shop.py").exists()
+    world = enter(World())
+    page = guide("pytest")
+    _, (*redis, _), (_, *web, _), _ = commands(page)
+
+    def start(*command: str) -> Gate:
+        return enter(Gate(command=command, inside=[world], cwd=tmp_path))
+
+    failing = start(sys.executable, "-m", "pytest")
+    start(need(redis[0], "redis-server"), *redis[1:])
+    (shown,) = blocks(page, "text")
+    assert shown.rstrip() in failing.wait().stdout
+    passing = start(sys.executable, "-m", "pytest")
+    start(sys.executable, *web)
+    assert "1 passed" in passing.wait().stdout
+
+
+def test_ci(tmp_path: Path) -> None:
+    """The step in the guide for CI waits until PostgreSQL accepts its login."""
+    workflow, _, _ = map(yaml.safe_load, blocks(guide("ci"), "yaml"))
+    job = workflow["jobs"]["test"]
+    password = job["services"]["db"]["env"]["POSTGRES_PASSWORD"]
+    hba = "local all all trust", "host all all 127.0.0.1/32 scram-sha-256"
+    with World() as world, PostgreSQL(hba=hba, inside=[world], port=5432) as database:
+        database.sql(f"ALTER ROLE postgres PASSWORD '{password}'")
+        runner = Runner(tmp_path)
+        # The installation needs the machine's own network.
+        assert runner.run({"targets": "localhost"}, tmp_path)[0] == 0
+        status, log = world.inside(lambda: runner.run(job["steps"][1]["with"], tmp_path))
+    assert status == 0, log
+    assert "accepts the login" in log
