@@ -3,7 +3,8 @@
 #   PYTHON=...   the interpreter (default: the first Python 3.11 or later that is found)
 #   WORKERS=...  the number of test processes (default: one for each core, but at least 4,
 #                because most tests mostly wait)
-#   WAIT4X=...   the full build of wait4x, for `make bench` (docs/benchmarks/README.md)
+#   WAIT4X=...   the full build of wait4x, for `make bench` (default: wait4x-full in
+#                ~/.cache/service-precheck)
 #   ARGS=...     more arguments for the command, in the targets for tests, benchmarks, demo, docs
 #                and lock
 
@@ -124,13 +125,13 @@ coverage: .venv/dev.stamp servers ## run the main tests and report their branch 
 	$(BIN)/coverage report
 
 .PHONY: bench
-bench: .venv/dev.stamp ## compare the gate and the monitor with other programs (25 minutes)
+bench: .venv/dev.stamp image ## compare the gate and the monitor with other programs (25 minutes; ARGS=--resume continues a run)
 	@$(BIN)/python -m tools.servers base services
 	$(BIN)/python -m tools.fetch_wait4x
 	$(BIN)/python -m bench $(if $(WAIT4X),--wait4x "$(WAIT4X)") $(ARGS)
 
 .PHONY: bench-cluster
-bench-cluster: .venv/dev.stamp servers cluster-servers image ## compare them on a real Kubernetes (an hour and a half)
+bench-cluster: .venv/dev.stamp servers cluster-servers image ## compare them on a real Kubernetes (an hour)
 	$(BIN)/python -m tools.fetch_wait4x
 	$(BIN)/python -m bench.cluster $(ARGS)
 

@@ -1,8 +1,7 @@
-"""`python -m bench [--quick] [--only NAME]...`: measure, print the results, and write them after a
-full run.
+"""`python -m bench`: compare the gate and the monitor with other programs on this machine.
 
-A full run takes about 25 minutes. It writes every sample to `docs/benchmarks/results.json`,
-the tables to `results.md`, and pictures. It needs root to create network namespaces.
+It stores each measure in `bench/results/local.json`, from which `make docs` fills the tables of
+`docs/explanations/benchmarks.md`. It needs root to create network namespaces.
 """
 
 from __future__ import annotations
@@ -11,21 +10,19 @@ import argparse
 import concurrent.futures
 import contextlib
 import os
-import resource
 import subprocess
 import sys
 import threading
-import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-import pytest
+from tools.servers.paths import cache
 
-from . import cost, extras, lateness, lint, many, monitor, pages, services, signals
+from . import cost, lateness, lint, many, monitor, services, signals, size, verdicts
 from .launch import Failed
-from .pages import OUTPUT, Pages, Section
 from .results import Row
-from .rivals import ALL, Field, checkers
+from .rivals import ALL, WAIT4X, Field, checkers
+from .session import Session, parser
 
 Measure = Callable[..., Iterator[Row]]
 
@@ -34,80 +31,52 @@ Measure = Callable[..., Iterator[Row]]
 ALONE: dict[str, Measure] = {
     "cost": cost.cost,
     "tls-login": services.tls_cost,
-    "extras": extras.cost,
     "limits": cost.limits,
     "many": many.many,
-    "blind": signals.blind_window,
     "sigterm": signals.sigterm,
-    "services-cost": services.cost,
     "services-late": services.lateness,
     "stack": services.stack,
     "monitor": monitor.monitor,
     "lint": lint.lint,
+    "size": size.size,
+    "verdicts": verdicts.verdicts,
 }
 TOGETHER: dict[str, Measure] = {
     "lateness": lateness.lateness,
     "queries": lateness.queries,
-    "cached": lateness.negative_cache,
-    "dead": lateness.dead_resolver,
 }
 TITLES = {
     "cost": "CPU time and memory to check one ready target",
     "tls-login": "CPU time and memory to log in over TLS",
-    "extras": "CPU time and memory of the extras",
     "limits": "Time to check a ready port under a CPU limit",
     "many": "A hundred and a thousand targets",
-    "blind": "Time until process 1 reacts to SIGTERM",
     "sigterm": "Time from SIGTERM to exit, depending on what the program does",
     "lateness": "Delay from a target becoming ready to the exit",
     "queries": "Load on other systems while waiting",
-    "cached": "With a DNS cache that remembers missing names",
-    "dead": "With dead DNS servers",
-    "services-cost": "Services with their own protocols: CPU time and memory",
     "services-late": "Services with their own protocols: delay after a service is ready",
     "stack": "One gate that waits for eight servers",
     "monitor": "The monitor",
     "lint": "Time to lint a large stack",
+    "size": "The size of the image",
+    "verdicts": "Wrong verdicts about servers with an open port",
 }
-PAGES = Pages("results", "Results", TITLES)
+FULL_WAIT4X = cache() / "wait4x-full"
 
 
 def main() -> int:
     """Run the chosen measures. Return 1 if one of them fails. A missed goal is not a failure."""
-    parser = argparse.ArgumentParser(prog="bench", description=(__doc__ or "").partition("\n")[0])
-    names = [*ALONE, *TOGETHER]
-    parser.add_argument("--quick", action="store_true", help="run fewer rounds with shorter waits")
-    parser.add_argument(
-        "--only", action="append", choices=names, help="run only this measure; may be repeated"
-    )
-    parser.add_argument(
-        "--rival", action="append", choices=ALL, help="run only this program; may be repeated"
-    )
-    parser.add_argument(
-        "--output",
-        type=Path,
-        help="write the results to this folder (a full run writes them to docs/benchmarks)",
-    )
-    parser.add_argument("--wait4x", type=wait4x, metavar="PROGRAM", help="the full build of wait4x")
-    options = parser.parse_args()
+    measures = ALONE | TOGETHER
+    options = parsed(measures)
     if os.geteuid() != 0:
         print("bench: needs root, for network namespaces and cgroups", file=sys.stderr)
         return 2
-    chosen = [name for name in names if not options.only or name in options.only]
-    output = options.output or (
-        OUTPUT if not (options.quick or options.only or options.rival) else None
-    )
-    _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
-
-    began = time.monotonic()
-    sections: dict[str, Section] = {}
-    failures: dict[str, str] = {}
+    session = Session("local", options, is_trial=bool(options.rival))
+    chosen = session.chosen(measures)
     with Field(options.rival or ALL, options.wait4x) as field:
-        machine = pages.machine({rival.name: rival.version for rival in field.rivals.values()})
-        print(pages.header(machine))
-        failures |= field.missing
-
+        if field.missing:
+            session.failures |= field.missing
+            return session.finish()
+        session.versions = field.versions()
         together = [name for name in chosen if name in TOGETHER]
         all_set_up = threading.Barrier(max(1, len(together)))
 
@@ -115,36 +84,48 @@ def main() -> int:
             with contextlib.suppress(threading.BrokenBarrierError):
                 all_set_up.wait()
 
-        field.set_up = set_up
-
         def measure(name: str) -> None:
-            rows: list[Row] = []
-            before = pages.jiffies()
             try:
-                for row in (ALONE | TOGETHER)[name](field, quick=options.quick):
-                    rows.append(row)
-                    print(f"  {row.title}: done", file=sys.stderr, flush=True)
-            # If a test server is not installed, the code that starts it raises pytest's exception
-            # for skipped tests. For the benchmark, that is a failure.
-            except (Failed, AssertionError, OSError, pytest.skip.Exception) as error:
-                failures[name] = f"{error.__class__.__name__}: {error}"
+                session.measure(
+                    name, TITLES[name], lambda: measures[name](field, quick=options.quick)
+                )
+            finally:
+                # If it failed early, the other measures must not wait for it.
                 if name in TOGETHER:
                     all_set_up.abort()
-            sections[name] = Section(TITLES[name], pages.noise(before), rows)
-            print(sections[name].text(), flush=True)
 
         for name in chosen:
             if name in ALONE:
                 measure(name)
+        field.set_up = set_up
         with concurrent.futures.ThreadPoolExecutor(max(1, len(together))) as pool:
-            for future in [pool.submit(measure, name) for name in together]:
-                future.result()
-    summary = f"Took {(time.monotonic() - began) / 60:.1f} minutes.\n"
-    summary += "".join(f"\nNot measured: {name}: {why}\n" for name, why in failures.items())
-    print(summary)
-    if output is not None:
-        PAGES.write(output, machine, sections)
-    return 1 if failures else 0
+            list(pool.map(measure, together))
+    return session.finish()
+
+
+def parsed(measures: dict[str, Measure]) -> argparse.Namespace:
+    """Return the options. Exit if the run needs the full build of wait4x, and it is missing."""
+    arguments = parser("bench", __doc__, measures)
+    arguments.add_argument(
+        "--rival",
+        action="append",
+        choices=ALL,
+        help="run only this program, and store the samples only with --output; may be repeated",
+    )
+    arguments.add_argument(
+        "--wait4x",
+        type=wait4x,
+        default=str(FULL_WAIT4X) if FULL_WAIT4X.exists() else None,
+        metavar="PROGRAM",
+        help=f"the full build of wait4x (default: {FULL_WAIT4X})",
+    )
+    options = arguments.parse_args()
+    if not options.wait4x and WAIT4X in (options.rival or ALL):
+        arguments.error(
+            "the full build of wait4x is missing: get it from "
+            f"https://github.com/wait4x/wait4x/releases, and save the program as {FULL_WAIT4X}"
+        )
+    return options
 
 
 def wait4x(path: str) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import shutil
 import tempfile
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from tests.bed.limits import Cgroup
@@ -14,20 +14,7 @@ from tests.bed.webservers import Nginx
 
 from .launch import FLOOR, Launcher
 from .results import MEBI, MILLI, Goal, Row
-from .rivals import (
-    BARE,
-    DEBIAN,
-    GATE,
-    GETADDRINFO,
-    NAME,
-    NSLOOKUP,
-    PAGE,
-    PIP,
-    PORT,
-    WAIT4X,
-    WAIT_FOR_IT,
-    Field,
-)
+from .rivals import DEBIAN, GATE, NAME, NSLOOKUP, PAGE, PORT, WAIT4X, WAIT_FOR_IT, Field
 from .scene import HOST, Pod, Ports, pod
 
 SYSTEM_ROOTS = Path("/etc/ssl/certs")
@@ -110,21 +97,18 @@ def cases(
         )
         roots = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="bench-roots-")))
         page, secure = f"{nginx.url}/healthz", f"{nginx.https_url}/healthz"
-        pages = (GATE, WAIT4X, DEBIAN, PIP)
+        pages = (GATE, WAIT4X, DEBIAN)
 
         def words(kind: str, target: str, *names: str) -> dict[str, Words]:
             return {name: command(target) for name, command in field.of(kind, *names).items()}
 
-        named = words(NAME, READY_NAME, *pages, NSLOOKUP, GETADDRINFO, BARE)
+        named = words(NAME, READY_NAME, *pages, NSLOOKUP)
         ported = words(PORT, ports.address(0), *pages, WAIT_FOR_IT)
-        # `own` trusts only the private CA. `public` trusts all public CAs, as most users do.
-        own = words(PAGE, f"{secure}#ca={authority.file}", *pages)
         public = words(PAGE, secure, *pages)
         found: dict[str, tuple[str, Case]] = {
             "name": ("a name", (named, {})),
             "port": ("a port", (ported, {})),
             "page": ("a page", (words(PAGE, page, *pages), {})),
-            "https-ca": ("a page over TLS with a private CA", (own, {})),
         }
         if SYSTEM_ROOTS.joinpath(BUNDLE).exists():
             found["https-roots"] = (
@@ -151,29 +135,20 @@ def public_roots(folder: Path, authority: Authority) -> dict[str, dict[str, str]
     none = str(folder / "none")
     ours = {"SSL_CERT_FILE": none, "SSL_CERT_DIR": str(hashed)}
     theirs = {"SSL_CERT_FILE": str(bundle), "SSL_CERT_DIR": none}
-    return {GATE: ours, PIP: ours, WAIT4X: theirs, DEBIAN: theirs}
+    return {GATE: ours, WAIT4X: theirs, DEBIAN: theirs}
 
 
 def limits(field: Field, *, quick: bool) -> Iterator[Row]:
-    """Measure how long programs take to find an open port and exit, under a pod's usual CPU
-    limits."""
-    rounds = 3 if quick else 9
+    """Measure how long programs take to find an open port and exit, with a CPU limit of 100m."""
+    rivals = field.of(PORT, GATE, WAIT4X, WAIT_FOR_IT)
+    times: dict[str, list[float]] = {name: [] for name in rivals}
     with pod() as scene, Ports(scene.world, 1) as ports:
         ports.open(0)
-        rivals = field.of(PORT, GATE, WAIT4X, DEBIAN, PIP, WAIT_FOR_IT)
-        for share, text in ((0.1, "10%"), (0.01, "1%")):
-            times: dict[str, list[float]] = {name: [] for name in rivals}
-
-            def elapsed_ms(command: Callable[[str], Words], share: float = share) -> float:
-                # Start each program in a new control group. In a shared group, the CPU time of one
-                # program would count towards the limit of the next.
-                with Cgroup(cpu=share) as group:
-                    groups = list(group.folders.values())
-                    run = scene.launcher.run(command(ports.address(0)), groups=groups)
-                return (run.ended - run.began) * MILLI
-
-            for _ in range(rounds):
-                for name, command in rivals.items():
-                    times[name].append(elapsed_ms(command))
-            key = f"limit/{text.rstrip('%')}"
-            yield Row(key, f"time from start to exit, with {text} of a CPU", "ms", times)
+        for name, command in list(rivals.items()) * (3 if quick else 9):
+            # Start each program in a new control group. In a shared group, the CPU time of one
+            # program would count towards the limit of the next.
+            with Cgroup(cpu=0.1) as group:
+                groups = list(group.folders.values())
+                run = scene.launcher.run(command(ports.address(0)), groups=groups)
+            times[name].append((run.ended - run.began) * MILLI)
+    yield Row("limit/10", "time from start to exit, with 10% of a CPU", "ms", times)

@@ -1,46 +1,112 @@
 """`python -m bench.docs_tables [--check]`, which `make docs` runs: fill all tables of the
 documentation.
 
-`tools.docs_tables` describes how this works, and fills most of the tables. The following tables
-contain results of the benchmark:
-
-| mark            | table                                                                       |
-|-----------------|-----------------------------------------------------------------------------|
-| `cluster:ended` | the medians of each story and way, from `docs/benchmarks/cluster.json`      |
-| `cluster:given` | what the `nslookup` loop and wait4x wait for instead of each gate           |
-| `airflow`       | the figures of Airflow's measure, from `docs/benchmarks/cluster.json`       |
-| `airflow:KEY`   | what a user saw in that measure: the note of the row `airflow/KEY`          |
-| `monitor`       | the medians of the monitor's measure, from `docs/benchmarks/results.json`   |
-| `compared`      | some medians of the gate and wait4x, from `docs/benchmarks/results.json`    |
+`tools.docs_tables` describes how this works, and fills most of the tables. This module adds a mark
+`bench:NAME` for each entry of `TABLES`. Its figures come from `bench/results`. A row appears once
+its samples are stored there.
 """
 
 from __future__ import annotations
 
 import sys
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
+from pathlib import Path
+from statistics import median
 
-import yaml
-
-from bench.cluster import PAGES, outcome, stories, ways
 from tools import docs_tables
-from tools.docs_tables import DOCS, code, table
+from tools.docs_tables import table
 
-from .__main__ import PAGES as RESULTS
+from . import store
 from .results import Row, number
-from .rivals import GATE, WAIT4X
+from .rivals import DEBIAN, GATE, HEALTH_CHECK, NSLOOKUP, WAIT4X
 
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-    from pathlib import Path
+# Each table maps the keys of its rows to their labels.
+STACKS = {
+    "mysql/time": "MySQL: all pods Ready",
+    "mysql/restarts": "MySQL: restarts",
+    "hdfs/time": "HDFS: all pods Ready",
+    "hdfs/restarts": "HDFS: restarts",
+    "hdfs/queries": "HDFS: DNS queries",
+    "start/first-line": "one pod: application starts",
+}
+AIRFLOW = {
+    "airflow/ready": "all pods Ready",
+    "airflow/peak": "largest waiting container",
+    "airflow/slow-restarts": "slow migration: restarts",
+}
+LATENESS = {
+    "lateness/port/2": "port, after 2-8 s",
+    "slow-start/port": "port, after 10-110 s",
+    "slow-start/page": "page, after 10-110 s",
+    "slow-start/postgresql": "PostgreSQL, after 10-110 s",
+    "slow-start/mysql": "MySQL, after 10-110 s",
+    "services-lateness/redis": "Redis, after seconds",
+    "services-lateness/kafka": "Kafka, after seconds",
+    "lateness/name/2": "name, after 2-8 s",
+    "lateness/name/60": "name, after 1-5 min",
+    "lateness/port/60": "port, after 1-5 min",
+    "many/1000/late": "last of 1,000 ports",
+}
+MEMORY = {
+    "memory/port": "checking a port",
+    "services-memory/postgresql-tls": "PostgreSQL login over TLS",
+    "monitor/memory-10": "monitoring 10 ports",
+    "size/default": "compressed image",
+    "size/full": "compressed image `full`",
+}
+CPU = {
+    "cpu/port": "start, and check a port",
+    "services-cpu/postgresql-tls": "start, and log in over TLS",
+    "limit/10": "elapsed time, limited to `100m`",
+    "slow-start-cpu/port": "waiting a minute: port",
+    "slow-start-cpu/page": "waiting a minute: page",
+    "slow-start-cpu/postgresql": "waiting a minute: PostgreSQL",
+    "slow-start-cpu/mysql": "waiting a minute: MySQL",
+    "many/closed": "waiting 10 s: 100 ports",
+}
+EDGES = {
+    "edges/development": "used in development",
+    "edges/first_try": "unseen, first try",
+    "edges/held_out": "the same, after fixes",
+}
+SUGGESTED = {
+    "suggest/mysql/restarts": "MySQL",
+    "suggest/hdfs/restarts": "HDFS",
+    "suggest/airflow/restarts": "Airflow",
+}
 
-# The rows of the table `compared`. They include those in which wait4x is better.
-COMPARED = (
-    *("memory/port", "memory/https-roots", "services-memory/postgresql-tls"),
-    *("cpu/port", "cpu/page", "cpu/https-roots", "services-cpu/postgresql-tls"),
-    *("waiting-cpu", "many/closed"),
-    *("services-lateness/postgresql", "lateness/name/2", "lateness/port/2", "lateness/name/60"),
-    *("many/1000/late", "dead/first", "queries/a.b", "connects"),
-)
+
+class Samples:
+    """The stored rows. It remembers the runs of the rows that a table uses."""
+
+    def __init__(self, folder: Path = store.RESULTS) -> None:
+        self.sections = [
+            section
+            for file in sorted(folder.glob("*.json"))
+            for section in store.read(file).values()
+        ]
+        self._rows = {row.key: (row, section) for section in self.sections for row in section.rows}
+        self._runs: set[tuple[str, str]] = set()
+
+    def row(self, key: str) -> Row:
+        """Return a row. Raise KeyError if it is not stored."""
+        row, section = self._rows[key]
+        self._runs.add((section.date, section.commit))
+        return row
+
+    def labelled(self, labels: dict[str, str]) -> list[tuple[str, Row]]:
+        """Return the rows with these keys, each with its label. Skip those that are not stored."""
+        return [(label, self.row(key)) for key, label in labels.items() if key in self._rows]
+
+    def below(self, prefix: str) -> list[Row]:
+        """Return the rows whose keys start with `prefix`."""
+        return [self.row(key) for key in self._rows if key.startswith(prefix)]
+
+    def runs(self) -> str:
+        """Return a sentence with the dates and commits of the rows that were used."""
+        runs = ", ".join(f"{date} (`{commit}`)" for date, commit in sorted(self._runs))
+        return f"*Measured {runs}.*\n" if runs else "*Not measured yet.*\n"
 
 
 def main(arguments: Sequence[str] = ()) -> int:
@@ -50,63 +116,121 @@ def main(arguments: Sequence[str] = ()) -> int:
 
 def content(mark: str, docs: Path) -> str:
     """Return the table that belongs to a mark."""
-    if mark == "cluster:ended":
-        return ended(docs)
-    if mark == "cluster:given":
-        return given()
-    if mark == "compared":
-        return compared(docs)
-    if mark == "monitor":
-        return medians(RESULTS.read(docs / "benchmarks")[1]["monitor"].rows)
-    if mark.partition(":")[0] == "airflow":
-        rows = PAGES.read(docs / "benchmarks")[1]["airflow"].rows
-        notes = {row.key.replace("/", ":"): f"{row.note}\n" for row in rows}
-        return medians(rows) if mark == "airflow" else notes[mark]
-    return docs_tables.content(mark, docs)
+    kind, _, name = mark.partition(":")
+    if kind != "bench":
+        return docs_tables.content(mark, docs)
+    samples = Samples()
+    if name == "machine":
+        return machine(samples)
+    return f"\n{TABLES[name](samples)}\n{samples.runs()}\n"
 
 
-def ended(docs: Path) -> str:
-    """Return a table with the median results of each story and way."""
-    _, sections = PAGES.read(docs / "benchmarks")
-    measured = {name: sections[name].rows for name in stories.STORIES if name in sections}
-    heads = ("story", "way", "restarts", "time to ready", "API writes")
-    return table(heads, outcome.summary(measured))
+def compared(
+    labels: dict[str, str], rivals: Sequence[str], samples: Samples, figure: str = "median"
+) -> str:
+    """Return a table with a column for the gate, and one for each of `rivals`.
 
-
-def medians(rows: list[Row]) -> str:
-    """Return a table with the median results of each program."""
-    programs = list(dict.fromkeys(name for row in rows for name in row.samples))
+    The rival "" stands for the first program of a row that has no column of its own. The gate's
+    figure is bold if a rival's is lower.
+    """
     lines = []
-    for row in rows:
-        figures = (number(row.figure(name)) if name in row.samples else "" for name in programs)
-        lines.append((row.label, *figures))
+    for label, row in samples.labelled(labels):
+        other = next((name for name in row.samples if name not in (GATE, DEBIAN, *rivals)), "")
+        shown = [name or other for name in (GATE, *rivals)]
+        figures = {name: row.figure(name, figure) for name in shown if name in row.samples}
+        cells = {name: number(value) for name, value in figures.items()}
+        if float(cells[GATE]) > min(map(float, cells.values())):
+            cells[GATE] = f"**{cells[GATE]}**"
+        if other in cells:
+            cells[other] += f" ({other})"
+        unit = "" if row.unit in label.split() else f" ({row.unit})"
+        lines.append((label + unit, *(cells.get(name, "") for name in shown)))
+    return table(("", GATE, *(name or "another way" for name in rivals)), lines)
+
+
+def verdicts(samples: Samples) -> str:
+    """Return the totals of wrong verdicts, and each state in which a program is wrong."""
+    unusable, usable = samples.below("verdicts/unusable/"), samples.below("verdicts/usable/")
+    programs = list(dict.fromkeys(name for row in unusable for name in row.samples))
+    lines = []
+    for kind, rows in (("ready", unusable), ("not ready", usable)):
+        wrong = [[row.figure(name) for name in programs] for row in rows]
+        totals = (f"**{sum(column):.0f}**" for column in zip(*wrong, strict=True))
+        lines.append((f'**wrongly "{kind}", of {len(rows)}**', *totals))
+        for row, marks in zip(rows, wrong, strict=True):
+            if any(marks):
+                lines.append((row.title, *("wrong" if mark else "" for mark in marks)))
     return table(("", *programs), lines)
 
 
-def compared(docs: Path) -> str:
-    """Return a table that compares the gate with the full build of wait4x."""
-    _, sections = RESULTS.read(docs / "benchmarks")
-    rows = {row.key: row for section in sections.values() for row in section.rows}
+def outages(samples: Samples) -> str:
+    """Return the median seconds until each watcher's alarm, for each outage."""
+    watchers = "monitor with calls", "probes alone", HEALTH_CHECK
     lines = []
-    for row in (rows[key] for key in COMPARED):
-        # A run without the full build has no ratio.
-        ratio = row.ratio(GATE, WAIT4X)
-        theirs = ("", "") if ratio is None else (number(row.figure(WAIT4X)), f"{ratio:.0%}")
-        lines.append((row.label, number(row.figure(GATE)), *theirs))
-    return table(("", GATE, WAIT4X, "ratio"), lines)
+    for row in samples.below("outage-alarm/"):
+        name = row.key.partition("/")[2]
+        (failed,) = samples.row(f"outage-failed/{name}").samples.values()
+        cells = (alarm(row.samples.get(watcher, []), len(failed)) for watcher in watchers)
+        lines.append((name, f"{median(failed):.0f}%", *cells))
+    return table(("outage", "failed requests", *watchers), lines)
 
 
-def given() -> str:
-    """Return a table that shows what replaces the gates of each workload."""
-    rows = []
-    for story in stories.STORIES:
-        files = sorted((DOCS.parent / "examples" / "kubernetes" / story).glob("*.yaml"))
-        objects = [resource for file in files for resource in yaml.safe_load_all(file.read_text())]
-        for workload, loop, wait4x in ways.given(objects):
-            rows.append(
-                (story, workload, "<br>".join(map(code, loop)), "<br>".join(map(code, wait4x)))
-            )
-    return table(("story", "workload", "nslookup loop", "wait4x"), rows)
+def alarm(delays: list[float], runs: int) -> str:
+    """Return the median delay. Mention the runs without an alarm."""
+    if not delays:
+        return "none"
+    missed = f" (none in {runs - len(delays)} of {runs})" if len(delays) < runs else ""
+    return f"{median(delays):.1f}{missed}"
+
+
+def edges(samples: Samples) -> str:
+    """Return the recall and the precision of `precheck graph`."""
+    shares = ("found", "labelled"), ("right", "reported")
+    lines = (
+        (label, *(f"{row.figure(part) / row.figure(whole):.0%}" for part, whole in shares))
+        for label, row in samples.labelled(EDGES)
+    )
+    return table(("public stacks", "dependencies found", "edges right"), lines)
+
+
+def suggested(samples: Samples) -> str:
+    """Return the restarts with each kind of gate, summed over all starts."""
+    ways = "none", "hand-written", "suggested"
+    lines = (
+        (label, *(f"{sum(row.samples[way]):.0f}" for way in ways))
+        for label, row in samples.labelled(SUGGESTED)
+    )
+    return table(("restarts, by gates", *ways), lines)
+
+
+def machine(samples: Samples) -> str:
+    """Return a paragraph with the machines and the versions of wait4x."""
+
+    def listed(texts: Iterable[str]) -> str:
+        return " or ".join(sorted(set(texts)))
+
+    def version(name: str) -> str:
+        versions = (section.versions.get(name) for section in samples.sections)
+        return listed(text.split()[0] for text in versions if text)
+
+    return (
+        f"\nThe machine: {listed(section.machine for section in samples.sections)}. "
+        f"wait4x is the full build {version(WAIT4X)}. "
+        f"On the cluster, it is Debian's smaller build {version(DEBIAN)}.\n\n"
+    )
+
+
+TABLES: dict[str, Callable[[Samples], str]] = {
+    "stacks": partial(compared, STACKS, (WAIT4X, NSLOOKUP, "no gates")),
+    "airflow": partial(compared, AIRFLOW, ("Airflow's chart",)),
+    "lateness": partial(compared, LATENESS, (WAIT4X, ""), figure="mean"),
+    "verdicts": verdicts,
+    "memory": partial(compared, MEMORY, (WAIT4X, "")),
+    "cpu": partial(compared, CPU, (WAIT4X, "")),
+    "outages": outages,
+    "edges": edges,
+    "suggested": suggested,
+}
 
 
 if __name__ == "__main__":

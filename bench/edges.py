@@ -1,6 +1,10 @@
 """Score the edges of public stacks against labels: `python -m bench.edges FOLDER`.
 
-See docs/benchmarks/edges.md.
+The first line of each file in `bench/edge_labels` names a repository, a commit and a path. Render
+that stack to `FOLDER/NAME.yaml`, with the release name that its labels show. In the labels, `a|b`
+are equivalent Services, and `*` marks a dependency that the manifests do not show.
+
+If FOLDER has all stacks of a group, the group's totals go to `bench/results/edges.json`.
 """
 
 from __future__ import annotations
@@ -12,6 +16,9 @@ from pathlib import Path
 from service_precheck.stack.inputs.repository import read_stacks
 from service_precheck.stack.model.edges import edges
 from service_precheck.stack.model.objects import Stack
+
+from . import store
+from .results import Row
 
 LABELS = Path(__file__).with_name("edge_labels")
 COLUMNS = ("labelled", "found", "visible", "visible found", "reported", "right")
@@ -50,25 +57,35 @@ def score(reported: set[tuple[str, str]], labels: str) -> tuple[Counter[str], li
     return counts, differences + [f"wrong: {client} -> {name}" for client, name in sorted(wrong)]
 
 
+def row(group: str, total: Counter[str]) -> Row:
+    """Return the counts for a group of stacks."""
+    return Row(f"edges/{group}", group, "edges", {column: [total[column]] for column in COLUMNS})
+
+
 def main() -> None:
-    """Print the counts and the differences for each stack, and the rates for all of them."""
+    """Print the counts and the differences for each stack, and the totals for each group."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path, help="contains the rendered stacks, as NAME.yaml")
-    folder, total = parser.parse_args().folder, Counter[str]()
-    for labels in sorted(LABELS.glob("*/*.edges")):
-        if (path := folder / f"{labels.stem}.yaml").exists():
-            counts, differences = score(pairs(installed(path)), labels.read_text())
-            row = ", ".join(f"{counts[column]} {column}" for column in COLUMNS)
-            print(f"{labels.stem}: {row}", *differences, sep="\n  ")
-            total += counts
-    if not total:
+    folder = parser.parse_args().folder
+    if not any((folder / f"{labels.stem}.yaml").exists() for labels in LABELS.glob("*/*.edges")):
         parser.error(f"{folder} contains no NAME.yaml for a file in {LABELS}")
-    for rate, part, whole in (
-        ("recall", "found", "labelled"),
-        ("recall of visible edges", "visible found", "visible"),
-        ("precision", "right", "reported"),
-    ):
-        print(f"{rate}: {total[part]} of {total[whole]}, {total[part] / (total[whole] or 1):.1%}")
+    for group in sorted(LABELS.iterdir()):
+        stacks = {labels: folder / f"{labels.stem}.yaml" for labels in sorted(group.iterdir())}
+        total = Counter[str]()
+        for labels, path in stacks.items():
+            if path.exists():
+                counts, differences = score(pairs(installed(path)), labels.read_text())
+                print(f"{labels.stem}: {_text(counts)}", *differences, sep="\n  ")
+                total += counts
+        print(f"all of {group.name}: {_text(total)}")
+        if all(path.exists() for path in stacks.values()):
+            rows = [row(group.name, total)]
+            section = store.Section(store.today(), store.commit(), store.machine(), {}, "", rows)
+            store.write(store.RESULTS / "edges.json", group.name, section)
+
+
+def _text(counts: Counter[str]) -> str:
+    return ", ".join(f"{counts[column]} {column}" for column in COLUMNS)
 
 
 if __name__ == "__main__":

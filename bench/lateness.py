@@ -5,19 +5,14 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import functools
 import heapq
 import random
-import threading
 import time
 from collections.abc import Callable, Iterator
-
-from tests.bed.nameservers import Unbound
 
 from .launch import Failed, Launcher, Run
 from .results import MILLI, Goal, Row
 from .rivals import (
-    DEBIAN,
     GATE,
     GETADDRINFO,
     NAME,
@@ -27,11 +22,10 @@ from .rivals import (
     WAIT_FOR_IT,
     Field,
 )
-from .scene import DEAD, RESOLVER, SEARCH, UPSTREAM, ZONE, Pod, Ports, pod
+from .scene import Ports, pod
 
-NAMED = (GATE, WAIT4X, DEBIAN, NSLOOKUP, GETADDRINFO)
-PORTED = (GATE, WAIT4X, DEBIAN, WAIT_FOR_IT)
-HELD = "db-0.db.shop"
+NAMED = (GATE, WAIT4X, NSLOOKUP, GETADDRINFO)
+PORTED = (GATE, WAIT4X, WAIT_FOR_IT)
 # How many processes of each program wait for a closed port.
 COPIES = 3
 
@@ -218,158 +212,3 @@ def connections(pid: int) -> int:
     with open(f"/proc/{pid}/net/snmp") as file:
         head, values = (line.split() for line in file if line.startswith("Tcp:"))
     return int(values[head.index("ActiveOpens")])
-
-
-class Watch:
-    """Queries a DNS cache for a name until the cache knows it.
-
-    It starts just before the cached denial expires, so it does not affect what other clients see.
-    """
-
-    def __init__(self, scene: Pod, cache: Unbound, name: str, moment: Moment, keeps: float) -> None:
-        self.asked = 0
-        self._seen = 0.0
-        denied = [query.at for query in scene.dns.asked(name) if query.at < moment.at]
-        self._begins = max([moment.at, *(at + keeps - 0.2 for at in denied)])
-        self._cache = cache
-        self._name = name
-        self._thread = threading.Thread(target=self._watch)
-        self._thread.start()
-
-    def _watch(self) -> None:
-        time.sleep(max(0.0, self._begins - time.monotonic()))
-        while time.monotonic() < self._begins + 10:
-            self.asked += 1
-            if self._cache.values(self._name):
-                self._seen = time.monotonic()
-                return
-            time.sleep(0.01)
-
-    def seen(self) -> float:
-        """Return the time at which the cache first knew the name."""
-        self._thread.join()
-        if not self._seen:
-            raise Failed(f"the cache never returned the name {self._name}")
-        return self._seen
-
-
-def negative_cache(field: Field, *, quick: bool) -> Iterator[Row]:
-    """Measure how soon each program notices a new name, if a real DNS cache remembers that it was
-    missing."""
-    keeps = 6 if quick else 30
-    rounds = 2 if quick else 4
-    draw = random.Random()
-    rivals = field.of(NAME, *NAMED)
-    late: dict[str, list[float]] = {rival: [] for rival in rivals}
-    sent: dict[str, list[float]] = {rival: [] for rival in rivals}
-    with contextlib.ExitStack() as stack:
-        waiting: list[tuple[str, Pod, Unbound, str, Moment]] = []
-        steps: Steps = []
-        for place in range(rounds):
-            after = draw.uniform(0.2 * keeps, 0.9 * keeps)
-            for rival, command in rivals.items():
-                # Each program gets its own cache, because any query can fill it.
-                scene = stack.enter_context(pod(resolver=UPSTREAM))
-                scene.dns.negative_ttl = keeps
-                cache = Unbound(
-                    (UPSTREAM, 53), negative_ttl=keeps, host=RESOLVER, port=53, place=scene.world
-                )
-                stack.enter_context(cache)
-                name = f"db-{place}.db.shop"
-                moment = Moment(after)
-                waiting.append((rival, scene, cache, name, moment))
-                steps += _moment(
-                    scene.launcher,
-                    {rival: command},
-                    name,
-                    moment,
-                    0.3 * place,
-                    functools.partial(scene.publish, name),
-                    draw,
-                )
-        field.set_up()
-        play(steps)
-        watches = [
-            (
-                Watch(scene, cache, f"{name}.{ZONE}", moment, keeps),
-                rival,
-                scene,
-                cache,
-                name,
-                moment,
-            )
-            for rival, scene, cache, name, moment in waiting
-        ]
-        for watch, rival, scene, cache, name, moment in watches:
-            run = scene.launcher.good(moment.runs[rival], 4 * keeps + 60)
-            # The watch queries the cache every 10 ms, so a program can find the name before the
-            # watch does. Then the program's delay counts as zero.
-            late[rival].append(max(0.0, run.ended - watch.seen()) * MILLI)
-            # Count the queries with each suffix of the search list, too.
-            full_names = [f"{name}.{suffix}" for suffix in SEARCH]
-            count = sum(cache.count(queried) for queried in [*full_names, name])
-            sent[rival].append(float(count - watch.asked))
-    yield Row(
-        "cached/late",
-        "time to exit after the cache forgets that the name was missing",
-        "ms",
-        late,
-        paired=False,
-        note=(
-            f"The cache remembers for {keeps} s that a name is missing. The time starts when the "
-            "cache first returns the name's address to another client. A program that exits "
-            "before that has the time 0."
-        ),
-    )
-    yield Row("cached/queries", "DNS queries from start to exit", "queries", sent, paired=False)
-
-
-def dead_resolver(field: Field, *, quick: bool) -> Iterator[Row]:
-    """Measure how a dead DNS server delays programs.
-
-    In one case, the first of two servers is dead. In the other case, the only server is dead at
-    first, and works again later.
-    """
-    rounds = 3 if quick else 7
-    rivals = field.of(NAME, *NAMED)
-    took: dict[str, list[float]] = {rival: [] for rival in rivals}
-    late: dict[str, list[float]] = {rival: [] for rival in rivals}
-    draw = random.Random()
-    with contextlib.ExitStack() as stack:
-        half = stack.enter_context(pod(servers=(DEAD, RESOLVER)))
-        half.world.drop(DEAD)
-        half.publish(HELD)
-        scenes = [stack.enter_context(pod()) for _ in range(rounds)]
-        field.set_up()
-        for _ in range(2 if quick else rounds):
-            # Start all programs at the same time, because they only wait.
-            runs = {rival: half.launcher.start(command(HELD)) for rival, command in rivals.items()}
-            for rival, run in runs.items():
-                half.launcher.good(run)
-                took[rival].append((run.ended - run.began) * MILLI)
-        yield Row(
-            "dead/first",
-            "time from start to exit, if the first of two DNS servers is dead",
-            "ms",
-            took,
-        )
-        moments: list[tuple[Pod, Moment]] = []
-        steps: Steps = []
-        for place, scene in enumerate(scenes):
-            scene.world.drop(RESOLVER)
-            scene.publish(HELD)
-            moment = Moment(draw.uniform(5, 10) if quick else draw.uniform(8, 30))
-            up = functools.partial(_revived, scene)
-            steps += _moment(scene.launcher, rivals, HELD, moment, 0.5 * place, up, draw)
-            moments.append((scene, moment))
-        play(steps)
-        for scene, moment in moments:
-            for rival, run in moment.runs.items():
-                scene.launcher.good(run)
-                late[rival].append((run.ended - moment.at) * MILLI)
-    yield Row("dead/all", "time to exit after the only DNS server works again", "ms", late)
-
-
-def _revived(scene: Pod) -> float:
-    scene.world.clear()
-    return time.monotonic()

@@ -32,7 +32,7 @@ def lint(_field: Field, *, quick: bool) -> Iterator[Row]:
         with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
             yaml.dump_all(large_stack(count), file, yaml.CSafeDumper)
             file.flush()
-            for name, command in list(COMMANDS.items()) * (1 if quick else 5):
+            for name, command in list(COMMANDS.items()) * (1 if quick else 3):
                 start = time.perf_counter()
                 done = subprocess.run([*command, file.name], capture_output=True, text=True)
                 samples[name].append(time.perf_counter() - start)

@@ -10,54 +10,38 @@ from collections.abc import Iterator
 from .lateness import Steps, play
 from .launch import Run
 from .results import MEBI, MILLI, Goal, Row
-from .rivals import DEBIAN, GATE, PORT, WAIT4X, Field
-from .scene import SILENT, Pod, Ports, pod
+from .rivals import GATE, PORT, WAIT4X, Field
+from .scene import Pod, Ports, pod
 
 FIRST_OPENING_SECONDS, LAST_OPENING_SECONDS = 1.0, 4.0
 
 
 def many(field: Field, *, quick: bool) -> Iterator[Row]:
-    """Measure programs that wait for many ports, which open one after another.
-
-    In one case, most of a thousand ports do not reply until all the others are open.
-    """
+    """Measure programs that wait for many ports, which open one after another."""
     rounds = 1 if quick else 5
-    rivals = field.of(PORT, GATE, WAIT4X, DEBIAN)
+    rivals = field.of(PORT, GATE, WAIT4X)
     yield closed(field, quick=quick)
-    for count, silent in ((100, 0), (1000, 0), (1000, 900)):
+    for count in (100, 1000):
         late: dict[str, list[float]] = {rival: [] for rival in rivals}
         after: dict[str, list[float]] = {rival: [] for rival in rivals}
         cpu: dict[str, list[float]] = {rival: [] for rival in rivals}
         peak: dict[str, list[float]] = {rival: [] for rival in rivals}
         for turn in range(rounds):
-            times = opening_times(count - silent, turn, rounds)
+            times = opening_times(count, turn, rounds)
             for rival, command in rivals.items():
-                with (
-                    pod() as scene,
-                    Ports(scene.world, count - silent) as ports,
-                    Ports(scene.world, silent, SILENT) as mute,
-                ):
-                    targets = [ports.address(i) for i in range(count - silent)]
-                    targets += [mute.address(i) for i in range(silent)]
-                    up, seen, run = _run_round(scene, ports, mute, command(*targets), times)
+                with pod() as scene, Ports(scene.world, count) as ports:
+                    targets = [ports.address(index) for index in range(count)]
+                    up, seen, run = _run_round(scene, ports, command(*targets), times)
                     late[rival].append((run.ended - up) * MILLI)
                     after[rival].append((run.ended - seen) * MILLI)
                     cpu[rival].append(run.cpu * MILLI)
                     peak[rival].append(run.peak * MEBI)
-        text = f"{count} ports" + (f", {silent} of which do not reply at first" if silent else "")
-        key = f"many/{count}" + ("-silent" if silent else "")
-        yield Row(
-            f"{key}/late",
-            f"time to exit after the last port opens, with {text}",
-            "ms",
-            late,
-        )
-        if not silent:
-            # The gate watches the last connection for 100 ms, and then checks the other ports
-            # again.
-            goals = [Goal(300.0, subject=GATE)] if count == 100 else []
-            title = f"time to exit after the first connection to the last port, with {text}"
-            yield Row(f"{key}/exit", title, "ms", after, *goals)
+        key, text = f"many/{count}", f"{count} ports"
+        yield Row(f"{key}/late", f"time to exit after the last port opens, with {text}", "ms", late)
+        # The gate watches the last connection for 100 ms, and then checks the other ports again.
+        goals = [Goal(300.0, subject=GATE)] if count == 100 else []
+        title = f"time to exit after the first connection to the last port, with {text}"
+        yield Row(f"{key}/exit", title, "ms", after, *goals)
         yield Row(f"{key}/cpu", f"CPU time to wait for {text}", "ms", cpu)
         yield Row(f"{key}/memory", f"peak memory to wait for {text}", "MiB", peak)
 
@@ -78,7 +62,7 @@ def closed(field: Field, *, quick: bool) -> Row:
     All programs wait at the same time.
     """
     rounds, seconds, count = 1 if quick else 5, 10, 100
-    rivals = field.of(PORT, GATE, WAIT4X, DEBIAN)
+    rivals = field.of(PORT, GATE, WAIT4X)
     spent: dict[str, list[float]] = {rival: [] for rival in rivals}
     with pod() as scene, Ports(scene.world, count) as ports:
         targets = [ports.address(index) for index in range(count)]
@@ -94,7 +78,7 @@ def closed(field: Field, *, quick: bool) -> Row:
 
 
 def _run_round(
-    scene: Pod, ports: Ports, mute: Ports, words: list[str], times: list[float]
+    scene: Pod, ports: Ports, words: list[str], times: list[float]
 ) -> tuple[float, float, Run]:
     """Run the command line `words`, and open each port after its time.
 
@@ -106,18 +90,8 @@ def _run_round(
     def up(index: int) -> None:
         last[0] = ports.open(index)
 
-    def end_silence() -> None:
-        scene.world.clear()
-        last[0] = time.monotonic()
-
-    for index in range(len(mute.ports)):
-        mute.open(index)
-    if mute.ports:
-        scene.world.drop(SILENT)
     run = scene.launcher.start(words)
     steps: Steps = [(at, functools.partial(up, index)) for index, at in enumerate(times)]
-    if mute.ports:
-        steps.append((times[-1] + 0.1, end_silence))
     play(steps)
     seen = ports.looked_at(len(times) - 1)
     scene.launcher.good(run, 300)

@@ -14,7 +14,10 @@ MILLI, MEBI = 1000.0, 1.0 / (1 << 20)
 
 @dataclass(frozen=True)
 class Goal:
-    """An upper limit for the subject's figure, or for its ratio to the figure of `against`."""
+    """An upper limit for the subject's figure, or for its ratio to the figure of `against`.
+
+    `figure` is `median`, `mean` or `max`.
+    """
 
     limit: float
     against: str = ""
@@ -68,26 +71,24 @@ class Row:
         return next(iter(self.samples), "")
 
     def figure(self, name: str, kind: str = "median") -> float:
-        """Return the `median`, `mean`, `max` or `p99` of a program's samples."""
+        """Return the `median`, `mean` or `max` of a program's samples."""
         values = sorted(self.samples[name])
         if kind == "mean":
             return mean(values)
         if kind == "max":
             return values[-1]
-        if kind == "p99":
-            return values[min(len(values) - 1, round(0.99 * (len(values) - 1)))]
         return median(values)
 
-    def ratio(self, subject: str, against: str) -> float | None:
+    def ratio(self, subject: str, against: str, kind: str = "median") -> float | None:
         """Return the ratio of two programs' figures, or None if one is missing or zero."""
         ours, theirs = self.samples.get(subject), self.samples.get(against)
         if not ours or not theirs:
             return None
-        if self.paired and len(ours) == len(theirs):
+        if kind == "median" and self.paired and len(ours) == len(theirs):
             pairs = [a / b for a, b in zip(ours, theirs, strict=True) if b > 0]
             return median(pairs) if pairs else None
-        below = median(theirs)
-        return median(ours) / below if below > 0 else None
+        below = self.figure(against, kind)
+        return self.figure(subject, kind) / below if below > 0 else None
 
     def result(self, goal: Goal) -> tuple[float, bool] | None:
         """Return the figure that a goal limits, and whether the goal is met.
@@ -96,7 +97,7 @@ class Row:
         """
         subject = goal.subject or self.subject
         if goal.against:
-            value = self.ratio(subject, goal.against)
+            value = self.ratio(subject, goal.against, goal.figure)
         else:
             value = self.figure(subject, goal.figure) if subject in self.samples else None
         return None if value is None else (value, value <= goal.limit)
@@ -108,7 +109,7 @@ class Row:
         for goal in self.goals:
             if goal.against:
                 aim = "at most" if goal.limit == 1 else f"at most {goal.limit:g} times"
-                aim += f" the value for {shown_as(goal.against)}"
+                aim += f" the {goal.figure} of {shown_as(goal.against)}"
             elif goal.figure == "max":
                 aim = f"at most {self._amount(f'{goal.limit:g}')} in each run"
             else:

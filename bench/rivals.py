@@ -1,4 +1,4 @@
-"""The measured programs: the gate in its image, the gate installed with pip, and its rivals.
+"""The measured programs: the gate in its image, and its rivals.
 
 Some rivals are short loops, like those that people paste into manifests. All programs wait without
 a time limit.
@@ -24,12 +24,11 @@ from .launch import PYTHON, Failed
 
 ROOT = Path(__file__).resolve().parents[1]
 
-GATE, PIP = "service-precheck", "service-precheck (pip)"
+GATE = "service-precheck"
 # Debian's build of wait4x lacks some checkers, so it starts faster than the full build, which most
 # people use.
 WAIT4X, DEBIAN = "wait4x", "wait4x (Debian)"
 NSLOOKUP, GETADDRINFO, WAIT_FOR_IT = "nslookup loop", "getaddrinfo loop", "wait-for-it"
-BARE = "bare interpreter"
 BLACKBOX, HEALTH_CHECK = "blackbox_exporter", "django-health-check"
 NAME, PORT, PAGE = "name", "port", "page"
 # The kind of the programs that watch ports. The first argument of their command is the port of
@@ -37,10 +36,7 @@ NAME, PORT, PAGE = "name", "port", "page"
 WATCH = "watch"
 # The kind of the packages for Django. The command only returns the folder with the package.
 PACKAGE = "package"
-ALL = (
-    *(GATE, PIP, WAIT4X, DEBIAN, NSLOOKUP, GETADDRINFO, WAIT_FOR_IT, BARE),
-    *(BLACKBOX, HEALTH_CHECK),
-)
+ALL = (GATE, WAIT4X, DEBIAN, NSLOOKUP, GETADDRINFO, WAIT_FOR_IT, BLACKBOX, HEALTH_CHECK)
 
 # Most programs call `getaddrinfo` like this, without AI_ADDRCONFIG. So it queries both A and AAAA
 # records.
@@ -83,13 +79,11 @@ class Field:
         self._folder = tempfile.TemporaryDirectory(prefix="bench-rivals-")
         makers: dict[str, Callable[[], Rival]] = {
             GATE: self._gate,
-            PIP: self._pip,
             WAIT4X: lambda: _wait4x(WAIT4X, wait4x),
             DEBIAN: lambda: _wait4x(DEBIAN, _output(sys.executable, "-m", "tools.fetch_wait4x")),
             NSLOOKUP: self._nslookup,
             GETADDRINFO: self._getaddrinfo,
             WAIT_FOR_IT: _wait_for_it,
-            BARE: self._bare,
             BLACKBOX: _blackbox,
             HEALTH_CHECK: _health_check,
         }
@@ -122,11 +116,15 @@ class Field:
                 chosen[name] = lambda *targets, rival=rival: rival.command(kind, *targets) or []
         return chosen
 
-    def image(self, variant: str = "default") -> str:
-        """Return the folder with the files of an image."""
-        folder = Path(self._folder.name, variant)
+    def versions(self) -> dict[str, str]:
+        """Return the version of each program, by name."""
+        return {name: rival.version for name, rival in self.rivals.items()}
+
+    def image(self) -> str:
+        """Return the folder with the files of the default image."""
+        folder = Path(self._folder.name, "image")
         if not folder.exists():
-            build = [sys.executable, "-m", "image.root", str(folder), f"--variant={variant}"]
+            build = [sys.executable, "-m", "image.root", str(folder)]
             subprocess.run(build, check=True, cwd=ROOT, capture_output=True, timeout=600)
         return str(folder)
 
@@ -134,28 +132,6 @@ class Field:
         program = "/usr/bin/service-precheck"
         version = _output("chroot", self.image(), program, "--version")
         return _ours(GATE, version, f"{self.image()}/.{program}")
-
-    def _bare(self) -> Rival:
-        program = "/usr/bin/python3"
-
-        def command(kind: str, _target: str) -> list[str] | None:
-            return [f"{self.image()}/.{program}", "-IS", "-c", "pass"] if kind == NAME else None
-
-        return Rival(BARE, _output("chroot", self.image(), program, "--version"), command)
-
-    def _pip(self) -> Rival:
-        folder = Path(self._folder.name)
-        build = [sys.executable, "-m", "build", "--wheel", "--no-isolation", "-o", str(folder)]
-        subprocess.run([*build, str(ROOT)], check=True, capture_output=True, timeout=300)
-        (wheel,) = folder.glob("*.whl")
-        venv = folder / "venv"
-        make = [PYTHON, "-m", "venv", "--without-pip", str(venv)]
-        subprocess.run(make, check=True, capture_output=True, timeout=120)
-        pip = [sys.executable, "-m", "pip", "--python", str(venv / "bin/python"), "install"]
-        pip += ["--quiet", str(wheel)]
-        subprocess.run(pip, check=True, capture_output=True, timeout=300)
-        program = str(venv / "bin/service-precheck")
-        return _ours(PIP, _output(program, "--version"), program)
 
     def _nslookup(self) -> Rival:
         version = _output("nslookup", "-version")
@@ -169,7 +145,7 @@ class Field:
 
 
 def _wait_for_it() -> Rival:
-    folder, version = _debian_package("wait-for-it")
+    folder, version = debian_package("wait-for-it")
 
     def command(kind: str, target: str) -> list[str] | None:
         return [f"{folder}/usr/bin/wait-for-it", target, "--timeout=0"] if kind == PORT else None
@@ -178,7 +154,7 @@ def _wait_for_it() -> Rival:
 
 
 def _blackbox() -> Rival:
-    folder, version = _debian_package("prometheus-blackbox-exporter")
+    folder, version = debian_package("prometheus-blackbox-exporter")
     program = f"{folder}/usr/bin/prometheus-blackbox-exporter"
     config = f"--config.file={folder}/etc/prometheus/blackbox.yml"
 
@@ -201,7 +177,7 @@ def _health_check() -> Rival:
     return Rival(HEALTH_CHECK, version, lambda kind, *_: [str(folder)] if kind == PACKAGE else None)
 
 
-def _debian_package(name: str) -> tuple[Path, str]:
+def debian_package(name: str) -> tuple[Path, str]:
     """Return the folder with the files of a Debian package, and the package's version."""
     folder = cache() / name
     if not (folder / "usr").exists():

@@ -1,7 +1,7 @@
 """Services with their own protocols: the cost of an attempt, and the delay after a service starts.
 
-The gate competes with each build of wait4x that supports the protocol, and with the usual Python
-driver. The driver retries every second, as in a typical home-made init container.
+The gate competes with wait4x, and with the usual Python driver.
+The driver retries every second, as in a typical home-made init container.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from tests.protocols.stack import Stack
 from .cost import measured
 from .launch import Failed, Launcher
 from .results import MEBI, MILLI, Goal, Row
-from .rivals import DEBIAN, GATE, WAIT4X, Field
+from .rivals import GATE, WAIT4X, Field
 
 DRIVER = "Python driver"
 TLS_GOAL = Goal(6.0, WAIT4X)
@@ -79,7 +79,6 @@ TITLES = {
     "nats-tls": "a NATS server over TLS",
     "mqtt-tls": "an MQTT broker over TLS",
     "clickhouse-tls": "a ClickHouse server over TLS",
-    "mongodb-login": "a MongoDB server with a login",
 }
 
 
@@ -119,7 +118,7 @@ class Service:
     def words(self, field: Field, port: int) -> dict[str, list[str]]:
         """Return the command line of each program."""
         checker, target = self._wait4x
-        targets = {GATE: self._target, WAIT4X: target, DEBIAN: target}
+        targets = {GATE: self._target, WAIT4X: target}
         found = {
             name: command(targets[name].replace("PORT", str(port)))
             for name, command in field.of(checker, *targets).items()
@@ -234,26 +233,6 @@ def tls_services(authority: Authority) -> dict[str, Service]:
             prepare=lambda server: server.sql(f"CREATE USER app PASSWORD '{PASSWORD}'"),
         ),
     }
-
-
-def mongodb_with_login() -> Service:
-    """Return a MongoDB server that requires a SCRAM login."""
-    return Service(
-        MongoDB(login=("root", PASSWORD)),
-        f"mongodb://root:{PASSWORD}@127.0.0.1:PORT",
-        ("mongodb", f"mongodb://root:{PASSWORD}@127.0.0.1:PORT"),
-        "import pymongo\n"
-        "def ask():\n"
-        f"    url = 'mongodb://root:{PASSWORD}@127.0.0.1:PORT/?serverSelectionTimeoutMS=1000'\n"
-        "    with pymongo.MongoClient(url) as client:\n"
-        "        client.admin.command('ping')\n",
-    )
-
-
-def cost(field: Field, *, quick: bool) -> Iterator[Row]:
-    """Measure the CPU time and peak memory of programs that check a service which is already
-    ready."""
-    yield from _costs(field, services() | {"mongodb-login": mongodb_with_login()}, quick=quick)
 
 
 def tls_cost(field: Field, *, quick: bool) -> Iterator[Row]:

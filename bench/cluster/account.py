@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import NamedTuple, TypeVar
 
-from bench import pages
+from bench import store
 from tests.cluster.bed import Cluster
 from tools.cluster.settings import CONTROL_GROUPS, control_group
 
@@ -71,7 +71,7 @@ class Account(NamedTuple):
         """Return the percentage of the machine's CPU time that other programs used since this
         moment."""
         now = account()
-        busy, _ = pages.spent(self.jiffies)
+        busy, _ = store.spent(self.jiffies)
         cores = os.cpu_count() or 1
         return max(0.0, busy - (now.own - self.own) / (now.at - self.at) / cores) * 100
 
@@ -79,7 +79,7 @@ class Account(NamedTuple):
 def account() -> Account:
     """Return the current counters."""
     own = int((CPU / control_group() / "cpuacct.usage").read_text()) / 1e9
-    return Account(pages.jiffies(), time.monotonic(), own)
+    return Account(store.jiffies(), time.monotonic(), own)
 
 
 def quiet() -> None:

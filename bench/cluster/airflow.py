@@ -1,11 +1,10 @@
 """Runs Apache Airflow from `examples/kubernetes/airflow` in two ways: with our gates, and as its
 chart does.
 
-The ways differ only in their init containers. Each way has three acts:
+The ways differ only in their init containers. Each way has two acts:
 
 1. We apply all objects at once, and wait until a worker has run a task.
-2. We stop the database for a minute, and wait for the next task.
-3. In a new namespace, we hold the migration back, and record what a user sees meanwhile.
+2. In a new namespace, we hold the migration back for longer than the chart waits.
 """
 
 from __future__ import annotations
@@ -19,7 +18,6 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterator
 from datetime import datetime
-from typing import NamedTuple
 
 import tools.cluster.airflow
 from bench.launch import Failed
@@ -28,9 +26,9 @@ from bench.rivals import GATE, Field
 from tests.cluster.bed import EXAMPLES, Cluster, Namespace
 from tools.cluster.settings import STATE
 
-from . import why
 from .account import account, quiet
 from .gates import Sampler
+from .outcome import Figures
 from .place import running_cluster
 from .stories import new_namespace, wanted
 from .watch import Watch
@@ -41,8 +39,8 @@ CHART = "Airflow's chart"
 # The chart's init container and its default command.
 WAITER = "wait-for-airflow-migrations"
 WAIT = ("airflow", "db", "check-migrations", "--migration-wait-timeout=60")
-# In seconds: how long the database is away, and how long the slow migration is held back.
-OUTAGE_SECONDS, HELD_SECONDS = 60, 100
+# How long we hold the slow migration back.
+HELD_SECONDS = 100
 TIMEOUT_SECONDS = 900.0
 RELEASE = "/tmp/release"
 # The title and the unit of each figure.
@@ -56,27 +54,14 @@ FIGURES = {
     "slow-restarts": ("slow migration: container restarts", "restarts"),
     "slow-cpu": ("slow migration: CPU time of the waiting containers", "s"),
     "slow-late": ("slow migration: time from its end until the scheduler's container starts", "s"),
-    "outage-restarts": ("outage: container restarts", "restarts"),
-    "outage-unready": ("outage: Airflow's pods that were not Ready at some time", "pods"),
-    "outage-task": ("outage: time from its end until a worker has finished a task", "s"),
     "others": ("share of the CPU that other programs used", "%"),
 }
-
-
-class Outcome(NamedTuple):
-    """The figures of one way.
-
-    `seen` contains the output of commands, for the notes of some figures.
-    """
-
-    figures: dict[str, float]
-    seen: dict[str, str]
 
 
 def measure(_field: Field, *, quick: bool) -> Iterator[Row]:
     """Run both ways on the same cluster. With `quick`, do not wait until the machine is quiet."""
     image = tools.cluster.airflow.image()
-    outcomes = {way: Outcome({}, {}) for way in (GATE, CHART)}
+    outcomes: dict[str, Figures] = {GATE: {}, CHART: {}}
     with running_cluster() as cluster:
         cluster.load(image)
         for way, outcome in outcomes.items():
@@ -85,26 +70,19 @@ def measure(_field: Field, *, quick: bool) -> Iterator[Row]:
             spent = account()
             with prepared(cluster, way) as (namespace, objects, watch):
                 start(namespace, objects, watch, outcome)
-                outage(namespace, objects, watch, outcome)
             with prepared(cluster, way) as (namespace, objects, watch):
                 slow_migration(namespace, objects, watch, outcome)
-            outcome.figures["others"] = spent.others()
-            print(f"  airflow, {way}: {outcome.figures}", file=sys.stderr, flush=True)
+            outcome["others"] = spent.others()
+            print(f"  airflow, {way}: {outcome}", file=sys.stderr, flush=True)
     yield from rows(outcomes)
 
 
-def rows(outcomes: dict[str, Outcome]) -> Iterator[Row]:
+def rows(outcomes: dict[str, Figures]) -> Iterator[Row]:
     """Yield a row for each figure."""
     for key, (title, unit) in FIGURES.items():
-        samples = {way: [outcome.figures[key]] for way, outcome in outcomes.items()}
+        samples = {way: [outcome[key]] for way, outcome in outcomes.items()}
         goals = [Goal(0, figure="max")] if key in ("restarts", "slow-restarts") else []
-        note = "\n\n".join(
-            f"With {way}, at the end of the {title.partition(':')[0]}:\n\n```text\n"
-            f"{outcome.seen[key]}\n```"
-            for way, outcome in outcomes.items()
-            if key in outcome.seen
-        )
-        yield Row(f"airflow/{key}", title, unit, samples, *goals, note=note)
+        yield Row(f"airflow/{key}", title, unit, samples, *goals)
 
 
 def as_in_the_chart(objects: list[Object]) -> list[Object]:
@@ -162,14 +140,14 @@ def prepared(cluster: Cluster, way: str) -> Iterator[tuple[Namespace, list[Objec
         yield namespace, objects if way == GATE else as_in_the_chart(objects), watch
 
 
-def start(namespace: Namespace, objects: list[Object], watch: Watch, outcome: Outcome) -> None:
+def start(namespace: Namespace, objects: list[Object], watch: Watch, outcome: Figures) -> None:
     """Measure a new installation."""
     with Sampler() as sampler:
         began = time.time()
         namespace.apply(*objects)
         ready = watch.until(wanted(objects), TIMEOUT_SECONDS)
     used = sampler.used(watch.pods.gates)
-    outcome.figures.update(
+    outcome.update(
         ready=ready - began,
         task=next_task(namespace, began) - began,
         failed=int(sql(namespace, "SELECT count(*) FROM task_instance WHERE state = 'failed'")),
@@ -179,28 +157,8 @@ def start(namespace: Namespace, objects: list[Object], watch: Watch, outcome: Ou
     )
 
 
-def outage(namespace: Namespace, objects: list[Object], watch: Watch, outcome: Outcome) -> None:
-    """Measure what happens if the database's pod is gone for a minute."""
-    before = watch.pods.restarts()
-    watch.pods.fallen.clear()
-    namespace.kubectl("scale", "statefulset/postgres", "--replicas=0")
-    namespace.kubectl("wait", "pod/postgres-0", "--for=delete", f"--timeout={TIMEOUT_SECONDS}s")
-    time.sleep(OUTAGE_SECONDS)
-    seen = [shown(namespace, "get", "pods")]
-    if namespace.pod("worker")["spec"]["initContainers"][-1]["name"] == "monitor":
-        seen.append(shown(namespace, "logs", "worker-0", "--container=monitor", "--tail=3"))
-    namespace.kubectl("scale", "statefulset/postgres", "--replicas=1")
-    back = watch.until(Counter(postgres=1), TIMEOUT_SECONDS)
-    finished = next_task(namespace, back)
-    watch.until(wanted(objects), TIMEOUT_SECONDS)
-    outcome.seen["outage-restarts"] = "\n\n".join(seen)
-    outcome.figures["outage-restarts"] = watch.pods.restarts() - before
-    outcome.figures["outage-unready"] = len(watch.pods.fallen - {"postgres-0"})
-    outcome.figures["outage-task"] = finished - back
-
-
 def slow_migration(
-    namespace: Namespace, objects: list[Object], watch: Watch, outcome: Outcome
+    namespace: Namespace, objects: list[Object], watch: Watch, outcome: Figures
 ) -> None:
     """Measure a migration that takes longer than the chart waits.
 
@@ -213,11 +171,6 @@ def slow_migration(
         namespace.apply(*objects)
         watch.until(Counter(postgres=1, migrate=1), TIMEOUT_SECONDS)
         time.sleep(HELD_SECONDS)
-        (waiter,) = namespace.pod("scheduler")["spec"]["initContainers"]
-        log = ("logs", "deployment/scheduler", f"--container={waiter['name']}", "--tail=4")
-        seen = [shown(namespace, "get", "pods"), shown(namespace, *log)]
-        answer = why.run(namespace, why.COMMANDS[why.WHY]).stdout
-        seen.append(f"$ precheck why\n{tidy(answer, namespace)}")
         for app in ("api-server", "scheduler", "dag-processor", "worker"):
             if namespace.pod(app)["status"]["phase"] != "Pending":
                 raise Failed(f"{app} did not wait for the migration")
@@ -225,10 +178,9 @@ def slow_migration(
         namespace.kubectl("exec", name, "--container=migrate", "--", "touch", RELEASE)
         ended = reached(namespace, "migrate", "terminated", "finishedAt")
         started = reached(namespace, "scheduler", "running", "startedAt")
-    outcome.seen["slow-restarts"] = "\n\n".join(seen)
-    outcome.figures["slow-restarts"] = watch.pods.restarts()
-    outcome.figures["slow-cpu"] = sum(usage.cpu for usage in sampler.used(watch.pods.gates))
-    outcome.figures["slow-late"] = started - ended
+    outcome["slow-restarts"] = watch.pods.restarts()
+    outcome["slow-cpu"] = sum(usage.cpu for usage in sampler.used(watch.pods.gates))
+    outcome["slow-late"] = started - ended
 
 
 def next_task(namespace: Namespace, since: float) -> float:
@@ -268,13 +220,3 @@ def awaited(read: Callable[[], str], problem: str, namespace: Namespace) -> str:
             raise Failed(f"{problem} after {TIMEOUT_SECONDS:.0f} s: {namespace.problems()}")
         time.sleep(2)
     return found
-
-
-def shown(namespace: Namespace, *words: str) -> str:
-    """Return a command of kubectl and its output, as in a terminal."""
-    return f"$ kubectl {' '.join(words)}\n{tidy(namespace.kubectl(*words), namespace)}"
-
-
-def tidy(output: str, namespace: Namespace) -> str:
-    """Return the output with the example's name for the namespace."""
-    return output.replace(namespace.name, "namespace").strip()

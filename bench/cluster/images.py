@@ -7,6 +7,7 @@ import subprocess
 from pathlib import Path
 
 from bench.launch import Failed
+from bench.rivals import DEBIAN, PORT, Field
 from tools.cluster import images
 
 LOOP, WAIT4X = "nslookup-loop:1", "wait4x:1"
@@ -32,8 +33,11 @@ def loop() -> Path:
     return made
 
 
-def wait4x(program: Path) -> Path:
+def wait4x(field: Field) -> Path:
     """Return an image that contains only Debian's wait4x and its shared libraries."""
+    if DEBIAN not in field.rivals:
+        raise Failed(f"wait4x is missing: {field.missing.get(DEBIAN)}")
+    program = Path(field.of(PORT)[DEBIAN]("x:1")[0])
     output = subprocess.run(["ldd", program], check=True, capture_output=True, text=True).stdout
     libraries = [Path(word) for word in output.split() if word.startswith("/")]
     files = {str(path).lstrip("/"): (path.read_bytes(), 0o755) for path in libraries}

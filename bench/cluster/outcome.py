@@ -1,11 +1,10 @@
-"""The results of a story: a table row for each figure, and a short table of all stories."""
+"""The results of a story: a table row for each figure."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from statistics import median
 
-from bench.results import Goal, Row, number
+from bench.results import Goal, Row
 from bench.rivals import GATE
 
 from .ways import WAYS
@@ -104,22 +103,3 @@ def rows(
             paired=paired,
             note=idle if key == "kubelets" else "",
         )
-
-
-def summary(sections: dict[str, list[Row]]) -> list[list[str]]:
-    """Return a line for each story and way: story, way, restarts, time until Ready, API writes."""
-    lines = []
-    for story, measures in sections.items():
-        by_key = {row.key: row for row in measures}
-        for way in (PATH, *WAYS):
-            cells = []
-            for key in ("restarts", "time", "writes"):
-                values = by_key[f"{story}/{key}"].samples.get(way, [])
-                if not values:
-                    cells.append("" if way == PATH else "not measured")
-                elif key == "time":
-                    cells.append(f"{number(median(values))} s")
-                else:
-                    cells.append(f"{median(values):.0f}")
-            lines.append([story, way, *cells])
-    return lines

@@ -1,4 +1,7 @@
-"""The time from creating a pod with a gate to its application's first line, without a CPU limit."""
+"""The time from creating a pod to its application's first line.
+
+Each gate checks a name that exists, without a CPU limit.
+"""
 
 from __future__ import annotations
 
@@ -11,34 +14,43 @@ from pathlib import Path
 from statistics import stdev
 
 from bench.results import Goal, Row
-from bench.rivals import GATE, Field
+from bench.rivals import GATE, WAIT4X, Field
 from tests.cluster.bed import IMAGES, Namespace, Object, new, until
 from tools.cluster import images
 from tools.cluster.daemons import nodes
 
+from . import images as rival_images
 from .place import running_cluster
+from .ways import NOTHING
 
 BASELINE = "baseline"
+NAME = "kubernetes.default.svc"
 MAX_ADDED_SECONDS = 0.1
 # The kubelet looks at its containers once a second. The golden ratio spreads the pods evenly over
 # that second.
 INTERVAL_SECONDS = 1.618
 
 
-def measure(_field: Field, *, quick: bool, baseline: Path | None = None) -> Iterator[Row]:
-    """Start pods with our image, in turn with pods that use the OCI layout `baseline`."""
+def measure(field: Field, *, quick: bool, baseline: Path | None = None) -> Iterator[Row]:
+    """Start pods in turn: with our gate, with wait4x, without a gate, and with the OCI layout
+    `baseline`."""
     rounds = range(3 if quick else 41)
-    gates = {GATE: IMAGES["service-precheck"]}
+    gates = {
+        GATE: [_gate(IMAGES["service-precheck"], NAME)],
+        WAIT4X: [_gate(f"{images.REGISTRY}/{rival_images.WAIT4X}", "dns", "A", NAME)],
+        NOTHING: [],
+    }
     with running_cluster() as cluster:
+        cluster.load(rival_images.wait4x(field))
         if baseline:
             cluster.load(images.ours(baseline, name=BASELINE))
-            gates[BASELINE] = f"{images.REGISTRY}/{BASELINE}:1"
+            gates[BASELINE] = [_gate(f"{images.REGISTRY}/{BASELINE}:1", NAME)]
         namespace = Namespace(cluster, "start")
         namespace.create()
-        pods = [_pod(f"{name}-{turn}", image) for turn in rounds for name, image in gates.items()]
+        pods = [_pod(_name(way, turn), gate) for turn in rounds for way, gate in gates.items()]
         seconds = _start(namespace, pods)
     # The first round only loads the images into memory.
-    samples = {name: [seconds[f"{name}-{turn}"] for turn in rounds[1:]] for name in gates}
+    samples = {way: [seconds[_name(way, turn)] for turn in rounds[1:]] for way in gates}
     yield Row("start/first-line", "time from creating a pod to its first line", "s", samples)
     if baseline:
         pairs = zip(samples[GATE], samples[BASELINE], strict=True)
@@ -77,19 +89,21 @@ def _start(namespace: Namespace, pods: list[Object]) -> dict[str, float]:
     return seconds
 
 
-def _pod(name: str, image: str) -> Object:
-    """Return a pod whose gate checks a name that exists."""
-    gate = {
-        "name": "precheck",
-        "image": image,
-        "args": ["kubernetes.default.svc"],
-        "resources": {"limits": {"memory": "32Mi"}},
-    }
+def _name(way: str, turn: int) -> str:
+    return f"{way.replace(' ', '-')}-{turn}"
+
+
+def _gate(image: str, *args: str) -> Object:
+    limits = {"memory": "32Mi"}
+    return {"name": "precheck", "image": image, "args": list(args), "resources": {"limits": limits}}
+
+
+def _pod(name: str, gates: list[Object]) -> Object:
     application = {"name": "app", "image": IMAGES["busybox"], "command": ["echo", "started"]}
     spec = {
         "nodeName": nodes()[0].name,
         "restartPolicy": "Never",
-        "initContainers": [gate],
+        "initContainers": gates,
         "containers": [application],
     }
     return new("Pod", name, spec=spec)

@@ -25,7 +25,7 @@ import tools.cluster.hadoop
 import tools.cluster.services
 from bench.launch import Failed
 from bench.results import MEBI, MILLI, Row
-from bench.rivals import DEBIAN, GATE, PORT, Field
+from bench.rivals import GATE, Field
 from tests.cluster.bed import EXAMPLES, Cluster, Namespace, until
 from tools.cluster.settings import CONTROL_GROUPS, NODES, control_group
 
@@ -143,10 +143,7 @@ def measured(story: Story, field: Field, rounds: int) -> Iterator[Row]:
 
 def give(cluster: Cluster, story: Story, field: Field) -> None:
     """Make sure that the nodes have all images that the story needs."""
-    if DEBIAN not in field.rivals:
-        raise Failed(f"wait4x is missing: {field.missing.get(DEBIAN)}")
-    program = (field.rivals[DEBIAN].command(PORT, "x:1") or [""])[0]
-    for archive in (*story.images, images.loop(), images.wait4x(Path(program))):
+    for archive in (*story.images, images.loop(), images.wait4x(field)):
         if not archive.exists():
             raise Failed(
                 f"{archive.name} is missing; build it with `python -m tools.servers cluster`"

@@ -1,11 +1,11 @@
 """`python -m bench.cluster.suggest`: compare suggested gates with hand-written ones and with none.
 
-It starts its own cluster, and rewrites its page after each run.
+Flux applies an example at once, and kubectl applies it in random orders. Airflow must also finish a
+task. Each example gets its own cluster. The samples go to `bench/results/suggest.json`.
 """
 
 from __future__ import annotations
 
-import argparse
 import random
 import re
 import subprocess
@@ -13,13 +13,16 @@ import sys
 import tempfile
 import time
 from collections import Counter
+from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import product
 from pathlib import Path
 
 import tools.cluster.airflow
-from bench import pages
+from bench.results import Row
+from bench.session import Session, parser
 from tests.cluster.bed import Cluster, Namespace, Object
 from tests.cluster.suggested import example, repository
 from tests.cluster.test_flux import Shop
@@ -37,17 +40,6 @@ STORIES = ("mysql", "hdfs", "airflow")
 NONE, WRITTEN, SUGGESTED = WAYS = ("none", "hand-written", "suggested")
 FLUX = "Flux"
 PAUSE_SECONDS, SETTLE_SECONDS, TIMEOUT_SECONDS = 2, 5, 400
-INTRODUCTION = f"""\
-# Suggested gates on a real cluster
-
-`python -m bench.cluster.suggest` starts three examples with no gates, with their hand-written \
-gates, and with those of [`precheck suggest`](../suggest.md). Flux applies all objects at once. \
-With a seed, kubectl applies them in a random order, {PAUSE_SECONDS} s apart.
-
-The time runs from the first object until all pods are Ready and all Jobs are complete. Airflow \
-must also finish a task. In all runs, Jobs may retry, and Airflow has no monitor. A failed pod of \
-a Job counts as a restart. Each cell is one run.
-"""
 
 
 @dataclass
@@ -59,31 +51,32 @@ class Run:
     failures: dict[str, tuple[str, str]] = field(default_factory=dict)
     others_percent: float = 0.0
 
-    def __str__(self) -> str:
-        """Return the cell for the table."""
-        took = f"{self.seconds:.0f} s" if self.seconds else f"not up in {TIMEOUT_SECONDS} s"
-        return f"{self.restarts} / {took}"
 
-
-def main() -> None:
+def main() -> int:
     """Run each example in each order with each kind of gate."""
-    parser = argparse.ArgumentParser(prog="bench.cluster.suggest", description=__doc__)
-    parser.add_argument("--seeds", type=int, default=3, help="the number of random orders")
-    parser.add_argument("--only", action="append", choices=STORIES, help="run only this example")
-    parser.add_argument("--output", type=Path, default=pages.OUTPUT / "suggest.md")
-    options = parser.parse_args()
+    options = parser("bench.cluster.suggest", __doc__, STORIES).parse_args()
     if reason := missing() or (pid() and "one is running; stop it with `make cluster-down`"):
         sys.exit(f"cannot start a cluster: {reason}")
-    orders = [*(f"seed {seed + 1}" for seed in range(options.seeds)), FLUX]
-    runs: dict[tuple[str, str, str], Run] = {}
+    orders = [FLUX] if options.quick else ["seed 1", "seed 2", FLUX]
+    session = Session("suggest", options)
+    for story in session.chosen(STORIES):
+        session.measure(story, f"Suggested gates: {story}", partial(measure, story, orders))
+    return session.finish()
+
+
+def measure(story: str, orders: list[str]) -> Iterator[Row]:
+    """Yield the restarts and the times of an example. A start that does not come up has no time."""
+    runs: dict[str, list[Run]] = {way: [] for way in WAYS}
     with running_cluster() as cluster, Flux(cluster.inside()) as flux:
         for image in (*HDFS.images, tools.cluster.airflow.image()):
             cluster.load(image)
-        before = pages.jiffies()
-        for order, story, way in product(orders, options.only or STORIES, WAYS):
-            runs[story, order, way] = run = play(cluster, flux, story, order, way)
-            print(story, order, way, run, set(run.failures.values()), flush=True)
-            options.output.write_text(f"{page(runs)} {pages.noise(before)}\n")
+        for order, way in product(orders, WAYS):
+            runs[way].append(play(cluster, flux, story, order, way))
+            print(story, order, way, runs[way][-1], flush=True)
+    restarts = {way: [float(run.restarts) for run in runs[way]] for way in WAYS}
+    yield Row(f"suggest/{story}/restarts", "container restarts", "restarts", restarts)
+    times = {way: [run.seconds for run in runs[way] if run.seconds] for way in WAYS}
+    yield Row(f"suggest/{story}/time", "time until all pods are Ready", "s", times, paired=False)
 
 
 def play(cluster: Cluster, flux: Flux, story: str, order: str, way: str) -> Run:
@@ -160,29 +153,8 @@ def last_error(log: str) -> str:
     """Return the last error in a log, or else its last line."""
     errors = re.findall(r"(?m)(?:\w*(?:Exception|Error):|ERROR|^put:).*", log)
     line = (errors or log.strip().splitlines() or ["no output"])[-1]
-    return re.sub(r"\b10(\.\d+){3}\b", "IP", line).replace("`", "'").replace("|", "/")[:130].strip()
-
-
-def page(runs: dict[tuple[str, str, str], Run]) -> str:
-    """Return the results as Markdown."""
-    lines = [INTRODUCTION, "## Restarts and time\n"]
-    lines += [f"| example | order | {' | '.join(WAYS)} |", "| --- " * 5 + "|"]
-    for story, order in sorted({key[:2] for key in runs}):
-        cells = (str(runs.get((story, order, way), "")) for way in WAYS)
-        lines.append(f"| {story} | {order} | {' | '.join(cells)} |")
-    lines += ["\n## Why containers failed\n", "| example | gates | container | last error | seen |"]
-    lines.append("| --- " * 5 + "|")
-    failures = Counter(
-        (story, way, *failure)
-        for (story, _, way), run in runs.items()
-        for failure in run.failures.values()
-    )
-    for (story, way, container, error), count in sorted(failures.items()):
-        lines.append(f"| {story} | {way} | {container} | `{error}` | {count} |")
-    others = [run.others_percent for run in runs.values()]
-    lines.append(f"\nOther programs used {min(others):.0f} to {max(others):.0f}% of the CPU time.")
-    return "\n".join(lines)
+    return re.sub(r"\b10(\.\d+){3}\b", "IP", line)[:130].strip()
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())

@@ -33,17 +33,12 @@ class Pods:
         self._pods: dict[str, Object] = {}
         # The container IDs of the gates, or of the containers that replace them.
         self.gates: set[str] = set()
-        # The names of the pods that were Ready, and then were not.
-        self.fallen: set[str] = set()
 
     def take(self, event: Object) -> None:
         """Process an event of the watch."""
         pod = event["object"]
         if event["type"] == "ERROR":
             raise Failed(f"the watch ended: {pod.get('message')}")
-        before = self._pods.get(pod["metadata"]["uid"])
-        if before and _good(before) and not _good(pod):
-            self.fallen.add(pod["metadata"]["name"])
         self._pods[pod["metadata"]["uid"]] = pod
         for status in pod["status"].get("initContainerStatuses", ()):
             if self._waits(status):

@@ -100,20 +100,6 @@ def instead(gate: Object, spec: Object, way: str) -> list[Object]:
     return []
 
 
-def given(objects: list[Object]) -> Iterator[tuple[str, list[str], list[str]]]:
-    """For each workload that has a gate, yield what the other programs wait for.
-
-    The items are the workload's name, the names that the loop waits for, and wait4x's command
-    lines.
-    """
-    for resource in objects:
-        for container in (pod_spec(resource) or {}).get("initContainers", ()):
-            if is_gate(container):
-                targets = understand(container["args"], {}).root
-                lines = [" ".join(words) for words in commands(targets)]
-                yield resource["metadata"]["name"], names(targets), lines
-
-
 def names(targets: Node) -> list[str]:
     """Return all host names in the targets, without duplicates."""
     found: dict[str, None] = {}

@@ -1,80 +1,69 @@
-"""`python -m bench.outages [--quick]`: measure the monitor in ten outages of a real application.
+"""`python -m bench.outages`: measure the monitor in ten outages of a real application.
 
-A full run takes about 20 minutes, and writes `docs/benchmarks/outages.md` and `outages.json`.
+It stores each measure in `bench/results/outages.json`.
 """
 
 from __future__ import annotations
 
-import argparse
 import os
 import sys
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from pathlib import Path
 
-import pytest
-
-from bench import pages
-from bench.launch import Failed
-from bench.pages import OUTPUT, Section
+from bench.results import Row
 from bench.rivals import HEALTH_CHECK, PACKAGE, Field
+from bench.session import Session, parser
 from tests.monitor.shop.outages import OUTAGES
 
 from .cost import cost
-from .page import Results
-from .trials import false_alarms, play
+from .trials import false_alarms, play, rows
 
 # The outages mostly wait, so this many shops run at the same time.
 SHOPS = 3
+TITLES = {
+    "cost": "The cost of tracking calls",
+    "outages": "Ten outages",
+    "healthy": "A healthy application with 2% user errors",
+}
 
 
 def main() -> int:
-    """Run all measures. Return 1 if one of them fails. A missed goal is not a failure."""
-    description = (__doc__ or "").partition("\n")[0]
-    parser = argparse.ArgumentParser(prog="bench.outages", description=description)
-    parser.add_argument("--quick", action="store_true", help="run fewer rounds with shorter waits")
-    parser.add_argument(
-        "--output",
-        type=Path,
-        help="write the results to this folder (a full run writes them to docs/benchmarks)",
-    )
-    options = parser.parse_args()
+    """Run the chosen measures. Return 1 if one of them fails. A missed goal is not a failure."""
+    options = parser("bench.outages", __doc__, TITLES).parse_args()
     if os.geteuid() != 0:
         print("bench.outages: needs root, for mount namespaces", file=sys.stderr)
         return 2
-    try:
-        with Field([HEALTH_CHECK]) as field:
-            results = measure(field, quick=options.quick)
-    except (Failed, AssertionError, OSError, pytest.skip.Exception) as error:
-        print(f"bench.outages: {error}", file=sys.stderr)
-        return 1
-    print(results.text())
-    if options.output or not options.quick:
-        results.write(options.output or OUTPUT)
-    return 0
+    session = Session("outages", options)
+    with Field([HEALTH_CHECK]) as field:
+        if field.missing:
+            session.failures |= field.missing
+            return session.finish()
+        session.versions = field.versions()
+        packages = field.of(PACKAGE)[HEALTH_CHECK]()
+        measures = {
+            "cost": partial(cost, rounds=1 if options.quick else 5),
+            "outages": partial(outages, packages, quick=options.quick),
+            "healthy": partial(healthy, packages, quick=options.quick),
+        }
+        for name in session.chosen(measures):
+            session.measure(name, TITLES[name], measures[name])
+    return session.finish()
 
 
-def measure(field: Field, *, quick: bool) -> Results:
-    """Measure the costs, the outages and the healthy minutes, one after the other."""
-    if field.missing:
-        raise Failed(f"cannot install {HEALTH_CHECK}: {field.missing[HEALTH_CHECK]}")
-    packages = field.of(PACKAGE)[HEALTH_CHECK]()
-    machine = pages.machine({HEALTH_CHECK: field.rivals[HEALTH_CHECK].version})
-
-    before = pages.jiffies()
-    rows = list(cost(rounds=1 if quick else 5))
-    costs = Section("Costs", pages.noise(before), rows)
-
+def outages(packages: Sequence[str], *, quick: bool) -> Iterator[Row]:
+    """Play each outage in each shop, or with `quick` in one of them."""
+    plans = [OUTAGES[shop::SHOPS] if quick else OUTAGES for shop in range(SHOPS)]
     with ThreadPoolExecutor(SHOPS) as pool:
-        before = pages.jiffies()
-        plans = [OUTAGES[shop::SHOPS] if quick else OUTAGES for shop in range(SHOPS)]
         trials = [trial for part in pool.map(partial(play, packages), plans) for trial in part]
-        noise = pages.noise(before)
+    for outage in OUTAGES:
+        yield from rows([trial for trial in trials if trial.outage == outage.name])
 
-        before = pages.jiffies()
-        rows = list(pool.map(partial(false_alarms, packages, 30 if quick else 600), (True, False)))
-        healthy = Section("A healthy application with 2% user errors", pages.noise(before), rows)
-    return Results(machine, trials, noise, {"healthy": healthy, "cost": costs})
+
+def healthy(packages: Sequence[str], *, quick: bool) -> Iterator[Row]:
+    """Count the false alarms in ten minutes, with and without `ignore=`."""
+    with ThreadPoolExecutor(SHOPS) as pool:
+        yield from pool.map(partial(false_alarms, packages, 30 if quick else 600), (True, False))
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 import sys
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
 from http.client import HTTPException
@@ -22,6 +22,8 @@ WATCHERS = CALLS, PROBES, HEALTH_CHECK
 DEPENDENCIES = "db", "cache", "api"
 # This is enough for one interval, and three probes that time out.
 OUTAGE_SECONDS = 30.0
+# The monitor should raise an alarm this soon after the first failed call.
+GOAL_SECONDS = 3.0
 
 
 @dataclass(frozen=True)
@@ -30,14 +32,10 @@ class Finding:
 
     delay: the seconds from the first failed call, or else from the start, to the first alarm.
     alarms: how often an alarm began, up to the recovery.
-    condition: that of the first alarm, followed by the last one before the repair if it differs.
-    message: the last one before the repair.
     """
 
     delay: float | None
     alarms: int
-    condition: str
-    message: str
 
 
 @dataclass(frozen=True)
@@ -123,8 +121,6 @@ def find(reports: Sequence[Report], dependency: str, origin: float, repair: floa
     return Finding(
         round(alarms[0].time - origin, 3) if alarms else None,
         count_alarms(changes(reports, dependency)),
-        " → ".join(changes([*alarms[:1], during[-1]], dependency)),
-        during[-1].messages[dependency],
     )
 
 
@@ -133,6 +129,24 @@ def play(packages: Sequence[str], outages: Sequence[Outage]) -> list[Trial]:
     with ExitStack() as stack:
         scene = Scene(stack, packages)
         return [scene.play(outage) for outage in random.sample(outages, len(outages))]
+
+
+def rows(trials: Sequence[Trial]) -> Iterator[Row]:
+    """Yield the rows for the trials of one outage. A trial without an alarm has no delay."""
+    name = trials[0].outage
+    failed = [100 * trial.failed / trial.requests for trial in trials]
+    yield Row(f"outage-failed/{name}", f"{name}: failed requests", "%", {CALLS: failed})
+    delays = {
+        watcher: [delay for trial in trials if (delay := trial.findings[index].delay) is not None]
+        for index, watcher in enumerate(WATCHERS)
+    }
+    has_failed_calls = any(trial.first_failure is not None for trial in trials)
+    goals = [Goal(GOAL_SECONDS, subject=CALLS, figure="max")] if has_failed_calls else []
+    title = f"{name}: time until the alarm"
+    yield Row(f"outage-alarm/{name}", title, "s", delays, *goals, paired=False)
+    wrong = {CALLS: [float(not trial.is_right) for trial in trials]}
+    title = f"{name}: wrong or missing reports"
+    yield Row(f"outage-wrong/{name}", title, "reports", wrong, Goal(0, figure="max"))
 
 
 def false_alarms(packages: Sequence[str], seconds: int, ignore: bool) -> Row:

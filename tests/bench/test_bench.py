@@ -1,4 +1,4 @@
-"""The benchmark measures correctly, and its tables and charts show the right figures."""
+"""The benchmark measures correctly, and its tables show the right figures."""
 
 from __future__ import annotations
 
@@ -9,18 +9,17 @@ import shutil
 import subprocess
 import sys
 import time
+from dataclasses import replace
 from pathlib import Path
-from xml.etree import ElementTree
 
 import pytest
 
-from bench import draw
 from bench.launch import FLOOR, PYTHON, Failed, Launcher
 from bench.many import opening_times
 from bench.monitor import Program
 from bench.results import Goal, Row, as_json, from_json, table
 from bench.rivals import PORT, WAIT4X, Field
-from bench.signals import flooded
+from bench.verdicts import PORT_CHECK, USUAL, judged, page_states
 from tests.bed.process import need, need_root
 from tests.bed.world import Etc
 
@@ -165,6 +164,13 @@ def test_ratio_compares_pairs() -> None:
     assert Row("k", "t", "ms", {"ours": [1.0]}).ratio("ours", "theirs") is None
 
 
+def test_a_goal_can_compare_means() -> None:
+    """One very late run counts in a mean, although the median hides it."""
+    row = Row("k", "t", "ms", {"ours": [1.0, 1.0, 10.0], "theirs": [4.0, 4.0, 4.0]})
+    assert row.result(Goal(0.5, "theirs")) == (0.25, True)
+    assert row.result(Goal(0.5, "theirs", figure="mean")) == (1.0, False)
+
+
 def test_goals_have_the_right_result() -> None:
     """A goal is an upper limit for a ratio, or for a figure such as the maximum.
 
@@ -201,17 +207,6 @@ def test_rows_keep_their_samples_in_json() -> None:
     assert json.dumps(as_json(from_json(json.loads(written)))) == written
 
 
-@pytest.mark.parametrize("maximum", [3.0, 5000.0])
-def test_pictures_are_valid_and_complete(maximum: float) -> None:
-    """A chart names each program, has a dot for each sample, and supports dark mode."""
-    row = Row("k", "x < y", "ms", {"ours": [1.0, 2.0], "theirs": [1.0, maximum]}, Goal(2.0))
-    (picture,) = draw.pictures("s", [row]).values()
-    root = ElementTree.fromstring(picture)
-    assert sum(element.tag.endswith("circle") for element in root.iter()) == 4
-    assert {"ours", "theirs"} <= {element.text for element in root.iter()}
-    assert "prefers-color-scheme" in picture
-
-
 def test_the_last_port_opens_at_a_random_moment() -> None:
     """The last port of each round opens in another part of the same second, and after all other
     ports."""
@@ -242,19 +237,21 @@ def test_the_path_of_wait4x_is_wrong(program: str) -> None:
     assert f"{Path(program).resolve()} is not a program of wait4x" in done.stderr
 
 
-def test_constant_signals_find_the_first_handler() -> None:
-    """The benchmark measures when process 1 sets its first signal handler.
-
-    In this test, process 1 is a shell that sets a handler after 0.3 s.
-    """
-    need_root("a pid namespace")
-    seconds = flooded([], ["/bin/sh", "-c", "sleep 0.3; trap 'exit 0' TERM; while :; do :; done"])
-    assert seconds >= 0.3
+def test_verdicts_are_compared_with_the_real_state() -> None:
+    """A verdict is wrong if it differs from the state, and the client must confirm the state."""
+    wrong = []
+    with Field([]) as field, Launcher() as launcher:
+        for state in page_states():
+            row = judged(state, field, launcher)
+            wrong.append((row.figure(USUAL), row.figure(PORT_CHECK)))
+            with pytest.raises(Failed, match="the client ended"):
+                judged(replace(state, is_usable=not state.is_usable), field, launcher)
+    assert wrong == [(0, 0), (0, 1), (1, 1)]
 
 
 @pytest.mark.timeout(300)
 def test_quick_run_writes_results(tmp_path: Path) -> None:
-    """A quick run of the benchmark writes samples, tables and charts.
+    """A quick run of the benchmark prints tables, and stores the samples in the given folder.
 
     This test measures only one program, so goals that compare two programs have no result.
     """
@@ -265,13 +262,10 @@ def test_quick_run_writes_results(tmp_path: Path) -> None:
     words += ["--rival", "service-precheck", "--output", str(tmp_path)]
     done = subprocess.run(words, cwd=ROOT, capture_output=True, text=True, env=dict(os.environ))
     assert done.returncode == 0, done.stdout + done.stderr
-    data = json.loads((tmp_path / "results.json").read_text())
-    rows = {row["key"]: row for row in data["sections"]["cost"]["rows"]}
-    assert {"cpu/name", "cpu/port", "cpu/page", "cpu/https-ca"} <= set(rows)
+    data = json.loads((tmp_path / "local.json").read_text())
+    rows = {row["key"]: row for row in data["cost"]["rows"]}
+    assert {"cpu/name", "cpu/port", "cpu/page"} <= set(rows)
     for row in rows.values():
         assert all(value > 0 for value in row["samples"]["service-precheck"])
         assert not any(goal["met"] for goal in row["goals"])
-    assert "not measured" in (tmp_path / "results.md").read_text()
-    for name in ("cost-ms.svg", "cost-mib.svg"):
-        if (tmp_path / name).exists():
-            ElementTree.parse(tmp_path / name)
+    assert "not measured" in done.stdout

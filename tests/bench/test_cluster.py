@@ -1,14 +1,8 @@
-"""Tests of the benchmark on a cluster: its measurements, its calculations and the pages with its
-results."""
+"""Tests of the benchmark on a cluster: its measurements and its calculations."""
 
 from __future__ import annotations
 
-import json
 import re
-import socket
-import struct
-import subprocess
-from array import array
 from collections import Counter
 from pathlib import Path
 from typing import Any
@@ -16,22 +10,15 @@ from typing import Any
 import pytest
 import yaml
 
-from bench import docs_tables
-from bench.__main__ import PAGES as LOCAL
-from bench.cluster import PAGES, airflow, fleet, meters, outcome, stories
+from bench.cluster import airflow, meters, outcome, stories
 from bench.cluster.account import undisturbed
 from bench.cluster.gates import Sampler, Used
 from bench.cluster.meters import Audit, Written
 from bench.cluster.watch import Pods
 from bench.cluster.ways import WAYS, is_gate, pod_spec, rewritten, ungated
-from bench.cluster.wire import Capture, max_within, question, route
-from bench.launch import Failed, Run
-from bench.pages import OUTPUT, Pages
-from bench.rivals import GATE, GETADDRINFO, NSLOOKUP, WAIT4X
-from tests.bed.fixtures import Enter
-from tests.bed.world import World
+from bench.launch import Failed
+from bench.rivals import GATE, NSLOOKUP, WAIT4X
 from tests.cluster.bed import EXAMPLES, IMAGES
-from tools.cluster.addons import COREFILE
 from tools.cluster.airflow import NAME, REQUIREMENTS
 from tools.cluster.images import REGISTRY
 
@@ -168,7 +155,6 @@ def test_ready_pods_are_counted() -> None:
     assert pods.ready() == Counter(mysql=2, copy=1)
     pods.take({"type": "MODIFIED", "object": pod("mysql-1", "mysql")})
     assert pods.ready() == Counter(mysql=1, copy=1)
-    assert pods.fallen == {"mysql-1"}
     with pytest.raises(Failed, match="too old"):
         pods.take({"type": "ERROR", "object": {"message": "too old resource version"}})
 
@@ -312,20 +298,6 @@ def test_stories_are_compared_with_their_critical_path() -> None:
     assert rows["s/queries"].samples[WAIT4X] == [0]
     assert "s/gates-cpu" in rows
     assert rows["s/gates-cpu"].samples == {}
-    lines = outcome.summary({"s": list(rows.values())})
-    assert ["s", GATE, "0", "17 s", "10"] in lines
-    assert ["s", NSLOOKUP, *["not measured"] * 3] in lines
-
-
-def frame(name: str, server: str, *, port: int = 53, reply: bool = False) -> bytes:
-    """Return an Ethernet frame that contains a DNS query (RFC 1035) over UDP and IPv4."""
-    labels = b"".join(bytes([len(label)]) + label.encode() for label in name.split("."))
-    flags = 0x8180 if reply else 0x0100
-    message = struct.pack("!6H", 7, flags, 1, 0, 0, 0) + labels + b"\0\0\1\0\1"
-    udp = struct.pack("!4H", 40000, port, 8 + len(message), 0) + message
-    addresses = socket.inet_aton("10.78.1.1") + socket.inet_aton(server)
-    header = struct.pack("!BBHHHBBH", 0x45, 0, 20 + len(udp), 0, 0, 64, 17, 0)
-    return bytes(12) + b"\x08\x00" + header + addresses + udp
 
 
 def test_airflow_differs_only_in_its_init_containers() -> None:
@@ -352,137 +324,6 @@ def test_airflow_has_the_same_version_everywhere() -> None:
     assert NAME.endswith(f":{version}")
 
 
-def test_dns_queries_are_recognised() -> None:
-    """`question` returns the name in a DNS query to the given server.
-
-    For replies, and for packets to other ports or servers, it returns an empty string. An
-    incomplete packet does not raise an exception.
-    """
-    server = socket.inet_aton("10.78.1.2")
-    good = frame("Gate-7.fleet.x", "10.78.1.2")
-    assert question(good, server) == "gate-7.fleet.x"
-    assert question(frame("gate-7.fleet.x", "10.77.0.53"), server) == ""
-    assert question(frame("gate-7.fleet.x", "10.78.1.2", port=5353), server) == ""
-    assert question(frame("gate-7.fleet.x", "10.78.1.2", reply=True), server) == ""
-    for size in range(len(good)):
-        question(good[:size], server)
-
-
-@pytest.mark.system
-def test_dns_queries_are_captured(enter: Enter) -> None:
-    """The capture groups the times of DNS queries by the first label of the name.
-
-    It records each query only once.
-    """
-    world = enter(World("10.78.1.2"))
-    network = f"/run/netns/{world.name}"
-    with Capture(network, "lo", "10.78.1.2") as capture:
-        client = world.socket(socket.AF_INET, socket.SOCK_DGRAM)
-        for name in ("gate-0.a.b", "gate-1.a.b", "gate-0.c"):
-            client.sendto(frame(name, "10.78.1.2")[42:], ("10.78.1.2", 53))
-        client.close()
-        while sum(map(len, list(capture.times.values()))) < 3:
-            pass
-        assert capture.lost() == 0
-    assert {label: len(times) for label, times in capture.times.items()} == {
-        "gate-0": 2,
-        "gate-1": 1,
-    }
-    first, second = capture.times["gate-0"]
-    assert first < capture.times["gate-1"][0] < second
-
-
-@pytest.mark.system
-def test_interface_to_a_server_is_found(enter: Enter) -> None:
-    """`route` returns the interface of the most specific route to a server.
-
-    If there is no route, it raises an error.
-    """
-    world = enter(World("10.78.1.2"))
-    network = f"/run/netns/{world.name}"
-    with pytest.raises(Failed, match="no route"):
-        route(network, "10.78.1.9")
-    lines = ["link add cable type veth", "link set cable up"]
-    lines += ["route add 10.78.0.0/16 dev lo", "route add 10.78.1.0/24 dev cable"]
-    batch = ["ip", "-netns", world.name, "-batch", "-"]
-    subprocess.run(batch, input="\n".join(lines), text=True, check=True)
-    assert route(network, "10.78.1.9") == "cable"
-    assert route(network, "10.78.2.9") == "lo"
-
-
-@pytest.mark.parametrize(
-    ("times", "max_count"),
-    [([], 0), ([1.0], 1), ([1.0, 1.0251], 1), ([1.0, 1.024], 2), ([1.0, 1.02, 1.04, 1.044], 3)],
-)
-def test_queries_within_25_ms_are_counted(times: list[float], max_count: int) -> None:
-    """`max_within` returns the largest number of queries in any period of 25 ms."""
-    assert max_within(array("d", times), 0.025) == max_count
-
-
-def run(ended: float, cpu: float = 0.5, peak: int = 8 << 20) -> Run:
-    finished = Run(["gate"])
-    finished.ended, finished.cpu, finished.peak = ended, cpu, peak
-    return finished
-
-
-def test_a_fleet_is_summed_up() -> None:
-    """The summary of a fleet shows how many DNS queries its gates sent, and how soon they opened.
-
-    It includes the number of queries in the busiest second. It also includes the time until half of
-    the gates had opened, and the time until all of them had opened.
-    """
-    times = [[1.0, 1.01, 5.0, 99.0], [1.5, 9.0, 9.3]]
-    runs = [run(100.25), run(103.0, peak=9 << 20)]
-    found = fleet.figures(times, runs, until=98.0, known=100.0)
-    assert found["seen"] == 3
-    assert found["busiest"] == 3
-    assert found["together"] == 2
-    assert (found["half"], found["last"]) == (1.625, 3.0)
-    assert (found["cpu"], found["peak"]) == (1.0, 9.0)
-
-
-def test_goals_and_a_thousand_gates() -> None:
-    """The goals compare the gate with the `nslookup` and `getaddrinfo` loops.
-
-    The figures for a thousand gates are calculated from smaller runs, and marked as computed.
-    """
-    keys = (
-        "each",
-        "seen",
-        "together",
-        "rate",
-        "busiest",
-        "coredns",
-        "busy",
-        "others",
-        "half",
-        "last",
-        "cpu",
-        "peak",
-        "lost",
-    )
-    found = {rival: dict.fromkeys(keys, 100.0) for rival in (GATE, NSLOOKUP, GETADDRINFO)}
-    found[GATE] |= {"each": 80.0, "seen": 20.0, "together": 1.0, "rate": 4.0, "lost": 0.0}
-    found[NSLOOKUP]["lost"] = 3.0
-    found[GETADDRINFO]["lost"] = 0.0
-    both = {"few": found, "many": found}
-    rows = {row.key: row for row in fleet.rows("f", both, [], 20, 200, 300, goals=True)}
-    for key, met in (("few-seen", [True, True]), ("many-each", [True, False])):
-        verdicts = rows[f"f/{key}"].verdicts()
-        assert [verdict.endswith("; met") for verdict in verdicts] == met
-    assert rows["f/few-seen"].note.partition("\n\n")[2] == "\n\n".join(
-        ["nslookup loop: the capture missed 3 packets."] * 2
-    )
-    (spacing,) = rows["f/many-together"].verdicts()
-    assert spacing.endswith("; met")
-    computed = rows["f/computed-rate"]
-    assert computed.samples[GATE] == [20.0]
-    assert "computed" in computed.title
-    assert "5 times" in computed.note
-    quick = fleet.rows("f", both, [], 5, 40, 20, goals=False)
-    assert not any(row.goals for row in quick if not row.key.endswith("together"))
-
-
 def test_disturbed_runs_are_repeated() -> None:
     """If other programs use a lot of CPU time during a run, the benchmark repeats the run at most
     twice.
@@ -493,17 +334,6 @@ def test_disturbed_runs_are_repeated() -> None:
         left = iter(shares)
         assert undisturbed(left.__next__, float) == counts
         assert list(left) == []
-
-
-def test_corefiles_differ_in_one_line() -> None:
-    """The two CoreDNS configurations differ in only one line.
-
-    This line stops CoreDNS from caching that a name in the cluster's zone does not exist.
-    """
-    cached = fleet.CACHED.splitlines()
-    assert [line for line in COREFILE.splitlines() if line not in cached] == [
-        "       disable denial cluster.local"
-    ]
 
 
 def test_sampler_keeps_the_last_figures(tmp_path: Path) -> None:
@@ -526,24 +356,3 @@ def test_sampler_keeps_the_last_figures(tmp_path: Path) -> None:
     (gone / "cpuacct.usage").unlink()
     sampler.look()
     assert sampler.used(["gate", "besteffortgate", "never"]) == [Used(0.025, 4096)] * 2
-
-
-@pytest.mark.parametrize("pages", [LOCAL, PAGES], ids=lambda pages: pages.stem)
-def test_pages_match_their_samples(pages: Pages, tmp_path: Path) -> None:
-    """The tables and charts in docs/benchmarks match the samples in that folder's JSON files."""
-    machine, sections = pages.read(OUTPUT)
-    assert sections
-    pages.write(tmp_path, machine, sections)
-    for made in tmp_path.iterdir():
-        assert made.read_text() == (OUTPUT / made.name).read_text(), made.name
-
-
-def test_stories_table_matches_the_samples() -> None:
-    """The table in docs/stories.md shows the medians of the samples in cluster.json."""
-    data = json.loads((OUTPUT / "cluster.json").read_text())["sections"]
-    table = docs_tables.ended(OUTPUT.parent)
-    assert table in (OUTPUT.parent / "stories.md").read_text()
-    for story in ("mysql", "hdfs"):
-        rows = {row["key"]: row for row in data[story]["rows"]}
-        for way in rows[f"{story}/restarts"]["samples"]:
-            assert f"| {story} | {way} |" in table

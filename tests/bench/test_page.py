@@ -1,0 +1,103 @@
+"""A run stores its samples, and the page of the benchmarks shows them."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pytest
+
+from bench import docs_tables, store
+from bench.docs_tables import TABLES, Samples
+from bench.launch import Failed
+from bench.results import Row
+from bench.rivals import GATE, WAIT4X
+from bench.session import Session, parser
+from bench.size import image_bytes
+from image.layout import File, Layout
+from tools.docs_tables import DOCS
+
+MEASURES = "first", "second"
+
+
+def session(folder: Path, *arguments: str) -> Session:
+    options = parser("bench", "", MEASURES).parse_args([f"--output={folder}", *arguments])
+    return Session("local", options)
+
+
+def stored(folder: Path, *rows: Row) -> Samples:
+    store.write(folder / "a.json", "a", store.Section("2026-01-02", "abc", "", {}, "", [*rows]))
+    return Samples(folder)
+
+
+def test_a_failed_measure_keeps_its_earlier_samples(tmp_path: Path) -> None:
+    """A run stores each measure at once. Half a measure replaces nothing."""
+
+    def failing() -> Iterator[Row]:
+        yield Row("k", "t", "ms", {GATE: [2]})
+        raise Failed("no luck")
+
+    run = session(tmp_path)
+    for name in MEASURES:
+        assert run.measure(name, name, lambda: [Row("k", "t", "ms", {GATE: [1]})])
+    before = (tmp_path / "local.json").read_text()
+    assert tuple(json.loads(before)) == MEASURES
+    assert not run.measure("first", "first", failing)
+    assert run.finish() == 1
+    assert (tmp_path / "local.json").read_text() == before
+
+
+def test_resume_skips_only_current_measures(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A measure runs again if the product has changed since its samples were stored."""
+    for name, commit in zip(MEASURES, ("new", "old"), strict=True):
+        store.write(tmp_path / "local.json", name, store.Section("", commit, "", {}, "", []))
+    assert session(tmp_path, "--resume").chosen(MEASURES) == [*MEASURES]
+    monkeypatch.setattr(store, "is_current", lambda section: section.commit == "new")
+    assert session(tmp_path, "--resume").chosen(MEASURES) == ["second"]
+    assert session(tmp_path, "--only=first").chosen(MEASURES) == ["first"]
+
+
+def test_lateness_shows_means_and_losses(tmp_path: Path) -> None:
+    """Only stored rows appear, with their run. Our figure is bold if a rival's is lower."""
+    samples = stored(
+        tmp_path,
+        Row("slow-start/port", "", "ms", {GATE: [1, 1, 10], WAIT4X: [3], "loop": [9]}),
+        Row("slow-start/page", "", "ms", {GATE: [2], WAIT4X: [3]}),
+    )
+    assert TABLES["lateness"](samples).splitlines()[2:] == [
+        "| port, after 10-110 s (ms) | **4** | 3 | 9 (loop) |",
+        "| page, after 10-110 s (ms) | 2 | 3 |  |",
+    ]
+    assert "2026-01-02 (`abc`)" in samples.runs()
+
+
+def test_the_table_shows_missed_outages(tmp_path: Path) -> None:
+    """The median does not hide a run without an alarm."""
+    samples = stored(
+        tmp_path,
+        Row("outage-failed/killed", "", "%", {"monitor with calls": [100, 100, 90]}),
+        Row("outage-alarm/killed", "", "s", {"monitor with calls": [1, 4]}),
+    )
+    assert "| killed | 100% | 2.5 (none in 1 of 3) | none | none |" in TABLES["outages"](samples)
+
+
+def test_the_size_of_an_image(tmp_path: Path) -> None:
+    """The size is the sum of the compressed layers for amd64."""
+    layout = Layout(tmp_path / "image", datetime.now(UTC), lambda tar: tar[:100])
+    layers = {name: {name: File(b"")} for name in "ab"}
+    layout.finish([layout.image("arm64", {}, {}), layout.image("amd64", layers, {})], "name", {})
+    assert image_bytes(layout.folder) == 200
+
+
+def test_the_page_matches_the_samples() -> None:
+    """The page has every table, and `make docs` would not change any."""
+    page = (DOCS / "explanations/benchmarks.md").read_text()
+    shown = dict(re.findall(r"(?s)<!-- bench:(\w+) -->\n(.*?)<!-- end -->", page))
+    assert shown == {
+        name: docs_tables.content(f"bench:{name}", DOCS) for name in (*TABLES, "machine")
+    }
