@@ -125,7 +125,7 @@ coverage: .venv/dev.stamp servers ## run the main tests and report their branch 
 	$(BIN)/coverage report
 
 .PHONY: bench
-bench: .venv/dev.stamp image ## compare the gate and the monitor with other programs (25 minutes; ARGS=--resume continues a run)
+bench: .venv/dev.stamp image ## compare the gate and the monitor with other programs (half an hour)
 	@$(BIN)/python -m tools.servers base services
 	$(BIN)/python -m tools.fetch_wait4x
 	$(BIN)/python -m bench $(if $(WAIT4X),--wait4x "$(WAIT4X)") $(ARGS)

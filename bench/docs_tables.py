@@ -42,7 +42,6 @@ LATENESS = {
     "slow-start/postgresql": "PostgreSQL, after 10-110 s",
     "slow-start/mysql": "MySQL, after 10-110 s",
     "services-lateness/redis": "Redis, after seconds",
-    "services-lateness/kafka": "Kafka, after seconds",
     "lateness/name/2": "name, after 2-8 s",
     "lateness/name/60": "name, after 1-5 min",
     "lateness/port/60": "port, after 1-5 min",
@@ -56,13 +55,13 @@ MEMORY = {
     "size/full": "compressed image `full`",
 }
 CPU = {
-    "cpu/port": "start, and check a port",
-    "services-cpu/postgresql-tls": "start, and log in over TLS",
+    "cpu/port": "checking a port",
+    "services-cpu/postgresql-tls": "PostgreSQL login over TLS",
     "limit/10": "elapsed time, limited to `100m`",
-    "slow-start-cpu/port": "waiting a minute: port",
-    "slow-start-cpu/page": "waiting a minute: page",
-    "slow-start-cpu/postgresql": "waiting a minute: PostgreSQL",
-    "slow-start-cpu/mysql": "waiting a minute: MySQL",
+    "slow-start-cpu/port": "per minute: port",
+    "slow-start-cpu/page": "per minute: page",
+    "slow-start-cpu/postgresql": "per minute: PostgreSQL",
+    "slow-start-cpu/mysql": "per minute: MySQL",
     "many/closed": "waiting 10 s: 100 ports",
 }
 EDGES = {
@@ -155,7 +154,7 @@ def verdicts(samples: Samples) -> str:
     lines = []
     for kind, rows in (("ready", unusable), ("not ready", usable)):
         wrong = [[row.figure(name) for name in programs] for row in rows]
-        totals = (f"**{sum(column):.0f}**" for column in zip(*wrong, strict=True))
+        totals = (f"{sum(column):.0f}" for column in zip(*wrong, strict=True))
         lines.append((f'**wrongly "{kind}", of {len(rows)}**', *totals))
         for row, marks in zip(rows, wrong, strict=True):
             if any(marks):
@@ -170,7 +169,9 @@ def outages(samples: Samples) -> str:
     for row in samples.below("outage-alarm/"):
         name = row.key.partition("/")[2]
         (failed,) = samples.row(f"outage-failed/{name}").samples.values()
-        cells = (alarm(row.samples.get(watcher, []), len(failed)) for watcher in watchers)
+        cells = [alarm(row.samples.get(watcher, []), len(failed)) for watcher in watchers]
+        if min(row.samples, key=row.figure, default=watchers[0]) != watchers[0]:
+            cells[0] = f"**{cells[0]}**"
         lines.append((name, f"{median(failed):.0f}%", *cells))
     return table(("outage", "failed requests", *watchers), lines)
 
