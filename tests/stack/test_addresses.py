@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 
 from service_precheck.kubernetes.objects import Json, parts
-from service_precheck.stack.model.addresses import Endpoint, endpoints
-from service_precheck.stack.model.edges import edges, wait_edges
+from service_precheck.stack.model.edges import Edge, address_edges, edges, wait_edges
+from service_precheck.stack.model.gates import gate
 from service_precheck.stack.model.objects import Stack, classified
-from service_precheck.stack.model.waits import gate, waits
+from service_precheck.stack.model.waits import waits
 from tests.stack.builders import service, shell, with_pod, workload
 
 FROM_SECRET: Json = {"envFrom": [{"secretRef": {"name": "settings"}}]}
@@ -36,17 +36,17 @@ def stack_of(container: Json, *others: Json, **pod: object) -> Stack:
     return Stack(classified(manifest, "default") for manifest in (shop, *servers, *others))
 
 
-def found_in(container: Json, *others: Json, **pod: object) -> list[Endpoint]:
-    """Return the endpoints of a container."""
+def found_in(container: Json, *others: Json, **pod: object) -> list[Edge]:
+    """Return the servers that a container names."""
     stack = stack_of(container, *others, **pod)
-    return list(endpoints(stack.workloads[0], stack))
+    return list(address_edges(stack.workloads[0], stack))
 
 
-def shown(found: list[Endpoint]) -> str:
+def shown(found: list[Edge]) -> str:
     """Return hosts and ports, with `?` if they are not sure."""
     return " ".join(
         sorted(
-            f"{end.host}:{end.port}".removesuffix(":None") + "?" * (not end.is_sure)
+            f"{end.address}:{end.port}".removesuffix(":None") + "?" * (not end.is_sure)
             for end in found
         )
     )

@@ -769,22 +769,6 @@ def test_service_links(target: str, has_links: bool, found: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("target", "has_links", "problem"),
-    [
-        ("b:$(B_PORT)", True, "Kubernetes sets the variable B_PORT to tcp://IP:PORT"),
-        ("b:$$(B_PORT)", True, "Kubernetes sets the variable B_PORT to tcp://IP:PORT"),
-        ("b:$(B_PORT)", False, "B_PORT is not set"),
-        ("b:$(DB_PORT)", True, "DB_PORT is not set"),
-    ],
-)
-def test_a_service_link_as_a_port(target: str, has_links: bool, problem: str) -> None:
-    """The finding calls a variable unset only if no Service in the manifests sets it."""
-    manifest = with_pod(workload("a", target), enableServiceLinks=has_links)
-    (found,) = findings(graph_of(manifest, workload("b"), B))
-    assert problem in found.problem
-
-
-@pytest.mark.parametrize(
     "fields",
     [
         {"env": [{"name": "B_PORT", "valueFrom": {"secretKeyRef": {"name": "x", "key": "y"}}}]},

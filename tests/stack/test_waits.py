@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.stack.lint.rules import findings
-from service_precheck.stack.model.waits import is_gate
+from service_precheck.stack.model.gates import is_gate
 from tests.stack.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 
 OTHERS = (workload("db"), service("db"), service("my-db", "db"), workload("seed", kind="Job"))

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from service_precheck.kubernetes.objects import text as text_of
+from service_precheck.stack.model.containers import PROBES, Where
 from service_precheck.stack.model.names import place_of
 from service_precheck.stack.model.objects import Stack, Workload
 from service_precheck.stack.model.startup import Startup, Step
-from service_precheck.stack.model.waits import PROBES, ContainerWait, Where, late_listener, waits
+from service_precheck.stack.model.waits import ContainerWait, late_listener, waits
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 

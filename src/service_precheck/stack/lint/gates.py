@@ -9,18 +9,17 @@ from service_precheck.core.errors import similar
 from service_precheck.kubernetes.objects import Json
 from service_precheck.kubernetes.objects import text as text_of
 from service_precheck.protocols.kube.options import NODE_NAME_HINT, Spec
-from service_precheck.stack.model.containers import command, linked_service, may_have
+from service_precheck.stack.model.containers import (
+    Where,
+    command,
+    containers,
+    linked_service,
+    may_have,
+)
+from service_precheck.stack.model.gates import Gate, gate, has_gate_image, is_gate
 from service_precheck.stack.model.objects import Stack, Workload
 from service_precheck.stack.model.spelling import lookalikes
-from service_precheck.stack.model.waits import (
-    Gate,
-    Where,
-    containers,
-    gate,
-    has_gate_image,
-    is_gate,
-    targets_of,
-)
+from service_precheck.stack.model.waits import targets_of
 from service_precheck.targets.extras import FULL_IMAGE
 from service_precheck.targets.groups import leaves
 

@@ -9,6 +9,7 @@ from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import part, text
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.model.creators import has_creator, may_appear, may_be_unseen
+from service_precheck.stack.model.names import name_of, object_of
 from service_precheck.stack.model.objects import (
     Object,
     Release,
@@ -19,10 +20,7 @@ from service_precheck.stack.model.objects import (
 )
 from service_precheck.stack.model.roles import rbac_command
 from service_precheck.stack.model.spelling import WORKLOAD, lookalikes, namesakes
-from service_precheck.stack.model.startup import name_of, object_of
-from service_precheck.stack.model.waits import (
-    ContainerWait,
-)
+from service_precheck.stack.model.waits import ContainerWait
 from service_precheck.targets.target import Target
 
 from .findings import Finding, Level, Rule, missing

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 from service_precheck.kubernetes.objects import Json, number, part, parts, text
-from service_precheck.stack.model.containers import files, variables
+from service_precheck.stack.model.containers import containers, files, variables
 from service_precheck.stack.model.creators import has_creator, may_appear
 from service_precheck.stack.model.names import Place, place_of
 from service_precheck.stack.model.objects import (
@@ -15,7 +15,7 @@ from service_precheck.stack.model.objects import (
     as_selector,
     once_per_stack,
 )
-from service_precheck.stack.model.waits import containers, meant_by, waits, wanted_targets
+from service_precheck.stack.model.waits import meant_by, waits, wanted_targets
 
 from .findings import Finding, Level, Rule
 from .uses import Use

@@ -6,8 +6,9 @@ import json
 from collections.abc import Iterator
 
 from service_precheck.core.text import escaped
+from service_precheck.stack.model.containers import containers
+from service_precheck.stack.model.gates import gate, is_gate
 from service_precheck.stack.model.objects import Stack, Workload
-from service_precheck.stack.model.waits import containers, gate, is_gate
 
 from .findings import Level
 from .report import Report, Result

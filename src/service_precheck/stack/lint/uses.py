@@ -5,17 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from service_precheck.stack.model.containers import variables
+from service_precheck.stack.model.containers import containers, variables
 from service_precheck.stack.model.edges import Edge, address_edges
 from service_precheck.stack.model.evidence import Origin
 from service_precheck.stack.model.objects import Stack, Workload
-from service_precheck.stack.model.waits import (
-    ContainerWait,
-    containers,
-    targets_of,
-    waits,
-    wanted_targets,
-)
+from service_precheck.stack.model.waits import ContainerWait, targets_of, waits, wanted_targets
 from service_precheck.stack.shell.waits import Address
 from service_precheck.targets.schemes import built_in
 from service_precheck.targets.target import Target

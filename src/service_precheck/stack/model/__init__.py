@@ -3,9 +3,10 @@
 | module | what it knows |
 |---|---|
 | `objects` | which workloads, Services and releases a stack has, and which belong together |
-| `names`, `selectors` | which objects a host name or a selector means |
+| `names` | which objects a host name, a `kube:` target or a selector means |
 | `spelling`, `creators` | which object a wrong name means, and who may create a missing one |
 | `containers` | which command, variables and files a container gets |
+| `gates` | which targets a gate has, and which mistakes |
 | `mentions`, `waits` | what the containers of a workload wait for |
 | `settings`, `secrets` | which words of a text or a Secret may be addresses |
 | `addresses` | which servers the settings of a workload name |

@@ -5,24 +5,26 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import chain
 from pathlib import PurePosixPath
 
 from service_precheck.kubernetes.objects import Json, text, values_at
 from service_precheck.targets.grammar import TARGETS_VARIABLE
 
-from .containers import as_started, command, environment, expanded, files, mounted
+from .containers import as_started, command, containers, environment, expanded, files, mounted
 from .evidence import Evidence, Origin
+from .gates import has_gate_image, is_gate
 from .names import place_of, service_at, set_of
 from .objects import Service, Stack, Workload, once_per_stack
 from .secrets import SecretValue
 from .settings import SERVER_SCHEME, Candidate, Meaning, candidates, in_variables
 from .spelling import is_typo, lookalikes
-from .waits import containers, has_gate_image, is_gate
 
 # The servers that only one workload uses. Under None are those that all use.
 _ByUser = dict[Workload | None, list[Candidate]]
+# A server, with the kind and the name of the setting that contains it.
+_Setting = tuple[Candidate, Origin, str]
 
 # With fewer, a word in the names of both a workload and a Service may be a coincidence.
 MIN_OWNERS = 3
@@ -37,39 +39,23 @@ _OWN_STEMS = ("", "app", "base", "http", "server", "web")
 _DOCUMENTS = (".crt", ".html", ".md", ".pem", ".sql")
 
 
-@dataclass(frozen=True)
-class Endpoint:
-    """A server that a setting names.
-
-    port: None if the settings do not give one, or if it is unknown.
-    scheme: that of the URL, as written but without `jdbc:`, or "".
-    is_sure: False if the host may be another word, or if the workload may not use the setting.
-    """
-
-    host: str
-    port: int | None
-    evidence: Evidence
-    scheme: str = ""
-    is_sure: bool = True
-
-
-def endpoints(workload: Workload, stack: Stack) -> Iterator[Endpoint]:
-    """Yield the servers that a workload's variables, arguments and files name, each once."""
+def addresses(workload: Workload, stack: Stack) -> Iterator[tuple[Candidate, Evidence]]:
+    """Yield the servers that a workload's variables, arguments and files name."""
     for container, _ in containers(workload):
         if not has_gate_image(container):
             values = expanded(container, workload, stack)
             values.pop(TARGETS_VARIABLE, None)
-            found = (
-                *_in_variables(values, container, workload, stack),
-                *_in_arguments(values, container, workload, stack),
-                *_in_files(container, workload, stack),
-            )
-            yield from dict.fromkeys(found)
+            for server, origin, name in chain(
+                _in_variables(values, container, workload, stack),
+                _in_arguments(values, container, workload, stack),
+                _in_files(container, workload, stack),
+            ):
+                yield server, Evidence(origin, text(container, "name"), name)
 
 
 def _in_variables(
     values: dict[str, str], container: Json, workload: Workload, stack: Stack
-) -> Iterator[Endpoint]:
+) -> Iterator[_Setting]:
     given, namespace = environment(container, workload, stack), workload.namespace
     for name, found in in_variables(values):
         if server := _as_server(found, namespace, stack, is_setting=found.key.name == name):
@@ -77,16 +63,16 @@ def _in_variables(
             is_own = found.key.stem == workload.name.rpartition("-")[2]
             if not is_own or place_of(found.host, namespace, stack):
                 origin = Origin.VARIABLE if isinstance(given[name], str) else Origin.SECRET
-                yield _endpoint(server, origin, container, name)
+                yield server, origin, name
     for name, value in given.items():
         if isinstance(value, SecretValue) and name not in values:
             for server in value.services(name, namespace, stack):
-                yield _endpoint(server, Origin.SECRET, container, name)
+                yield server, Origin.SECRET, name
 
 
 def _in_arguments(
     values: dict[str, str], container: Json, workload: Workload, stack: Stack
-) -> Iterator[Endpoint]:
+) -> Iterator[_Setting]:
     words = command(container)
     if words and is_gate(container):
         words = words[words.index("--") + 1 :] if "--" in words else []
@@ -96,18 +82,18 @@ def _in_arguments(
         # A short option, as in `nc -z db`, often has no value of its own.
         option = found.key.name if re.match(r"--|-[\w.-]{4}", found.key.name) else ""
         if server := _as_server(found, workload.namespace, stack, is_setting=bool(option)):
-            yield _endpoint(server, Origin.ARGUMENT, container, option)
+            yield server, Origin.ARGUMENT, option
 
 
-def _in_files(container: Json, workload: Workload, stack: Stack) -> Iterator[Endpoint]:
+def _in_files(container: Json, workload: Workload, stack: Stack) -> Iterator[_Setting]:
     for path, content in mounted(container, workload, stack).items():
         if isinstance(content, SecretValue):
             for server in content.services(PurePosixPath(path).name, workload.namespace, stack):
-                yield _endpoint(server, Origin.SECRET, container, path)
+                yield server, Origin.SECRET, path
         elif not path.endswith(_DOCUMENTS):
             users = _servers_in_files(stack)[workload.namespace, content]
             for server in (*users.get(None, ()), *users.get(workload, ())):
-                yield _endpoint(server, Origin.FILE, container, path)
+                yield server, Origin.FILE, path
 
 
 @once_per_stack
@@ -142,11 +128,6 @@ def _in_file(namespace: str, content: str, readers: set[Workload], stack: Stack)
             # Files often have sections for parts that are not installed.
             users[None].append(replace(server, is_sure=False))
     return users if len(users.keys() - {None}) >= MIN_OWNERS else {None: [*chain(*users.values())]}
-
-
-def _endpoint(server: Candidate, origin: Origin, container: Json, name: str) -> Endpoint:
-    evidence = Evidence(origin, text(container, "name"), name)
-    return Endpoint(server.host, server.port or None, evidence, server.scheme, server.is_sure)
 
 
 def _as_server(

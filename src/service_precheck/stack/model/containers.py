@@ -1,4 +1,4 @@
-"""Read what a container gets: its command, its variables and its files.
+"""Read the containers of a pod, and what each gets: its command, its variables and its files.
 
 Values from objects that are not in the stack are unknown. Of a Secret, only addresses are known.
 """
@@ -7,7 +7,10 @@ from __future__ import annotations
 
 import re
 from collections import ChainMap
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from enum import StrEnum
+from itertools import product
 
 from service_precheck.kubernetes.objects import Json, part, parts, text
 from service_precheck.stack.shell.expansion import SECRET_NAME
@@ -32,6 +35,64 @@ _LINK = re.compile(
     r"|PORT_\d+_(?:TCP|UDP|SCTP)_(?:ADDR|PORT|PROTO)|(?P<url>PORT(?:_\d+_(?:TCP|UDP|SCTP))?))"
 )
 _LINK_USE = re.compile(r"\b(?P<service>[A-Z\d_]+)_SERVICE_(?:HOST|PORT)\b")
+
+
+class Where(StrEnum):
+    """The part of a pod in which a wait runs."""
+
+    INIT = "init container"
+    MAIN = "container"
+    SIDECAR = "sidecar"
+    READINESS_PROBE = "readiness probe"
+    STARTUP_PROBE = "startup probe"
+
+
+PROBES = (Where.READINESS_PROBE, Where.STARTUP_PROBE)
+
+
+@dataclass(frozen=True)
+class Source:
+    """A reference to a `configMap` or a `secret`. `key` is "" for all of its keys.
+
+    `paths` has the key for each file of a volume. It is empty if each key becomes a file.
+    """
+
+    kind: str
+    name: str
+    key: str
+    is_optional: bool
+    paths: dict[str, str]
+
+    def resource(self, workload: Workload, stack: Stack) -> Object | None:
+        """Return the object that a workload gets, if it is in the stack."""
+        return stack.named(self.kind.lower(), workload.namespace, self.name)
+
+    def data(self, workload: Workload, stack: Stack) -> Mapping[str, str | SecretValue]:
+        """Return the known values of that object."""
+        return _data(found, stack) if (found := self.resource(workload, stack)) else {}
+
+
+def sources(entry: Json) -> Iterator[Source]:
+    """Yield the references in an item of `env`, `envFrom` or `volumes`."""
+    holders = parts(entry, "projected", "sources") or [part(entry, "valueFrom") or entry]
+    for holder, kind, suffix in product(holders, ("configMap", "secret"), ("", "Ref", "KeyRef")):
+        if fields := part(holder, kind + suffix):
+            name = text(fields, "name") or text(fields, "secretName")
+            paths = {text(item, "path"): text(item, "key") for item in parts(fields, "items")}
+            yield Source(kind, name, text(fields, "key"), bool(fields.get("optional")), paths)
+
+
+def containers(workload: Workload) -> list[tuple[Json, Where]]:
+    """Return the containers of a workload's pods in their order, with INIT, SIDECAR or MAIN."""
+    found = [
+        (container, Where.SIDECAR if text(container, "restartPolicy") == "Always" else Where.INIT)
+        for container in parts(workload.pod, "initContainers")
+    ]
+    found += ((container, Where.MAIN) for container in parts(workload.pod, "containers"))
+    if workload.injected_gate:
+        first = next((at for at, (_, where) in enumerate(found) if where != Where.SIDECAR), 0)
+        found.insert(first, (workload.injected_gate, Where.INIT))
+    return found
 
 
 def command(container: Json) -> list[str]:
@@ -82,10 +143,10 @@ def commands_run(container: Json, workload: Workload, stack: Stack) -> list[Comm
 def environment(container: Json, workload: Workload, stack: Stack) -> dict[str, str | SecretValue]:
     """Return the variables of a container whose values are in the stack."""
     found: dict[str, str | SecretValue] = {}
-    for source in parts(container, "envFrom"):
-        _, data = _source(source, "Ref", workload, stack)
-        prefix = text(source, "prefix")
-        found |= {prefix + name: value for name, value in data.items()}
+    for entry in parts(container, "envFrom"):
+        for source in sources(entry):
+            data = source.data(workload, stack)
+            found |= {text(entry, "prefix") + name: value for name, value in data.items()}
     for variable in parts(container, "env"):
         name = text(variable, "name")
         found.pop(name, None)
@@ -93,10 +154,9 @@ def environment(container: Json, workload: Workload, stack: Stack) -> dict[str, 
             found[name] = str(variable["value"])
         elif text(variable, "valueFrom", "fieldRef", "fieldPath") == "metadata.namespace":
             found[name] = workload.namespace
-        else:
-            reference, data = _source(part(variable, "valueFrom"), "KeyRef", workload, stack)
-            if (key := text(reference, "key")) in data:
-                found[name] = data[key]
+        for source in sources(variable):
+            if source.key in (data := source.data(workload, stack)):
+                found[name] = data[source.key]
     return found
 
 
@@ -140,12 +200,6 @@ def may_have(
     return _may_link(_service_of(link), workload, stack)
 
 
-def is_url_link(name: str, workload: Workload, stack: Stack) -> bool:
-    """Return True if a Service in the stack sets a variable to `tcp://IP:PORT`."""
-    link = _LINK.fullmatch(name)
-    return bool(link and link["url"] and _linked_port(_service_of(link), workload, stack))
-
-
 def linked_service(name: str, container: Json, workload: Workload, stack: Stack) -> str:
     """Return the name of the Service without which a container lacks a variable, or ""."""
     link = _LINK.fullmatch(name)
@@ -168,15 +222,12 @@ def _may_link(name: str, workload: Workload, stack: Stack) -> bool:
 
 def may_set(name: str, container: Json, workload: Workload, stack: Stack) -> bool:
     """Return True if the manifest of a container may set a variable."""
-    return (
-        any(text(variable, "name") == name for variable in parts(container, "env"))
-        or any(
-            name.startswith(text(source, "prefix"))
-            and ("secretRef" in source or not _source(source, "Ref", workload, stack)[1])
-            for source in parts(container, "envFrom")
-        )
-        or name in variables(container, workload, stack)
-    )
+    for entry in parts(container, "envFrom"):
+        is_known = any(s.kind != "secret" and s.data(workload, stack) for s in sources(entry))
+        if name.startswith(text(entry, "prefix")) and not is_known:
+            return True
+    is_listed = any(text(variable, "name") == name for variable in parts(container, "env"))
+    return is_listed or name in variables(container, workload, stack)
 
 
 @once_per_stack
@@ -212,7 +263,10 @@ def mounted(container: Json, workload: Workload, stack: Stack) -> dict[str, str 
     volumes = {text(volume, "name"): volume for volume in parts(workload.pod, "volumes")}
     found: dict[str, str | SecretValue] = {}
     for mount in parts(container, "volumeMounts"):
-        data = _in_volume(volumes.get(text(mount, "name"), {}), workload, stack)
+        data: dict[str, str | SecretValue] = {}
+        for source in sources(volumes.get(text(mount, "name"), {})):
+            values = source.data(workload, stack)
+            data |= {path: values.get(key, "") for path, key in source.paths.items()} or values
         path = text(mount, "mountPath").rstrip("/")
         if single := text(mount, "subPath"):
             found[path] = data.get(single, "")
@@ -223,35 +277,11 @@ def mounted(container: Json, workload: Workload, stack: Stack) -> dict[str, str 
 
 def uses_config_maps(workload: Workload) -> bool:
     """Return True if a workload refers to a ConfigMap, besides the one that every pod gets."""
-    references: list[Json] = []
-    for volume in parts(workload.pod, "volumes"):
-        sources = parts(volume, "projected", "sources") or [volume]
-        references += (part(source, "configMap") for source in sources)
-    for container in (*parts(workload.pod, "initContainers"), *parts(workload.pod, "containers")):
-        references += (part(source, "configMapRef") for source in parts(container, "envFrom"))
-        references += (part(env, "valueFrom", "configMapKeyRef") for env in parts(container, "env"))
-    return any(text(reference, "name") not in ("", "kube-root-ca.crt") for reference in references)
-
-
-def _in_volume(volume: Json, workload: Workload, stack: Stack) -> dict[str, str | SecretValue]:
-    found: dict[str, str | SecretValue] = {}
-    for source in parts(volume, "projected", "sources") or [volume]:
-        reference, data = _source(source, "", workload, stack)
-        items = parts(reference, "items")
-        found |= {text(item, "path"): data.get(text(item, "key"), "") for item in items} or data
-    return found
-
-
-def _source(
-    source: Json, suffix: str, workload: Workload, stack: Stack
-) -> tuple[Json, Mapping[str, str | SecretValue]]:
-    """Return the field `configMapSUFFIX` or `secretSUFFIX`, and the data to which it refers."""
-    for kind in ("configMap", "secret"):
-        if reference := part(source, kind + suffix):
-            name = text(reference, "name") or text(reference, "secretName")
-            resource = stack.named(kind.lower(), workload.namespace, name)
-            return reference, _data(resource, stack) if resource else {}
-    return {}, {}
+    entries = parts(workload.pod, "volumes")
+    for container, _ in containers(workload):
+        entries += (*parts(container, "env"), *parts(container, "envFrom"))
+    found = (source for entry in entries for source in sources(entry) if source.kind != "secret")
+    return any(source.name not in ("", "kube-root-ca.crt") for source in found)
 
 
 @once_per_stack

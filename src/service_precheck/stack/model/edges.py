@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from .addresses import endpoints
+from .addresses import addresses
 from .evidence import Evidence, Origin
-from .names import LOCAL, service_at
+from .names import LOCAL, named_by, service_at
 from .objects import Object, Release, Service, Stack, Workload
-from .startup import object_of
 from .waits import waits, wanted_targets
 
 
@@ -55,34 +54,26 @@ def wait_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:
     """Yield the targets of a workload's gates, wait loops and probes, also the optional ones."""
     for wait in waits(workload, stack):
         for target, is_required in wanted_targets(wait.node):
-            if target.scheme.name == "kube":
-                address = target.address().removeprefix("kube://")
-                server = object_of(target, workload, stack)
-            elif target.host and target.host not in LOCAL:
-                address, server = target.host, service_at(target.host, workload.namespace, stack)
-            else:
-                continue
-            yield Edge(
-                workload,
-                address,
-                server,
-                wait.evidence,
-                target.port,
-                target.scheme.name if wait.is_gate else "",
-                waits=wait.is_sure and is_required,
-                is_sure=wait.is_sure,
-            )
+            is_object = target.scheme.name == "kube"
+            if is_object or (target.host and target.host not in LOCAL):
+                yield Edge(
+                    workload,
+                    target.address().removeprefix("kube://") if is_object else target.host,
+                    named_by(target, workload, stack),
+                    wait.evidence,
+                    target.port,
+                    target.scheme.name if wait.is_gate else "",
+                    waits=wait.is_sure and is_required,
+                    is_sure=wait.is_sure,
+                )
 
 
 def address_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:
-    """Yield the servers that a workload's own settings name."""
-    for endpoint in endpoints(workload, stack):
-        yield Edge(
-            workload,
-            endpoint.host,
-            service_at(endpoint.host, workload.namespace, stack),
-            endpoint.evidence,
-            endpoint.port,
-            endpoint.scheme,
-            is_sure=endpoint.is_sure,
-        )
+    """Yield the servers that a workload's own settings name, each once for each setting."""
+    named = (
+        (found.host, evidence, found.port or None, found.scheme, found.is_sure)
+        for found, evidence in addresses(workload, stack)
+    )
+    for host, evidence, port, scheme, is_sure in dict.fromkeys(named):
+        server = service_at(host, workload.namespace, stack)
+        yield Edge(workload, host, server, evidence, port, scheme, is_sure=is_sure)

@@ -25,9 +25,8 @@ from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
 
 from .containers import as_started
-from .names import lacking_svc, place_of, service_at, stray_place
+from .names import lacking_svc, place_of, selected, service_at, stray_place
 from .objects import Stack, Workload
-from .selectors import selected
 from .settings import HOST_NAME, Candidate, Meaning, candidates, in_variables, port_in
 
 _DEFAULT_PORTS = {"http": "80", "https": "443"}

@@ -161,10 +161,7 @@ class Workload(Object):
 
     @property
     def aliases(self) -> dict[str, str]:
-        """The names in the pods' `hostAliases`, and their addresses.
-
-        The first address of a name counts.
-        """
+        """The names in the pods' `hostAliases`, each with its first address."""
         return {
             str(name): text(alias, "ip")
             for alias in reversed(parts(self.pod, "hostAliases"))
@@ -197,10 +194,7 @@ class Workload(Object):
 
     @cached_property
     def pods(self) -> tuple[str, ...]:
-        """The names of the pods, if they are known in advance.
-
-        This is so for a StatefulSet and a single pod.
-        """
+        """The names of the pods if they are known in advance: for a StatefulSet and a Pod."""
         if self.kind == "Pod":
             return (self.name,)
         if self.kind != "StatefulSet" or self.replicas > MAX_NAMES:
@@ -258,6 +252,16 @@ class Service(Object):
         """The ports of the Service. There are none if one is unknown, such as `${PORT}`."""
         ports = tuple(number(port, "port") for port in parts(self.manifest, "spec", "ports"))
         return ports if all(ports) else ()
+
+    def entry(self, port: int | None) -> Json:
+        """Return the entry for a port, or an empty object. TCP comes before UDP."""
+        found = [item for item in parts(self.manifest, "spec", "ports") if item.get("port") == port]
+        return min(found, key=lambda item: text(item, "protocol"), default={})
+
+    def target_port(self, port: int) -> int | str:
+        """Return the number or the name of the pods' port to which a port leads."""
+        entry = self.entry(port)
+        return text(entry, "targetPort") or number(entry, "targetPort") or port
 
     def selects(self, workload: Workload) -> bool:
         """Return True if the workload's pods are behind the Service."""
@@ -317,20 +321,16 @@ class Release(Object):
     @property
     def depends_on(self) -> list[Reference]:
         """The releases that must be ready before Flux applies this one."""
-        return [
-            Reference.of(
-                self.manifest, text(item, "namespace") or self.namespace, text(item, "name")
-            )
-            for item in parts(self.manifest, "spec", "dependsOn")
-        ]
+        items = parts(self.manifest, "spec", "dependsOn")
+        return [self._named(self.manifest, item) for item in items]
 
     @property
     def health_checks(self) -> list[Reference]:
         """The objects in `healthChecks`. With `wait: true`, Flux ignores this list."""
-        return [
-            Reference.of(check, text(check, "namespace") or self.namespace, text(check, "name"))
-            for check in parts(self.manifest, "spec", "healthChecks")
-        ]
+        return [self._named(item, item) for item in parts(self.manifest, "spec", "healthChecks")]
+
+    def _named(self, typed: Json, item: Json) -> Reference:
+        return Reference.of(typed, text(item, "namespace") or self.namespace, text(item, "name"))
 
 
 class Stack:
@@ -347,18 +347,12 @@ class Stack:
         self.objects = list({resource.reference: resource for resource in objects}.values())
         self.workloads = [resource for resource in self.objects if isinstance(resource, Workload)]
         self.releases = [resource for resource in self.objects if isinstance(resource, Release)]
-        self.services = {
-            (resource.namespace, resource.name): resource
-            for resource in self.objects
-            if isinstance(resource, Service)
-        }
+        services = (resource for resource in self.objects if isinstance(resource, Service))
+        self.services = {(service.namespace, service.name): service for service in services}
         self.namespaces = {resource.namespace for resource in self.objects}
         self.has_unseen_parts = has_unseen_parts
         self.cache: dict[object, Any] = {}
-        self._named = {
-            (resource.kind.lower(), resource.namespace, resource.name): resource
-            for resource in self.objects
-        }
+        self._named = {(o.kind.lower(), o.namespace, o.name): o for o in self.objects}
         self._with_label = defaultdict[tuple[str, str, str], list[Workload]](list)
         self._in_namespace = defaultdict[str, list[Workload]](list)
         for workload in self.workloads:

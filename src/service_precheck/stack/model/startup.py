@@ -22,18 +22,13 @@ from service_precheck.protocols.kube.options import Spec
 from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
 
+from .containers import Where, containers
 from .creators import may_appear
 from .graphs import components
-from .names import place_of, set_of
+from .names import object_of, place_of, selected
 from .objects import Object, Release, Service, Stack, Workload
 from .orders import Order, health_checks, orders, release_of
-from .selectors import selected
-from .waits import (
-    ContainerWait,
-    Where,
-    containers,
-    waits,
-)
+from .waits import ContainerWait, waits
 
 # The conditions that only a ready pod has. It may have others, such as PodScheduled, while it still
 # waits.
@@ -254,11 +249,8 @@ class Startup:
         if kind is None or spec.absent or spec.exists or not _is_about_ready(spec):
             return []
         # Objects outside the files, such as the pods of the last release, may be enough for `min`.
-        if (
-            (spec.min_ready and not spec.needs_all)
-            or target.text("kubeconfig")
-            or target.text("context")
-        ):
+        is_elsewhere = target.text("kubeconfig") or target.text("context")
+        if is_elsewhere or (spec.min_ready and not spec.needs_all):
             return []
         namespace = "" if spec.all_namespaces else spec.namespace or workload.namespace
         found = selected(kind.name, spec.selector, namespace, self.stack)
@@ -268,16 +260,9 @@ class Startup:
             return []
         if any(candidate.is_off for candidate in found):
             return []
-        return [
-            stage
-            for candidate in found
-            for stage in stages(
-                candidate,
-                Milestone.ADDRESS
-                if kind.name != "job" and self._is_ready_early(candidate)
-                else Milestone.READY,
-            )
-        ]
+        early = [other for other in found if kind.name != "job" and self._is_ready_early(other)]
+        milestones = dict.fromkeys(found, Milestone.READY) | dict.fromkeys(early, Milestone.ADDRESS)
+        return [stage for other in found for stage in stages(other, milestones[other])]
 
     def _is_ready_early(self, workload: Workload) -> bool:
         """Return True if a workload's pods may be Ready while a main container still waits."""
@@ -351,27 +336,3 @@ def _held_back(wait: ContainerWait, workload: Workload) -> Milestone | None:
             return Milestone.STARTED
         return Milestone.READY if workload.kind == "Job" or "readinessProbe" in container else None
     return Milestone.READY
-
-
-def name_of(target: Target, workload: Workload) -> tuple[str, str, str] | None:
-    """Return the kind, namespace and name of the object that a target needs to be ready."""
-    spec = Spec.from_target(target)
-    kind = built_in(spec.kind)
-    if kind is None or spec.absent or spec.exists or not spec.name:
-        return None
-    return kind.name, spec.namespace or workload.namespace, spec.name
-
-
-def object_of(target: Target, workload: Workload, stack: Stack) -> Object | None:
-    """Return the object that a `kube:` target names, if it must be more than just there.
-
-    For a pod such as `db-0`, return the StatefulSet `db`, even if it has too few replicas.
-    """
-    named = name_of(target, workload)
-    if named is None:
-        return None
-    kind, namespace, name = named
-    found = stack.named(*named)
-    if found is None and kind == "pod" and (owner := set_of(name)):
-        return stack.named("statefulset", namespace, owner)
-    return found

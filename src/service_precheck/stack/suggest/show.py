@@ -14,8 +14,9 @@ import yaml
 
 from service_precheck.core.text import escaped
 from service_precheck.kubernetes.objects import Json, part, text
+from service_precheck.stack.model.containers import Where, containers
+from service_precheck.stack.model.gates import has_gate_image
 from service_precheck.stack.model.objects import TEMPLATES, Stack, Workload
-from service_precheck.stack.model.waits import Where, containers, has_gate_image
 
 from .plan import Suggestion, any_of
 

@@ -16,14 +16,13 @@ from itertools import product
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.kubernetes.objects import Json, parts, text, values_at
-from service_precheck.stack.model.containers import VARIABLE, command, mounted
+from service_precheck.stack.model.containers import VARIABLE, command, containers, mounted
 from service_precheck.stack.model.edges import Edge
 from service_precheck.stack.model.evidence import Origin
 from service_precheck.stack.model.names import place_of
 from service_precheck.stack.model.objects import Stack, Workload, once_per_stack
 from service_precheck.stack.model.servers import Category, Server, listener, names_scheme
 from service_precheck.stack.model.settings import key_named
-from service_precheck.stack.model.waits import containers
 from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target, quoted

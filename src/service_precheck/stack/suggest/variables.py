@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from hashlib import sha256
 
 from service_precheck.kubernetes.objects import Json, part, parts, text
-from service_precheck.stack.model.containers import environment, mounted
+from service_precheck.stack.model.containers import Source, environment, mounted, sources
 from service_precheck.stack.model.objects import Stack, Workload, once_per_stack
 from service_precheck.stack.model.secrets import SecretValue
 
@@ -35,12 +36,12 @@ def variables_of(container: Json, workload: Workload, stack: Stack) -> dict[str,
         if name.endswith("_FILE") and isinstance(value, str):
             path = value
             value = files.get(path)
-        key = part(source, "secretKeyRef")
-        if is_hidden := _is_hidden(key, workload, stack):
-            place = workload.namespace, text(key, "name"), text(key, "key")
-            value = sha256(ascii(place).encode()).hexdigest()
+        if hidden := next(_hidden(source, workload, stack), None):
+            value = sha256(
+                ascii((workload.namespace, hidden.name, hidden.key)).encode()
+            ).hexdigest()
         if value and revealed(value):
-            found[name] = Variable(revealed(value), source, path, is_hidden)
+            found[name] = Variable(revealed(value), source, path, bool(hidden))
     return found
 
 
@@ -51,20 +52,18 @@ def revealed(value: str | SecretValue) -> str:
 
 def _sources(container: Json, workload: Workload, stack: Stack) -> dict[str, Json]:
     found: dict[str, Json] = {}
-    for source in parts(container, "envFrom"):
-        kind = "secret" if "secretRef" in source else "configMap"
-        name = text(source, f"{kind}Ref", "name")
-        for key in map(str, _data(kind.lower(), name, workload, stack)):
-            found[text(source, "prefix") + key] = {f"{kind}KeyRef": {"name": name, "key": key}}
+    for entry in parts(container, "envFrom"):
+        for source in sources(entry):
+            for key in source.data(workload, stack):
+                reference = {"name": source.name, "key": key}
+                found[text(entry, "prefix") + key] = {f"{source.kind}KeyRef": reference}
     return found | {text(item, "name"): part(item, "valueFrom") for item in parts(container, "env")}
 
 
-def _is_hidden(key: Json, workload: Workload, stack: Stack) -> bool:
-    """Return True if a pod requires a key of a Secret that is encrypted, or not in the input."""
-    data = _data("secret", text(key, "name"), workload, stack)
-    return bool(key) and not key.get("optional") and data.get(text(key, "key")) is None
-
-
-def _data(kind: str, name: str, workload: Workload, stack: Stack) -> Json:
-    found = stack.named(kind, workload.namespace, name)
-    return part(found.manifest, "data") | part(found.manifest, "stringData") if found else {}
+def _hidden(value_from: Json, workload: Workload, stack: Stack) -> Iterator[Source]:
+    """Yield a required key of a Secret that is encrypted, or not in the input."""
+    for source in sources(value_from):
+        secret = source.resource(workload, stack)
+        data = part(secret.manifest, "data") | part(secret.manifest, "stringData") if secret else {}
+        if source.kind == "secret" and not source.is_optional and data.get(source.key) is None:
+            yield source
