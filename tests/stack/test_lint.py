@@ -738,7 +738,7 @@ def test_a_misspelled_variable_of_a_service() -> None:
     manifests = workload("a", "$(MYSQ_SERVICE_HOST):$(MYSQL_SERVICE_PORT)"), service("mysql")
     (found,) = findings(graph_of(*manifests))
     assert (found.level, found.rule) == ("warning", "missing")
-    assert found.remedy.startswith("did you mean $(MYSQL_SERVICE_HOST)?")
+    assert found.remedy.startswith("did you mean mysql?")
 
 
 @pytest.mark.parametrize(

@@ -13,8 +13,8 @@ from service_precheck.stack.inputs.gaps import BrokenFile, Unseen
 from service_precheck.stack.inputs.repository import Inputs
 from service_precheck.stack.lint import show
 from service_precheck.stack.lint.findings import Rule
-from service_precheck.stack.lint.report import Report
-from service_precheck.stack.lint.sarif import sarif
+from service_precheck.stack.lint.rules import Report
+from service_precheck.stack.lint.show import sarif
 from service_precheck.stack.model.objects import Stack, classified
 from tests.stack.builders import service, workload
 

@@ -8,8 +8,7 @@ from service_precheck.core.errors import OperatorError
 from service_precheck.core.text import escaped
 from service_precheck.stack.lint import show
 from service_precheck.stack.lint.findings import Level
-from service_precheck.stack.lint.report import MAX_LINE_LENGTH, Report
-from service_precheck.stack.lint.sarif import sarif
+from service_precheck.stack.lint.rules import MAX_LINE_LENGTH, Report
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import choice
 
@@ -18,7 +17,7 @@ from .printing import print_error
 from .stacks import INPUT_OPTIONS, read_inputs
 from .syntax import Syntax
 
-FORMATS = {"text": show.text, "json": show.as_json, "sarif": sarif}
+FORMATS = {"text": show.text, "json": show.as_json, "sarif": show.sarif}
 OPTIONS = (
     Option("output", choice(*FORMATS), "the format of the results", "text"),
     *INPUT_OPTIONS,

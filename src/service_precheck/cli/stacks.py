@@ -71,4 +71,4 @@ def _notes(program: str, inputs: Inputs) -> Iterator[str]:
             if more := distinct[MAX_PLACES:]:
                 yield f"  and {len(more)} more"
     for broken in inputs.broken:
-        yield f"{broken.file}:{broken.line}: error: {broken.problem}; {broken.remedy}"
+        yield f"{broken.source}: error: {broken.problem}; {broken.remedy}"

@@ -15,6 +15,11 @@ class BrokenFile:
     problem: str
     remedy: str = "correct it"
 
+    @property
+    def source(self) -> str:
+        """The file and the line, in the form of `Object.source`."""
+        return f"{self.file}:{self.line}"
+
 
 class Unseen(Enum):
     """The kinds of input whose objects or values are unknown, although nothing need be wrong."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from service_precheck.kubernetes.objects import text as text_of
+from service_precheck.kubernetes.objects import text
 from service_precheck.stack.model.containers import PROBES, Where
 from service_precheck.stack.model.names import place_of
 from service_precheck.stack.model.objects import Stack, Workload
@@ -56,14 +56,13 @@ def _reason(step: Step) -> str:
     what = (isinstance(node, Target) and node.where()) or node
     if reason.where in PROBES:
         return f"the {reason.where} of {name} needs {what}"
-    return f"{name} waits for {what}" + (
-        "" if reason.is_gate else f" (container {reason.container})"
-    )
+    place = "" if reason.is_gate else f" (container {reason.container})"
+    return f"{name} waits for {what}{place}"
 
 
 def _for_peers(workload: Workload, stack: Stack) -> str:
     """Return the changes that let the pods of a StatefulSet wait for each other, or ""."""
-    name = text_of(workload.manifest, "spec", "serviceName")
+    name = text(workload.manifest, "spec", "serviceName")
     service = stack.services.get((workload.namespace, name))
     if service is None or not service.is_headless or len(workload.pods) < 2:
         return ""

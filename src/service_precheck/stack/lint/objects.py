@@ -40,15 +40,13 @@ def check_object(
     """Yield the findings about a `kube:` target's object and permissions."""
     if wait.is_gate and _includes_own_pod(target, workload):
         problem = f"it waits for {target}, but its own pod is one of these"
-        yield Finding(
-            Level.ERROR, Rule.TARGET, workload, problem, "choose the other pods with #selector="
-        )
+        remedy = "choose the other pods with #selector="
+        yield Finding(Level.ERROR, Rule.TARGET, workload, problem, remedy)
         return
     if wait.is_gate and lacks_token(workload, wait.container):
         problem = f"it waits for {target}, but its pod gets no token of a service account"
-        yield Finding(
-            Level.WARNING, Rule.ROLE, workload, problem, "set automountServiceAccountToken: true"
-        )
+        remedy = "set automountServiceAccountToken: true"
+        yield Finding(Level.WARNING, Rule.ROLE, workload, problem, remedy)
     if wait.is_gate and (needed := missing_right(workload, target, stack)):
         what = needed.resource or f"this kind of the API group {needed.group}"
         problem = f"it waits for {target}, but no role lets it list and watch {what}"

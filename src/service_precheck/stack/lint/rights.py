@@ -11,6 +11,7 @@ from service_precheck.kubernetes.kinds import Kind, built_in
 from service_precheck.kubernetes.objects import Json, part, parts, text
 from service_precheck.kubernetes.rights import VERBS, Rule, rule
 from service_precheck.protocols.kube.options import Spec
+from service_precheck.stack.model.containers import containers
 from service_precheck.stack.model.objects import Object, Stack, Workload, once_per_stack
 from service_precheck.stack.model.spelling import namesakes
 from service_precheck.targets.target import Target
@@ -18,11 +19,9 @@ from service_precheck.targets.target import Target
 
 def lacks_token(workload: Workload, container: str) -> bool:
     """Return True if a pod turns its token off, and no volume can replace it."""
-    containers = (*parts(workload.pod, "initContainers"), *parts(workload.pod, "containers"))
-    return workload.pod.get("automountServiceAccountToken") is False and not any(
-        text(candidate, "name") == container and parts(candidate, "volumeMounts")
-        for candidate in containers
-    )
+    own = (spec for spec, _ in containers(workload) if text(spec, "name") == container)
+    has_volume = any(parts(spec, "volumeMounts") for spec in own)
+    return workload.pod.get("automountServiceAccountToken") is False and not has_volume
 
 
 def missing_right(workload: Workload, target: Target, stack: Stack) -> Rule | None:

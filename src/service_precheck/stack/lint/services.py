@@ -58,9 +58,7 @@ def _port(use: Use, service: Service, stack: Stack) -> Finding | None:
         return None
     if service.is_headless:
         # Such a Service forwards nothing: clients connect to the pods.
-        rules = parts(service.manifest, "spec", "ports")
-        targets = {number(rule, "targetPort") or number(rule, "port") for rule in rules}
-        ports = [] if port in targets else _other_ports(port, service, stack)
+        ports = [] if port in _served(service) else _other_ports(port, service, stack)
         level, lack = Level.WARNING, f"no pod of the headless {service} declares"
     else:
         ports = [] if port in service.ports else list(service.ports)
@@ -76,28 +74,31 @@ def _port(use: Use, service: Service, stack: Stack) -> Finding | None:
 
 def _target_port(use: Use, service: Service, stack: Stack) -> Finding | None:
     """Return the finding that a Service forwards to a port that no container has."""
-    rules = {number(rule, "port"): rule for rule in parts(service.manifest, "spec", "ports")}
     port = use.port or use.default_port or (service.ports[0] if len(service.ports) == 1 else 0)
-    if service.is_headless or port not in rules or not _behind(service, stack):
+    if service.is_headless or not service.entry(port) or not _behind(service, stack):
         return None
-    if name := text(rules[port], "targetPort"):
+    target = service.target_port(port)
+    if isinstance(target, str):
         names = {text(declared, "name") for declared in _container_ports(service, stack)} - {""}
-        if name in names or "$" in name:
+        if target in names or "$" in target:
             return None
         problem = (
-            f"its port {port} has the targetPort {name}, but no container's port has this name"
+            f"its port {port} has the targetPort {target}, but no container's port has this name"
         )
         remedy = f"use {' or '.join([*sorted(names), 'the number of the port'])}"
-        return Finding(
-            use.level if use.port else Level.WARNING, Rule.PORT, service, problem, remedy
-        )
-    target = number(rules[port], "targetPort") or port
-    served = {rule.get("targetPort", key) for key, rule in rules.items()}
-    if ports := [other for other in _other_ports(target, service, stack) if other not in served]:
+        level = use.level if use.port else Level.WARNING
+        return Finding(level, Rule.PORT, service, problem, remedy)
+    if ports := sorted(set(_other_ports(target, service, stack)) - _served(service)):
         problem = f"it forwards port {port} to {target}, but no container declares this port"
         remedy = f"set targetPort to {_either(ports)}, or declare the containerPort"
         return Finding(Level.WARNING, Rule.PORT, service, problem, remedy)
     return None
+
+
+def _served(service: Service) -> set[int]:
+    """Return the ports of its pods that a Service lists."""
+    entries = parts(service.manifest, "spec", "ports")
+    return {number(entry, "targetPort") or number(entry, "port") for entry in entries}
 
 
 def _other_ports(port: int, service: Service, stack: Stack) -> list[int]:
@@ -178,17 +179,13 @@ def no_pods(use: Use, service: Service, stack: Stack) -> Finding | None:
         is_off = use.blocks and all(server.is_off for server in behind)
         return off(behind[0], use.client, use.action) if is_off else None
     near, values = meant_by(service, stack), service.selector.values()
-    if has_creator("pod", service.namespace, values, stack):
-        if not (use.blocks and near):
-            return None
-    elif not (use.blocks or near):
+    is_created = has_creator("pod", service.namespace, values, stack)
+    if not (use.blocks and near if is_created else use.blocks or near):
         return None
     selector = as_selector(service.selector)
     problem = f"its selector {selector} matches no pod, and {use.client} {use.action}"
-    level, remedy = (
-        Level.WARNING,
-        "correct the selector, unless its pods are already in the cluster",
-    )
+    level = Level.WARNING
+    remedy = "correct the selector, unless its pods are already in the cluster"
     if near:
         level = level if may_appear("pod", service.namespace, values, stack) else use.level
         remedy = f"the pods of {near} have {near.labels_for(service)}"

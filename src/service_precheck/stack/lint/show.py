@@ -1,40 +1,44 @@
-"""Show the results of lint as text or as JSON."""
+"""Show the results of lint as text, JSON or SARIF."""
 
 from __future__ import annotations
 
 import json
+import os
+from collections import defaultdict
 from collections.abc import Iterator
+from pathlib import Path
+from urllib.parse import quote
 
 from service_precheck.core.text import escaped
+from service_precheck.kubernetes.objects import Json
 from service_precheck.stack.model.containers import containers
 from service_precheck.stack.model.gates import gate, is_gate
-from service_precheck.stack.model.objects import Stack, Workload
+from service_precheck.stack.model.objects import Stack
 
-from .findings import Level
-from .report import Report, Result
-from .rules import skipped
+from .findings import DESCRIPTIONS, Level, Rule
+from .rules import Report, Result, skipped
 
 VERSION = 1
 
 
 def notes(stacks: list[Stack]) -> Iterator[str]:
     """Yield a sentence for each reason why lint could not check some waits."""
-    outside: dict[str, set[str]] = {}
+    outside = defaultdict[str, set[str]](set)
     for name, namespace in _skipped(stacks):
-        outside.setdefault(namespace, set()).add(name)
+        outside[namespace].add(name)
     for namespace, names in sorted(outside.items()):
-        reason = (
-            f"the files have no objects in the namespace {namespace}; if you apply them there, "
-            f"add -n {namespace}"
-            if namespace
-            else "not found in the files; for a name like SERVICE.NAMESPACE, add -n NAMESPACE"
-        )
+        reason = "not found in the files; for a name like SERVICE.NAMESPACE, add -n NAMESPACE"
+        if namespace:
+            advice = f"if you apply them there, add -n {namespace}"
+            reason = f"the files have no objects in the namespace {namespace}; {advice}"
         yield f"skipped {', '.join(sorted(names))}: {reason}"
     unknown = {
         f"$({name})"
         for stack in stacks
         for workload in stack.workloads
-        for name in _unknown(workload, stack)
+        for container, _ in containers(workload)
+        if is_gate(container)
+        for name in gate(container, workload, stack).unknown
     }
     if unknown:
         names_text = ", ".join(sorted(unknown))
@@ -67,7 +71,7 @@ def text(report: Report) -> Iterator[str]:
 def as_json(report: Report) -> Iterator[str]:
     """Yield the report as one JSON object."""
     broken = [
-        {"source": f"{file.file}:{file.line}", "wrong": file.problem, "right": file.remedy}
+        {"source": file.source, "wrong": file.problem, "right": file.remedy}
         for file in report.inputs.broken
     ]
     found = list(map(_fields, report.results))
@@ -97,7 +101,47 @@ def _skipped(stacks: list[Stack]) -> set[tuple[str, str]]:
     return {target for stack in stacks for target in skipped(stack)}
 
 
-def _unknown(workload: Workload, stack: Stack) -> Iterator[str]:
-    for container, _ in containers(workload):
-        if is_gate(container):
-            yield from gate(container, workload, stack).unknown
+def sarif(report: Report) -> Iterator[str]:
+    """Yield a log with one run, for GitHub code scanning and editors.
+
+    See https://docs.oasis-open.org/sarif/sarif/v2.1.0/sarif-v2.1.0.html.
+    """
+    texts = ("shortDescription", "fullDescription", "help")
+    rules = [{"id": rule} | {key: {"text": DESCRIPTIONS[rule]} for key in texts} for rule in Rule]
+    unseen = [
+        {"level": "note", "message": {"text": f"not checked: {kind.replace('_', ' ')} ({count})"}}
+        for kind, count in report.unseen.items()
+    ]
+    results = [
+        _result(Rule.MANIFEST, Level.ERROR, f"{file.problem}; {file.remedy}", file.source)
+        for file in report.inputs.broken
+    ]
+    for result in report.results:
+        finding = result.finding
+        results.append(_result(finding.rule, finding.level, result.message, finding.subject.source))
+    run = {
+        "tool": {"driver": {"name": "precheck lint", "version": report.version, "rules": rules}},
+        "invocations": [{"executionSuccessful": True, "toolExecutionNotifications": unseen}],
+        "results": results,
+    }
+    schema = "https://json.schemastore.org/sarif-2.1.0.json"
+    yield json.dumps({"$schema": schema, "version": "2.1.0", "runs": [run]}, indent=2)
+
+
+def _result(rule: Rule, level: Level, message: str, source: str) -> Json:
+    file, _, line = source.rpartition(":")
+    location = {"artifactLocation": {"uri": _uri(file)}, "region": {"startLine": max(int(line), 1)}}
+    return {
+        "ruleId": rule,
+        "level": level,
+        "message": {"text": message},
+        "locations": [{"physicalLocation": location}],
+    }
+
+
+def _uri(file: str) -> str:
+    """Return a URI that is relative to the working directory, if the file is below it."""
+    path = Path(file).resolve()
+    if path.is_relative_to(Path.cwd()):
+        return quote(os.fsencode(path.relative_to(Path.cwd()).as_posix()))
+    return path.as_uri()

@@ -71,13 +71,9 @@ def _in_wait(wait: ContainerWait, workload: Workload) -> Iterator[Use]:
         lookup = target if blocks and is_retried and target.scheme.name == "dns" else None
         for host, port in ((target.host, target.port), *target.more):
             address = f"{host}:{port}" if port else host
-            action = (
-                f"waits for {address}"
-                if wait.is_sure
-                else f"uses {address} (container {wait.container})"
-            )
-            is_first = host == target.host
-            yield Use(workload, host, port, action, blocks and is_first, default, lookup)
+            guess = f"uses {address} (container {wait.container})"
+            action = f"waits for {address}" if wait.is_sure else guess
+            yield Use(workload, host, port, action, blocks and host == target.host, default, lookup)
 
 
 def _default_port(name: str) -> int | None:

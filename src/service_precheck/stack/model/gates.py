@@ -19,6 +19,7 @@ from service_precheck.targets.command_line import (
 )
 from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.groups import Node, leaves
+from service_precheck.targets.target import Target
 
 from .containers import (
     VARIABLE,
@@ -62,6 +63,11 @@ class Gate:
     mistakes: tuple[Mistake, ...]
     unknown: tuple[str, ...]
     partial: tuple[Node, ...]
+
+    @property
+    def leaves(self) -> list[Target]:
+        """The targets, with members in the place of their groups."""
+        return [leaf for node in self.targets for leaf in leaves(node)]
 
     @property
     def paths(self) -> tuple[str, ...]:
