@@ -9,8 +9,7 @@ from service_precheck.core.text import escaped
 from service_precheck.engine.state import ExitStatus
 from service_precheck.stack.graph import show
 from service_precheck.stack.graph.namespace import with_likely_namespace
-from service_precheck.stack.inputs.cluster import read_cluster
-from service_precheck.stack.inputs.kubectl import Kubectl
+from service_precheck.stack.inputs.kubectl import Kubectl, read_cluster
 from service_precheck.stack.model.objects import Stack
 from service_precheck.targets.command_line import Arguments
 from service_precheck.targets.target import Option

@@ -13,8 +13,7 @@ from service_precheck.stack.diagram import Arrow, Box, Diagram, Line, Shape
 from service_precheck.stack.model.objects import Object, Stack, Workload
 from service_precheck.stack.model.servers import Category
 
-from .dependencies import Dependency, dependencies
-from .order import start_order
+from .dependencies import Dependency, dependencies, start_order
 
 VERSION = 1
 COLUMNS = 80
@@ -26,7 +25,7 @@ class Graph:
     def __init__(self, stack: Stack) -> None:
         self.name = stack.name
         self.dependencies = dependencies(stack)
-        self.order = start_order(stack, self.dependencies)
+        self.waves, self.blocked = start_order(stack, self.dependencies)
         self.clients = [*stack.releases, *stack.workloads]
         self._names = Counter(map(_short_name, self.clients))
 
@@ -46,11 +45,11 @@ def text(graphs: list[Graph]) -> Iterator[str]:
             yield from (_wrapped(f"  {_verb(needed):10}", _phrase(needed)) for needed in group)
         yield "" if graph.dependencies else "No dependencies found.\n"
         yield "Start order:"
-        for place, wave in enumerate(graph.order.waves, 1):
+        for place, wave in enumerate(graph.waves, 1):
             yield _wrapped(f"{place:3}. ", ", ".join(map(graph.label, wave)))
-        if graph.order.blocked:
+        if graph.blocked:
             yield "Blocked by a deadlock (precheck lint and precheck why explain it):"
-            yield _wrapped(" " * 5, ", ".join(map(graph.label, graph.order.blocked)))
+            yield _wrapped(" " * 5, ", ".join(map(graph.label, graph.blocked)))
 
 
 def _wrapped(start: str, words: str) -> str:
@@ -79,8 +78,8 @@ def as_json(graphs: list[Graph]) -> Iterator[str]:
     stacks = [
         {
             "name": graph.name,
-            "order": [list(map(_full_name, wave)) for wave in graph.order.waves],
-            "blocked": list(map(_full_name, graph.order.blocked)),
+            "order": [list(map(_full_name, wave)) for wave in graph.waves],
+            "blocked": list(map(_full_name, graph.blocked)),
         }
         for graph in graphs
     ]
@@ -123,7 +122,7 @@ def _diagram(graphs: list[Graph]) -> Diagram:
         suffix = f" ({graph.name})" * (len(graphs) > 1)
         stores = (needed.backends for needed in graph.dependencies if needed.category.is_store)
         shapes = {backend: Shape.CYLINDER for backends in stores for backend in backends}
-        blocked = set(graph.order.blocked)
+        blocked = set(graph.blocked)
         boxes += (
             Box(graph.label(client) + suffix, shapes.get(client, Shape.PLAIN), client in blocked)
             for client in graph.clients

@@ -3,9 +3,9 @@
 | module | what it knows |
 |---|---|
 | `repository`, `environments` | which files and folders form a stack |
-| `flux`, `variables` | what Flux applies for a Kustomization |
+| `flux` | what Flux applies for a Kustomization |
 | `layers`, `kustomize` | what a kustomize folder refers to, and how to render it safely |
 | `manifests`, `documents` | which objects a file contains |
 | `gaps` | what could not be read |
-| `cluster`, `kubectl` | which objects a cluster has, and how to ask it |
+| `kubectl` | which objects a cluster has, and how to ask it |
 """

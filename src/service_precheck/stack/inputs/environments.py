@@ -67,7 +67,6 @@ def _conflicts(contents: Mapping[Path, Content]) -> Iterator[tuple[Object, Path,
             last[resource] = path, resource
             # The applications of one environment often repeat a Namespace or a ConfigMap.
             differs = resource.manifest.get("data") != other.manifest.get("data")
-            if other_path != path and (
-                differs or isinstance(resource, (Release, Service, Workload))
-            ):
+            is_unique = isinstance(resource, (Release, Service, Workload))
+            if other_path != path and (differs or is_unique):
                 yield resource, other_path, path

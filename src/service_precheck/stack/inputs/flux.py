@@ -1,4 +1,4 @@
-"""Follow the paths of Flux's Kustomizations.
+"""Follow the paths of Flux's Kustomizations, and replace variables such as `${DB_HOST:=db}`.
 
 See https://fluxcd.io/flux/components/kustomize/kustomizations/.
 """
@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import re
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from pathlib import Path, PurePosixPath
 
 from service_precheck.kubernetes.objects import Json, part, parts, text
@@ -17,8 +17,7 @@ from service_precheck.stack.model.objects import RELEASES, Object, Reference, Re
 from .gaps import Gap, Unseen
 from .kustomize import Kustomize, with_metadata
 from .layers import Layer, Layers
-from .manifests import STDIN, Content, git_root, real
-from .variables import Variables
+from .manifests import STDIN, Content, git_root, real, without_ciphertext
 
 # `flux bootstrap` gives this name to its folder, and to the source for the repository itself.
 BOOTSTRAP = "flux-system"
@@ -26,6 +25,9 @@ BOOTSTRAP = "flux-system"
 _SETTINGS = {"targetNamespace": "namespace"} | {
     name: name.lower() for name in ("components", "images", "namePrefix", "nameSuffix", "patches")
 }
+_VARIABLE = re.compile(r"\$(\$)|\$\{(\w+)(?::?[-=]([^${}]*))?\}")
+_SWITCH = "kustomize.toolkit.fluxcd.io/substitute"
+_NUMBERS = ("containerPort", "number", "port", "replicas", "targetPort")
 
 
 def kustomizations(objects: Iterable[Object]) -> list[Release]:
@@ -171,6 +173,49 @@ class Cluster:
             manifest = with_metadata(manifest, "annotations", part(common, "annotations"))
             objects.append(classified(manifest, resource.namespace, resource.source))
         return Content(objects, content.paths, content.gaps)
+
+
+class Variables:
+    """The variables of a Kustomization. `is_complete` is False if one of their objects is absent.
+
+    An unknown variable stays as it is. Values from Secrets count as unknown, because a message may
+    quote the field that gets them.
+    """
+
+    def __init__(self, release: Object, objects: Mapping[Reference, Object]) -> None:
+        self._settings = part(release.manifest, "spec", "postBuild")
+        self._values: Json = {}
+        self.is_complete = True
+        for item in parts(self._settings, "substituteFrom"):
+            found = objects.get(Reference.of(item, release.namespace, text(item, "name")))
+            if found is None:
+                self.is_complete = False
+                continue
+            manifest = without_ciphertext(found).manifest
+            values = part(manifest, "data") | part(manifest, "stringData")
+            self._values |= dict.fromkeys(values) if found.kind == "Secret" else values
+        self._values |= part(self._settings, "substitute")
+
+    def substitute(self, manifest: Json) -> Json:
+        """Return a manifest with the values of the variables."""
+        switches = (text(manifest, "metadata", name, _SWITCH) for name in ("annotations", "labels"))
+        is_on = self._settings and "disabled" not in switches
+        return part(self._in(manifest)) if is_on else manifest
+
+    def _in(self, value: object, field: str = "") -> object:
+        if isinstance(value, dict):
+            return {name: self._in(item, name) for name, item in value.items()}
+        if isinstance(value, list):
+            return [self._in(item) for item in value]
+        if not isinstance(value, str) or "$" not in value:
+            return value
+        value = _VARIABLE.sub(self._value, value)
+        return int(value) if field in _NUMBERS and re.fullmatch(r"\d{1,9}", value) else value
+
+    def _value(self, match: re.Match[str]) -> str:
+        dollar, name, default = match.groups()
+        value = dollar or self._values.get(name, default if self.is_complete else None)
+        return match[0] if value is None else str(value) or default or ""
 
 
 def _source(release: Release) -> Reference:

@@ -5,17 +5,22 @@ from __future__ import annotations
 import json
 import os
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import cached_property
 
 from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.kubernetes.masking import without_values
 from service_precheck.kubernetes.objects import Json, parts
+from service_precheck.stack.model.objects import RELEASES, TEMPLATES, Stack, classified
 
 # A login may need a browser, so requests for objects get a long time. A node that is down never
 # returns a log.
 TIMEOUT_SECONDS = {"get": 60, "logs": 5}
 # With fewer garbage collections, kubectl needs a quarter less time for a large namespace.
 _ENVIRONMENT = {"GOGC": "400"}
+_REQUIRED = "deployments,statefulsets,daemonsets,cronjobs,jobs,replicationcontrollers,pods,services"
+_OPTIONAL = ("configmaps", *(f"{kind.lower()}s.{group}" for kind, group in RELEASES.items()))
 
 
 @dataclass(frozen=True)
@@ -69,9 +74,8 @@ class Kubectl:
             return Reply(error=f"no answer within {patience} s")
         except OSError as error:
             problem = f"cannot run kubectl: {error.strerror}"
-            raise OperatorError(
-                (Mistake("", problem, "install it, and put it on the PATH"),)
-            ) from None
+            remedy = "install it, and put it on the PATH"
+            raise OperatorError((Mistake("", problem, remedy),)) from None
         if done.returncode == 0 and words[0] == "get" and not done.stdout.startswith("{"):
             return Reply(error="its output is not JSON")
         if done.returncode == 0:
@@ -79,3 +83,25 @@ class Kubectl:
         # kubectl's own message follows the lines that its libraries log.
         lines = done.stderr.strip().splitlines() or [f"exit status {done.returncode}"]
         return Reply(error=lines[-1])
+
+
+def read_cluster(kubectl: Kubectl) -> tuple[Stack, list[str]]:
+    """Return the stack without Secrets, and the kinds that are unreadable. Raises OperatorError."""
+    with ThreadPoolExecutor() as pool:
+        requests = (("get", kinds, "--output=json") for kinds in (_REQUIRED, *_OPTIONAL))
+        required, *optional = replies = list(pool.map(kubectl.run, requests))
+    if required.error:
+        problem = f"kubectl failed: {without_values(required.error)}"
+        remedy = "check that kubectl get pods works, and that you have the role view"
+        raise OperatorError((Mistake("", problem, remedy),))
+    objects = [classified(item) for reply in replies for item in reply.items]
+    # A Deployment stands for its pods, and a CronJob for its jobs.
+    controllers = set(map(str.lower, TEMPLATES))
+    stack = Stack(
+        resource
+        for resource in objects
+        if resource.kind not in TEMPLATES
+        or controllers.isdisjoint(owner.kind for owner in resource.owners)
+    )
+    failed = zip(_OPTIONAL, optional, strict=True)
+    return stack, [kind for kind, reply in failed if reply.error and not reply.lacks_kind]

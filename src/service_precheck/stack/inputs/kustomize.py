@@ -83,10 +83,9 @@ class Kustomize:
                 known = _without_affixes(name, layer)
             else:
                 known = name if source else _HASH.sub("", name)
-            named = manifest
             if known != name:
-                named = with_metadata(manifest, "annotations", {PATCH_NAME: known})
-            yield classified(named, self._namespace, str(source or f"{layer.source}:1"))
+                manifest = with_metadata(manifest, "annotations", {PATCH_NAME: known})
+            yield classified(manifest, self._namespace, str(source or f"{layer.source}:1"))
 
 
 def _without_affixes(name: str, layer: Layer) -> str:
@@ -152,15 +151,12 @@ def _tolerant(layer: Layer, tolerance: Tolerance) -> Json:
 
 def _targeted(patch: Json, layer: Layer) -> Iterator[Json]:
     """Yield the same patch with a `target`, which may match nothing."""
-    source = text(patch, "patch") or layer.files.get(text(patch, "path"), b"").decode(
-        errors="replace"
-    )
+    file = layer.files.get(text(patch, "path"), b"")
+    source = text(patch, "patch") or file.decode(errors="replace")
     if "target" in patch or not source:
         yield patch
         return
     for manifest, _ in load(source):
         names = {key: re.escape(text(manifest, "metadata", key)) for key in ("name", "namespace")}
-        yield {
-            "patch": dump([manifest]).decode(),
-            "target": {"kind": text(manifest, "kind"), **names},
-        }
+        target = {"kind": text(manifest, "kind"), **names}
+        yield {"patch": dump([manifest]).decode(), "target": target}

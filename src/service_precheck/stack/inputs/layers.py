@@ -93,9 +93,8 @@ class Layers:
             layer = Layer(folder, self.files.name(file or folder), raw=Content(paths={folder}))
             fields = self._fields(file, layer) if file else self._listing(folder)
             for name, value in (settings or {}).items():
-                fields[name] = (
-                    listed(fields.get(name)) + value if isinstance(value, list) else value
-                )
+                own = listed(fields.get(name))
+                fields[name] = own + value if isinstance(value, list) else value
             self._loading.append(folder)
             self._fill(layer, fields)
             self._loading.pop()
