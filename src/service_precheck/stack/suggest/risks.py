@@ -51,9 +51,8 @@ def risks(edge: Edge, server: Server, client: Workload, stack: Stack) -> Iterato
 
 
 def _of_client(edge: Edge, client: Workload, stack: Stack) -> Iterator[str]:
-    if text(client.manifest, "apiVersion") not in _API_VERSIONS and client.pod.get(
-        "initContainers"
-    ):
+    can_merge = text(client.manifest, "apiVersion") in _API_VERSIONS
+    if client.pod.get("initContainers") and not can_merge:
         yield "with this apiVersion, a patch would replace the other init containers"
     marks = namespace_labels(client.namespace, stack) | client.labels
     marks |= part(client.template, "metadata", "annotations")
@@ -73,11 +72,8 @@ def _of_pods(
         yield "the input has no running pods for this Service"
     place = place_of(edge.address, client.namespace, stack)
     governed = (b for b in backends if text(b.manifest, "spec", "serviceName") == service.name)
-    if (
-        place
-        and place.pod
-        and not any(service.is_headless and place.pod in b.pods for b in governed)
-    ):
+    pods = {pod for backend in governed for pod in backend.pods if service.is_headless}
+    if place and place.pod and place.pod not in pods:
         yield "no pod has this name"
     for backend in backends:
         yield from _of_backend(backend, server, list(_served(edge, client, stack)), client, stack)
@@ -134,17 +130,13 @@ def _is_created(host: str, server: Server, client: Workload, stack: Stack) -> bo
     return bool(creators) and all(
         (creator.applied_by == client.applied_by or release_of(creator, stack) in earlier)
         and not _hooks(creator)
-        and _annotation(creator, WAVE) == _annotation(client, WAVE)
+        and text(creator.annotations, WAVE) == text(client.annotations, WAVE)
         for creator in creators
     )
 
 
-def _annotation(resource: Object, name: str) -> str:
-    return text(resource.manifest, "metadata", "annotations", name)
-
-
 def _hooks(resource: Object) -> set[str]:
-    names = (_annotation(resource, name) for name in (HOOK, ARGO_HOOK))
+    names = (text(resource.annotations, name) for name in (HOOK, ARGO_HOOK))
     return set(" ".join(names).replace(",", " ").split())
 
 
@@ -155,10 +147,8 @@ def _values(workload: Workload, path: str) -> set[str]:
 def _served(edge: Edge, workload: Workload, stack: Stack) -> Iterator[Server]:
     """Yield the stores that a workload provides."""
     for service in stack.services_of.get(workload, ()):
-        server = server_of(
-            Edge(workload, service.name, service, Evidence(edge.evidence.origin)), stack
-        )
-        if server.category.is_store:
+        own = Edge(workload, service.name, service, Evidence(edge.evidence.origin))
+        if (server := server_of(own, stack)).category.is_store:
             yield server
 
 

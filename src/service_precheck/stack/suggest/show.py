@@ -91,9 +91,7 @@ def _gates(suggestions: list[Suggestion]) -> dict[Workload, list[Suggestion]]:
 
 def _left_out(suggestions: list[Suggestion]) -> Iterator[str]:
     if not suggestions:
-        yield "\n" + _comment(
-            "No workload in the input has the address of a server in its settings."
-        )
+        yield "\n# No workload in the input has the address of a server in its settings.\n"
     names = defaultdict[str, dict[str, set[str]]](lambda: defaultdict(set))
     for found in (suggestion for suggestion in suggestions if suggestion.reason):
         names[found.reason][f"{found.workload.namespace}/{found.workload}"].add(found.name)

@@ -8,7 +8,8 @@ it clearly belongs to the address, and the client is unlikely to create it.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache
@@ -40,6 +41,8 @@ _BUILT_IN_USERS = {
     "postgresql": "postgres",
     "redis": "default",
 }
+# The databases that always exist. With other servers, a target may omit the database or vhost.
+_BUILT_IN_DATABASES = {"clickhouse": ("", "default"), "postgresql": ("postgres",)}
 # These can be ready without a login, even if the server requires one.
 _ANONYMOUS = ("amqp", "cassandra", "etcd", "kafka", "mongodb", "mysql", "postgresql", "zookeeper")
 _SQL = ("clickhouse", "mysql", "postgresql")
@@ -141,7 +144,7 @@ def _obstacle(settings: str) -> str:
     return next((reason for reason, sign in _OBSTACLES.items() if sign.search(settings)), "")
 
 
-def _roles(variables: dict[str, Variable]) -> dict[str, dict[str, str]]:
+def _roles(variables: Iterable[str]) -> dict[str, dict[str, str]]:
     """Return the names of the variables for `user`, `password` and `database`, by their stem."""
     found: dict[str, dict[str, str]] = {}
     for match in filter(None, map(_LOGIN_VARIABLE.fullmatch, variables)):
@@ -173,9 +176,8 @@ class _Client:
             or names_scheme(other, server.scheme)
             or (server.category is Category.DATABASE and other.endswith(("db", "database")))
         }
-        self.has_password = "@" in self._own.value or any(
-            "password" in n for n in self._logins.values()
-        )
+        roles = {role for names in self._logins.values() for role in names}
+        self.has_password = "@" in self._own.value or "password" in roles
         # The name of a file's variable counts even if the input does not have the file.
         names = (text(item, "name") for item in parts(self._container, "env"))
         files = {name: Variable("", {}) for name in names if name.endswith("_FILE")}
@@ -285,42 +287,28 @@ class _Backend:
         # With `envFrom`, a server also gets settings that are only for its clients.
         used = {text(item, "name") for item in parts(container, "env")}
         used.update(re.findall(r"\$[({]?(\w+)", script))
-        variables = {
-            name: variable
+        values = {
+            name: variable.value
             for name, variable in variables_of(container, workload, stack).items()
             if (name in used or names_scheme(name, scheme)) and "EMPTY" not in name
         }
-        self._known = {
-            (role, variables[name].value)
-            for names in _roles(variables).values()
-            for role, name in names.items()
-            if role != "database" or scheme not in ("mqtt", "nats")
-        }
-        for kind, name in _CREATE.findall(script):
-            self._known.add(("database" if kind.lower() == "database" else "user", name))
-        self._known.update(("user", name) for name in _USER_OPTION.findall(script))
-        for name, literal in _REQUIRED_PASSWORD.findall(script):
-            self._known.add(("password", variables[name].value if name in variables else literal))
-        self._known.update(("root", v.value) for n, v in variables.items() if "ROOT_USER" in n)
-        self._shows_logins = bool(self._known)
-        has_users = any(role == "user" and name != "default" for role, name in self._known)
-        if user := _BUILT_IN_USERS.get(scheme):
-            self._known.add(("user", user))
-        settings = "\n".join((script, *(f"{name}={v.value}" for name, v in variables.items())))
+        self._known = _logins_in(values, script, scheme)
+        settings = "\n".join((script, *(f"{name}={value}" for name, value in values.items())))
         self.obstacle = _obstacle(settings)
         image = text(container, "image").rpartition("/")[2]
         self._names, self._is_proxy = f"{image} {started}", bool(_PROXY.search(image))
-        mounts_config = any("configMap" in volume for volume in parts(workload.pod, "volumes"))
+        volumes = parts(workload.pod, "volumes")
+        has_config = ".conf" in started or any("configMap" in volume for volume in volumes)
         is_bare = image.startswith("eclipse-mosquitto") and not container.get("volumeMounts")
         self._may_need_password = bool(
             _NEEDS_PASSWORD.search(settings)
-            or "password" in dict(self._known)
-            or has_users
+            or self._known["password"]
+            or self._known["user"] - {"default"}
             or (scheme == "mqtt" and not is_bare and not _OPEN_BROKER.search(settings))
             # The input does not contain the server's configuration file.
-            or (scheme != "redis" and not any(files) and (".conf" in started or mounts_config))
+            or (scheme != "redis" and has_config and not any(files))
             or any("secretRef" in source for source in parts(container, "envFrom"))
-            or any("secret" in volume for volume in parts(workload.pod, "volumes"))
+            or any("secret" in volume for volume in volumes)
         )
 
     def accepts(self, target: Target, password: str, *, is_trusted: bool) -> bool:
@@ -328,32 +316,23 @@ class _Backend:
 
         A trusted password may come from another Secret than the server's.
         """
-        if not self._shows_logins:
+        known, scheme = self._known, target.scheme.name
+        if not any(known.values()):
             return is_trusted
+        users = known["user"] | {_BUILT_IN_USERS.get(scheme)}
         user, database = target.login_user, target.path.strip("/")
-        has_database = ("database", database) in self._known
-        match target.scheme.name:
-            case "redis":
-                user, has_database = user or "default", True
-            case "mongodb":
-                # The path names the database of the user, which only a whole URL shows.
-                has_database = bool(target.password) or (
-                    not database and ("root", user) in self._known
-                )
-            case "postgresql":
-                database = database or user
-                has_database = database == "postgres" or ("database", database) in self._known
-            case "clickhouse":
-                # In ClickHouse's image, another user replaces the default one.
-                if sum(role == "user" for role, _ in self._known) == 1:
-                    user = user or "default"
-                has_database |= database in ("", "default")
-            case "amqp" | "mqtt" | "mysql" | "nats":
-                has_database |= database in ("", "%2F")
-            case _:
-                return False
-        has_password = is_trusted or ("password", password) in self._known
-        return has_database and has_password and ("user", user) in self._known
+        # In ClickHouse's image, another user replaces the default one.
+        if scheme == "redis" or (scheme == "clickhouse" and users == {"default"}):
+            user = user or "default"
+        if scheme == "mongodb":
+            # The path names the database of the user, which only a whole URL shows.
+            has_database = bool(target.password) or (not database and user in known["root"])
+        else:
+            database = database or (user if scheme == "postgresql" else "")
+            databases = (*known["database"], *_BUILT_IN_DATABASES.get(scheme, ("", "%2F")))
+            has_database = scheme == "redis" or database in databases
+        has_login = user in users and (is_trusted or password in known["password"])
+        return scheme in _BUILT_IN_USERS and has_database and has_login
 
     def answers(self, target: Target, edge: Edge, *, has_password: bool) -> bool:
         """Return True if a target without a login can become ready."""
@@ -363,6 +342,21 @@ class _Backend:
         if target.user or target.path.strip("/"):
             return False
         return target.scheme.name in _ANONYMOUS or not (has_password or self._may_need_password)
+
+
+def _logins_in(values: dict[str, str], script: str, scheme: str) -> defaultdict[str, set[str]]:
+    """Return each `user`, `root` user, `password` and `database` in a server's settings."""
+    known = defaultdict[str, set[str]](set)
+    for names in _roles(values).values():
+        for role, name in names.items():
+            if role != "database" or scheme not in ("mqtt", "nats"):
+                known[role].add(values[name])
+    for kind, name in _CREATE.findall(script):
+        known["database" if kind.lower() == "database" else "user"].add(name)
+    known["user"].update(_USER_OPTION.findall(script))
+    known["password"].update(values.get(n, word) for n, word in _REQUIRED_PASSWORD.findall(script))
+    known["root"].update(value for name, value in values.items() if "ROOT_USER" in name)
+    return known
 
 
 @once_per_stack
