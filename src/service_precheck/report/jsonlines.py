@@ -9,7 +9,6 @@ from __future__ import annotations
 import itertools
 import json
 import math
-from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 from typing import NamedTuple
 
@@ -63,39 +62,23 @@ class JsonLines:
         signals.before_exit.append(self._ended_by)
         if not self._quiet:
             self.wake = clock.monotonic() + REMINDER_SECONDS
-            states = gate.states()
-            self._event(
-                "start",
-                lambda limits: {
-                    "dependencies": len(states),
-                    "names": [
-                        escaped(state.name, limits.characters) for state in states[: limits.items]
-                    ],
-                    "timeout": gate.settings.timeout,
-                },
-            )
+            names, timeout = [state.name for state in gate.states()], gate.settings.timeout
+            self._event("start", dependencies=len(names), names=names, timeout=timeout)
 
     def changed(self, state: State) -> None:
         if not self._quiet:
-            self._event("change", lambda limits: _dependency(state, limits))
+            self._event("change", **_dependency(state))
 
     def attempted(self, state: State) -> None:
-        self._event("attempt", lambda limits: _dependency(state, limits))
+        self._event("attempt", **_dependency(state))
 
     def noted(self, name: str, text: str) -> None:
         if not self._quiet:
-            self._event(
-                "note",
-                lambda limits: {
-                    "name": escaped(name, limits.characters),
-                    "seen": escaped(text, limits.characters),
-                },
-            )
+            self._event("note", name=name, seen=text)
 
     def tick(self, now: float) -> None:
         self.wake = now + REMINDER_SECONDS
-        waited, states = self._gate.waited(), self._gate.states()
-        self._event("waiting", lambda limits: _blocking(states, waited, limits))
+        self._event("waiting", **_blocking(self._gate.states(), self._gate.waited()))
 
     def end(self, outcome: Outcome) -> None:
         signals.before_exit.remove(self._ended_by)
@@ -103,76 +86,68 @@ class JsonLines:
             self._end(outcome.states, outcome.waited, outcome.status, sentence(outcome))
 
     def _end(self, states: tuple[State, ...], waited: float, status: int, seen: str) -> None:
-        self._event(
-            "end",
-            lambda limits: {
-                "status": status,
-                "result": RESULTS.get(status, "signal"),
-                "seen": escaped(seen, limits.characters),
-                **_blocking(states, waited, limits),
-            },
-        )
+        result = RESULTS.get(status, "signal")
+        self._event("end", status=status, result=result, seen=seen, **_blocking(states, waited))
 
     def _ended_by(self, number: int) -> None:
         if not self._quiet:
             self._end(self._gate.states(), self._gate.waited(), 128 + number, ended_by(number))
 
-    def _event(self, event: str, fields: Callable[[Limits], dict[str, object]]) -> None:
+    def _event(self, event: str, **fields: object) -> None:
+        now = datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
         # Several threads may log notes.
-        start = {"v": VERSION, "event": event, "n": next(self._numbers), "time": _now()}
+        start = {"v": VERSION, "event": event, "n": next(self._numbers), "time": now}
         for limits in LIMITS:
-            line = json.dumps(start | fields(limits), separators=(",", ":")) + "\n"
+            line = json.dumps(start | _cut(fields, limits), separators=(",", ":")) + "\n"
             if len(line) <= MAX_LINE_BYTES:
                 write(self._descriptor, line)
                 return
 
 
-def _dependency(state: State, limits: Limits) -> dict[str, object]:
+def _cut(fields: dict[str, object], limits: Limits) -> dict[str, object]:
+    """Shorten texts and lists. A tuple of states gets a field that counts the missing ones."""
+    cut: dict[str, object] = {}
+    for name, value in fields.items():
+        if isinstance(value, tuple):
+            cut[name] = [_cut(_brief(state), limits) for state in value[: limits.items]]
+            cut[f"more_{name}"] = max(0, len(value) - limits.items)
+        elif isinstance(value, list):
+            cut[name] = [escaped(text, limits.characters) for text in value[: limits.items]]
+        else:
+            # A cause is a subclass of str, and stays whole.
+            cut[name] = escaped(value, limits.characters) if type(value) is str else value
+    return cut
+
+
+def _dependency(state: State) -> dict[str, object]:
     """Return the fields of a dependency, with the members of a group."""
-    verdict = state.verdict
-    fields = _brief(state, limits) | {
-        "target": escaped(state.target, limits.characters),
-        "hint": escaped(verdict.hint, limits.characters) or None if verdict is not None else None,
+    fields = _brief(state) | {
+        "target": state.target,
+        "hint": state.verdict and (state.verdict.hint or None),
         "attempts": state.attempts,
         "waited": round(state.waited, 3),
         "retry_in": None if state.retry_in is None else round(state.retry_in, 3),
     }
-    if state.members:
-        fields |= _listed("members", state.members, limits)
-    return fields
+    return fields | {"members": state.members} if state.members else fields
 
 
-def _brief(state: State, limits: Limits) -> dict[str, object]:
-    verdict = state.verdict
+def _brief(state: State) -> dict[str, object]:
     return {
-        "name": escaped(state.name, limits.characters),
+        "name": state.name,
         "ready": state.ready,
         "optional": state.optional,
         "failed": state.failed and not state.ready,
         "cause": state.cause,
-        "seen": None if verdict is None else escaped(verdict.seen, limits.characters),
+        "seen": state.verdict and state.verdict.seen,
     }
 
 
-def _blocking(states: tuple[State, ...], waited: float, limits: Limits) -> dict[str, object]:
-    """Return the number of ready dependencies, and the lists of the others."""
+def _blocking(states: tuple[State, ...], waited: float) -> dict[str, object]:
+    """Return the number of ready dependencies, and the others."""
     return {
         "waited": round(waited, 3),
         "dependencies": len(states),
         "ready_count": sum(state.ready for state in states),
-        **_listed("blocking", blocking(states), limits),
-        **_listed("unready_optional", unready_optional(states), limits),
+        "blocking": tuple(blocking(states)),
+        "unready_optional": tuple(unready_optional(states)),
     }
-
-
-def _listed(name: str, states: Sequence[State], limits: Limits) -> dict[str, object]:
-    """Return a field with the first states, and a field with the number of the others."""
-    return {
-        name: [_brief(state, limits) for state in states[: limits.items]],
-        f"more_{name}": max(0, len(states) - limits.items),
-    }
-
-
-def _now() -> str:
-    """Return the current time in UTC in the format of RFC 3339, with milliseconds."""
-    return datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
