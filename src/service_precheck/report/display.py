@@ -37,13 +37,13 @@ class Display:
         self._pending = b""
         self._frame: list[str] = []
 
-    def size(self) -> tuple[int, int]:
+    def size(self) -> os.terminal_size:
         """Return the terminal's current columns and rows."""
         try:
             columns, rows = os.get_terminal_size(self._descriptor)
         except OSError:
             columns = rows = 0
-        return max(20, columns or 80), max(4, rows or 24)
+        return os.terminal_size((max(20, columns or 80), max(4, rows or 24)))
 
     def draw(self, lines: list[str]) -> None:
         """Replace the frame, unless the terminal has not taken all of it yet."""

@@ -7,19 +7,17 @@ the resolver's plan for a name.
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady
 from service_precheck.core.text import seconds
 from service_precheck.engine import schedule
 from service_precheck.net.addresses import is_address
 from service_precheck.net.dns.config import DNS_PORT, Config, Files
 from service_precheck.net.dns.plan import Candidate, Frequency, plan
 from service_precheck.net.dns.resolver import SWEEP_INTERVAL_SECONDS
-from service_precheck.protocols.mongodb.seedlist import refuse_ambiguous
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, Node, leaves
-from service_precheck.targets.target import COMMON, Target, masked_query
+from service_precheck.targets.target import COMMON, Option, Target, masked_query
 from service_precheck.targets.values import write_duration
 
 # The options that name something inside a database or a vhost.
@@ -43,12 +41,7 @@ def explained(node: Node, files: Files) -> Iterator[str]:
     yield _line("ready when", _condition(node))
     if node.kind == "not":
         yield from _absence(node)
-    label = "options"
-    for option in GROUP_OPTIONS:
-        if option.name in dict(node.given):
-            value = option.shown(node.option(option.name))
-            yield _line(label, f"{option.name}={value}: {option.meaning}")
-            label = ""
+    yield from _lines("options", filter(None, (_given(option, node) for option in GROUP_OPTIONS)))
     for member in node.members:
         yield ""
         yield from (f"    {line}" if line else "" for line in explained(member, files))
@@ -89,6 +82,11 @@ def _line(label: str, text: str) -> str:
     return f"  {label:{LABEL_COLUMNS}}{text}"
 
 
+def _lines(label: str, texts: Iterable[str]) -> Iterator[str]:
+    """Yield a line for each text. Only the first has the label."""
+    return (_line("" if number else label, text) for number, text in enumerate(texts))
+
+
 def _target(target: Target, files: Files) -> Iterator[str]:
     scheme = target.scheme
     yield str(target)
@@ -102,20 +100,13 @@ def _target(target: Target, files: Files) -> Iterator[str]:
         yield _line("note", "your options take precedence over these defaults")
     yield from _options(target)
     yield from _schedule(target)
+    given = dict(target.given)
     if scheme.name == "mongodb" and target.flag("srv"):
-        yield from _seedlist(target.host, files.config())
-    elif not _goes_elsewhere(target):
+        yield _line("name", f"the SRV record _mongodb._tcp.{target.host}, without the search list")
+    elif not given.get("proxy") and not given.get("unix-socket"):
         for host in dict(target.hosts) or ([target.host] if target.host else ()):
             if not is_address(host):
                 yield from _names(target, host, files)
-
-
-def _goes_elsewhere(target: Target) -> bool:
-    """Return True if the gate connects to a proxy or socket, and does not look up the host."""
-    return any(
-        target.scheme.option(name) is not None and target.text(name)
-        for name in ("proxy", "unix-socket")
-    )
 
 
 def _parts(target: Target) -> Iterator[str]:
@@ -139,25 +130,24 @@ def _parts(target: Target) -> Iterator[str]:
 
 def _options(target: Target) -> Iterator[str]:
     """Yield the options that have a value, then the names of the others."""
-    label = "options"
-    unset = []
-    written = {name for name, _ in target.given}
-    for option in (*target.scheme.options, *COMMON):
-        if option.name in written:
-            given = [value for name, value in target.given if name == option.name]
-            shown = "***" if option.secret else ", ".join(map(option.shown, given))
-            yield _line(label, f"{option.name}={shown}: {option.meaning}")
-        elif option.name == "attempt-timeout":
-            limit = write_duration(target.scheme.attempt_timeout)
-            yield _line(label, f"{option.name}={limit} (default): {option.meaning}")
-        elif (default := option.default_text()) and default != "false":
-            yield _line(label, f"{option.name}={default} (default): {option.meaning}")
-        else:
-            unset.append(option.name)
-            continue
-        label = ""
-    if unset:
+    options = (*target.scheme.options, *COMMON)
+    texts = {option.name: _given(option, target) or _default(option, target) for option in options}
+    yield from _lines("options", filter(None, texts.values()))
+    if unset := [name for name, text in texts.items() if not text]:
         yield _line("other options", ", ".join(unset))
+
+
+def _given(option: Option, node: Node) -> str:
+    """Return an option with the values that the user gave, or ""."""
+    values = [value for name, value in node.given if name == option.name]
+    shown = "***" if option.secret else ", ".join(map(option.shown, values))
+    return f"{option.name}={shown}: {option.meaning}" if values else ""
+
+
+def _default(option: Option, target: Target) -> str:
+    is_limit = option.name == "attempt-timeout"
+    value = write_duration(target.scheme.attempt_timeout) if is_limit else option.default_text()
+    return "" if value in ("", "false") else f"{option.name}={value} (default): {option.meaning}"
 
 
 def _schedule(target: Target) -> Iterator[str]:
@@ -192,10 +182,9 @@ def attempts(floor: float, interval: float | None, span: float) -> int:
 
 def _names(target: Target, host: str, files: Files) -> Iterator[str]:
     """Yield the names that the gate tries for a host, in order, and the DNS servers."""
-    server = target.option("server") if target.scheme.option("server") is not None else None
-    own_server = isinstance(server, tuple)
-    typed = target.scheme.option("type") is not None and target.text("type")
-    if not own_server and not typed and (listed := files.addresses(host)):
+    given = dict(target.given)
+    server = given.get("server")
+    if not server and not given.get("type") and (listed := files.addresses(host)):
         # Without a hosts file, only localhost has a fixed address.
         has_file = files.hosts_path != os.devnull
         source = f"according to {files.hosts_path}" if has_file else "by definition"
@@ -203,13 +192,10 @@ def _names(target: Target, host: str, files: Files) -> Iterator[str]:
         yield _line("name", f"{found}, so the gate sends no DNS query")
         return
     config = Config((server,)) if isinstance(server, tuple) else files.config()
-    absolute = target.scheme.option("absolute") is not None and target.flag("absolute")
-    candidates = plan(host, config, absolute)
-    label = "names"
+    candidates = plan(host, config, bool(given.get("absolute")))
     width = max(len(candidate.name) for candidate in candidates)
-    for place, candidate in enumerate(candidates, 1):
-        yield _line(label, f"{place}. {candidate.name:{width}}  {FREQUENCIES[candidate.when]}")
-        label = ""
+    rows = (f"{candidate.name:{width}}  {FREQUENCIES[candidate.when]}" for candidate in candidates)
+    yield from _lines("names", (f"{place}. {row}" for place, row in enumerate(rows, 1)))
     for candidate in candidates:
         if candidate.service:
             yield from _ambiguity(candidate, config)
@@ -220,22 +206,9 @@ def _names(target: Target, host: str, files: Files) -> Iterator[str]:
         address if port == DNS_PORT else f"{address} port {port}"
         for address, port in config.servers
     )
-    if own_server:
-        yield _line("DNS servers", f"{servers} (#server)")
-        return
     search = f"; search {' '.join(config.search)}; ndots {config.ndots}" if config.search else ""
-    yield _line("DNS servers", f"{servers} ({config.note or files.resolv_path}{search})")
-
-
-def _seedlist(host: str, config: Config) -> Iterator[str]:
-    """Yield the SRV record that lists MongoDB's hosts, or why the gate does not look it up."""
-    try:
-        refuse_ambiguous(host, config)
-    except NotReady as error:
-        yield _line("ambiguous", f"{error.verdict.seen};")
-        yield _line("", error.verdict.hint)
-    else:
-        yield _line("name", f"the SRV record _mongodb._tcp.{host}, without the search list")
+    source = "#server" if server else f"{config.note or files.resolv_path}{search}"
+    yield _line("DNS servers", f"{servers} ({source})")
 
 
 def _ambiguity(candidate: Candidate, config: Config) -> Iterator[str]:

@@ -67,8 +67,8 @@ class Live:
     def attempted(self, state: State) -> None:
         if self._plain is not None:
             self._plain.attempted(state)
-            return
-        self.wake = min(self.wake, self._due)
+        else:
+            self.wake = min(self.wake, self._due)
 
     def noted(self, name: str, text: str) -> None:
         """Do nothing while there is a table, because it shows the server in the next verdict."""
@@ -82,10 +82,10 @@ class Live:
             self.wake = plain.wake
             return
         before = time.thread_time()
-        self._draw()
-        self._due = clock.monotonic() + max(
-            MIN_FRAME_SECONDS, (time.thread_time() - before) / MAX_CPU_SHARE
-        )
+        table = self._table(self._gate.states(), self._gate.waited())
+        self._display.draw(table.frame(self._display.size().lines, self._gate.settings.timeout))
+        pause = max(MIN_FRAME_SECONDS, (time.thread_time() - before) / MAX_CPU_SHARE)
+        self._due = clock.monotonic() + pause
         next_second = self._gate.begun + int(self._gate.waited()) + 1.0
         self.wake = max(self._due, next_second)
 
@@ -99,7 +99,7 @@ class Live:
         if plain := self._replacement():
             plain.end(outcome)
         else:
-            self._finish(outcome.states, outcome.waited, closing)
+            self._display.finish(self._table(outcome.states, outcome.waited).summary(closing))
         # Remove these functions only now, because they must restore the terminal if a signal
         # arrives earlier.
         signals.before_exit.remove(self._ended_by)
@@ -116,26 +116,15 @@ class Live:
                     self._plain.changed(state)
         return self._plain
 
-    def _draw(self) -> None:
-        """Draw the current state over the last frame."""
-        columns, rows = self._display.size()
-        gate = self._gate
-        table = Table(gate.states(), gate.waited(), self._ready_after, columns, self._style)
-        self._display.draw(table.frame(rows, gate.settings.timeout))
-
-    def _finish(self, states: tuple[State, ...], waited: float, closing: list[str]) -> None:
-        """Replace the frame with the summary, and restore the terminal."""
-        columns, _ = self._display.size()
-        table = Table(states, waited, self._ready_after, columns, self._style)
-        self._display.finish(table.summary(closing))
+    def _table(self, states: tuple[State, ...], waited: float) -> Table:
+        return Table(states, waited, self._ready_after, self._display.size().columns, self._style)
 
     def _ended_by(self, number: int) -> None:
-        if self._replacement():
-            # The plain report has added its own function to `signals.before_exit`, which runs next.
-            return
-        after = seconds(self._gate.waited())
-        closing = [f"{ended_by(number)} after {after}"]
-        self._finish(self._gate.states(), self._gate.waited(), closing)
+        # A plain report has added its own function to `signals.before_exit`, which runs next.
+        if not self._replacement():
+            waited = self._gate.waited()
+            closing = [f"{ended_by(number)} after {seconds(waited)}"]
+            self._display.finish(self._table(self._gate.states(), waited).summary(closing))
 
     def _stopped(self, _number: int, _frame: object) -> None:
         """Handle Ctrl-Z: return the terminal to the shell, and later continue below its output."""

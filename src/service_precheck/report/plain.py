@@ -153,11 +153,9 @@ class Plain:
 
     def _ended_by(self, number: int) -> None:
         blocked = blocking(self._gate.states())
-        rest = (
-            f"while waiting for {listed(blocked, MAX_NAMED)}"
-            if blocked
-            else "during the last check"
-        )
+        rest = "during the last check"
+        if blocked:
+            rest = f"while waiting for {listed(blocked, MAX_NAMED)}"
         self._lines(f"{ended_by(number)} after {seconds(self._gate.waited())}, {rest}")
 
 
