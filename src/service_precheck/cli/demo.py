@@ -48,8 +48,8 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     except OSError:
         problem = "there is no folder for temporary files"
         raise OperatorError((Mistake("", problem, "set TMPDIR to a writable folder"),)) from None
-    with temporary as folder, Services(Path(folder)) as services:
-        return _show(services, parsed.options["duration"], environment, signals)
+    with temporary as folder:
+        return _show(Services(Path(folder)), parsed.options["duration"], environment, signals)
 
 
 def _show(
