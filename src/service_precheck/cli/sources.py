@@ -5,13 +5,10 @@ from __future__ import annotations
 import io
 import os
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
-from threading import Timer
 from typing import Any, NamedTuple
 
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.core.text import escaped, seconds
-from service_precheck.report import output
 from service_precheck.system import threads
 from service_precheck.targets.command_line import (
     GATE,
@@ -26,8 +23,6 @@ from service_precheck.targets.groups import Group
 from service_precheck.targets.masking import mask
 
 MAX_FILE_BYTES = 4 * 1024 * 1024
-# If it takes longer than this to read a file, the log mentions it.
-SLOW_READ_SECONDS = 5.0
 
 
 class Request(NamedTuple):
@@ -98,11 +93,6 @@ def _source_name(path: str) -> str:
 def _read_file(path: str, timeout: float | None, mistakes: list[Mistake]) -> list[tuple[str, str]]:
     """Return the targets in a file, each with its place. Raises TimeoutError."""
     source = _source_name(path)
-    note = f"service-precheck: still reading targets from {source}\n"
-    reminder = Timer(SLOW_READ_SECONDS, output.write, (output.STDERR, note))
-    # Without a free thread, there is no reminder.
-    with suppress(RuntimeError):
-        reminder.start()
     try:
         return list(lines(threads.call(lambda: _read_text(path), "read", timeout), source))
     except TimeoutError:
@@ -112,8 +102,6 @@ def _read_file(path: str, timeout: float | None, mistakes: list[Mistake]) -> lis
         # The path may be a target, if somebody forgot the value of the option.
         mistakes.append(Mistake(mask(path), str(error), place="--from"))
         return []
-    finally:
-        reminder.cancel()
 
 
 def _read_text(path: str) -> str:
