@@ -143,9 +143,9 @@ def test_a_group_is_not_down_before_its_members_have_answered(enter: Enter) -> N
             ),
         ),
         (("--port=x", "db:1"), "--port: 'x' is not a whole number"),
-        (("--port=127.0.0.1", "db:1"), "; write 127.0.0.1:8081"),
-        (("--port=localhost:80", "db:1"), "'localhost' is not an IP address"),
-        (("--port=:80", "db:1"), "; write 127.0.0.1:80, or only 80 for all"),
+        (("--port=127.0.0.1", "db:1"), "is not a port, or an IP address with a port"),
+        (("--port=localhost:80", "db:1"), "is not a port, or an IP address with a port"),
+        (("--port=:80", "db:1"), "is not a port, or an IP address with a port"),
         (("--port=::1:80", "db:1"), "; write --port [ADDRESS:]PORT"),
         (("--port=127.0.0.1:0", "db:1"), "--port: 0 is out of range"),
         (

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+import re
 import signal
 import threading
 import time
@@ -26,21 +27,12 @@ from .syntax import Syntax
 
 
 def _address_and_port(text: str) -> tuple[str, object]:
-    """Return the two parts of `[ADDRESS:]PORT`. Without an address, the first part is empty.
-
-    Raises Wrong.
-    """
-    if is_address(text) and ":" not in text:
-        raise Wrong(f"{text!r} has no port; write {text}:8081")
-    before, colon, port = text.rpartition(":")
-    address = before[1:-1] if before.startswith("[") and before.endswith("]") else before
-    if ":" in before and (address == before or not port.isdecimal()):
-        raise Wrong(f"{text!r} is not an address with a port; write 127.0.0.1:8081 or [::1]:8081")
-    number = PORT.read(port)
-    if colon and not is_address(address):
-        right = f"write 127.0.0.1:{number}, or only {number} for all addresses"
-        raise Wrong(f"{address!r} is not an IP address; {right}")
-    return address, number
+    """Return the two parts of `[ADDRESS:]PORT`. The first may be empty. Raises Wrong."""
+    form = re.fullmatch(r"(?:(?:\[(.+)\]|([^:]+)):)?(\w+)", text)
+    address = form and (form[1] or form[2])
+    if not form or (address and not is_address(address)):
+        raise Wrong(f"{text!r} is not a port, or an IP address with a port, as in 127.0.0.1:8081")
+    return address or "", PORT.read(form[3])
 
 
 OPTIONS = (
@@ -72,8 +64,6 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     request = SYNTAX.read_targets(arguments, environment, probed=True)
     given, every = request.options["port"], request.options["every"]
     host, port = given if isinstance(given, tuple) else ("", given)
-    assert isinstance(port, int)
-    assert isinstance(every, float)
     output.find_closed_descriptors()
     return _watch(Settings(request.root, every), Site(port, host))
 
