@@ -9,125 +9,94 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from prometheus_client import CollectorRegistry, Metric
-from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, SummaryMetricFamily
 from prometheus_client.exposition import choose_encoder
 from prometheus_client.registry import Collector
 
-from .health import Condition, Health, Severity, Status
+from .health import Condition, Dependency, Health, Severity, Status
+
+# The metrics of each type, without the prefix `precheck_`.
+HELP = {
+    "gauge": {
+        "ready": "1 if this replica is ready, 0 if not.",
+        "severity": "1 for the current severity of this replica, 0 for the others.",
+        "dependency_up": (
+            "1 if the application can use the dependency, 0 if it cannot or if this is not known."
+        ),
+        "dependency_state": "1 for the current state, 0 for the others.",
+        "dependency_cause": (
+            "1 for the reason why the last probe failed, 0 for the reasons of earlier failures."
+        ),
+        "dependency_last_good_timestamp_seconds": (
+            "The time of the last successful probe in seconds since 1970, or 0 if there was none."
+        ),
+        "dependency_hanging_calls": (
+            "The number of calls that have exceeded the slow limit, and still run."
+        ),
+        "dependency_info": "Always 1. The labels contain the options of the dependency.",
+    },
+    "counter": {
+        "dependency_probes": (
+            "The number of probes. The result is ready, or the cause of the failure."
+        ),
+        "dependency_calls": (
+            "The number of the application's calls that have ended. The result is ok or failed."
+        ),
+    },
+    "summary": {
+        "dependency_probe_seconds": "How long the probes took.",
+        "dependency_call_seconds": "How long the calls took.",
+    },
+}
 
 
 class HealthCollector(Collector):
     """The metrics of one moment."""
 
     def __init__(self, health: Health) -> None:
-        self._is_ready = health.status != Status.FAIL
-        self._severity = health.severity
-        # A name from the command line may contain bytes that are not UTF-8.
-        self._dependencies = {
-            name.encode(errors="replace").decode(): dependency
-            for name, dependency in health.by_name().items()
-        }
+        self._health = health
 
     def collect(self) -> Iterator[Metric]:
-        """Yield all metrics."""
-        yield GaugeMetricFamily(
-            "precheck_ready", "1 if this replica is ready, 0 if not.", int(self._is_ready)
-        )
-        yield from self._conditions()
-        yield from self._probes()
-        yield from self._calls()
-        yield from self._severities()
+        """Return all metrics."""
+        metrics = {
+            name: Metric(f"precheck_{name}", text, kind, "seconds" * name.endswith("_seconds"))
+            for kind, texts in HELP.items()
+            for name, text in texts.items()
+        }
 
-    def _conditions(self) -> list[Metric]:
-        up = GaugeMetricFamily(
-            "precheck_dependency_up",
-            "1 if the application can use the dependency, 0 if it cannot or if this is not known.",
-            labels=["dependency"],
-        )
-        states = GaugeMetricFamily(
-            "precheck_dependency_state",
-            "1 for the current state, 0 for the others.",
-            labels=["dependency", "state"],
-        )
-        causes = GaugeMetricFamily(
-            "precheck_dependency_cause",
-            "1 for the reason why the last probe failed, 0 for the reasons of earlier failures.",
-            labels=["dependency", "cause"],
-        )
-        for name, dependency in self._dependencies.items():
-            up.add_metric([name], int(dependency.usable is True))
-            for condition in Condition:
-                states.add_metric([name, condition], int(condition == dependency.condition))
-            for cause, _ in dependency.failures:
-                causes.add_metric([name, cause], int(cause == dependency.cause))
-        return [up, states, causes]
+        def add(name: str, suffix: str, labels: dict[str, str], value: float) -> None:
+            metrics[name].add_sample(f"precheck_{name}{suffix}", labels, value)
 
-    def _probes(self) -> list[Metric]:
-        counts = CounterMetricFamily(
-            "precheck_dependency_probes",
-            "The number of probes. The result is ready, or the cause of the failure.",
-            labels=["dependency", "result"],
-        )
-        durations = SummaryMetricFamily(
-            "precheck_dependency_probe_seconds",
-            "How long the probes took.",
-            labels=["dependency"],
-            unit="seconds",
-        )
-        last_good = GaugeMetricFamily(
-            "precheck_dependency_last_good_timestamp_seconds",
-            "The time of the last successful probe in seconds since 1970, or 0 if there was none.",
-            labels=["dependency"],
-            unit="seconds",
-        )
-        for name, dependency in self._dependencies.items():
-            for result, count in (("ready", dependency.successes), *dependency.failures):
-                counts.add_metric([name, result], count)
-            durations.add_metric([name], dependency.probes, round(dependency.seconds, 6))
-            last_good.add_metric([name], round(dependency.last_good or 0, 3))
-        return [counts, durations, last_good]
-
-    def _calls(self) -> list[Metric]:
-        counts = CounterMetricFamily(
-            "precheck_dependency_calls",
-            "The number of the application's calls that have ended. The result is ok or failed.",
-            labels=["dependency", "result"],
-        )
-        durations = SummaryMetricFamily(
-            "precheck_dependency_call_seconds",
-            "How long the calls took.",
-            labels=["dependency"],
-            unit="seconds",
-        )
-        hanging = GaugeMetricFamily(
-            "precheck_dependency_hanging_calls",
-            "The number of calls that have exceeded the slow limit, and still run.",
-            labels=["dependency"],
-        )
-        for name, dependency in self._dependencies.items():
-            totals = dependency.calls.totals
-            counts.add_metric([name, "ok"], totals.calls - totals.failed)
-            counts.add_metric([name, "failed"], totals.failed)
-            durations.add_metric([name], totals.calls, round(totals.seconds, 6))
-            hanging.add_metric([name], dependency.calls.hanging)
-        return [counts, durations, hanging]
-
-    def _severities(self) -> list[Metric]:
-        severities = GaugeMetricFamily(
-            "precheck_severity",
-            "1 for the current severity of this replica, 0 for the others.",
-            labels=["severity"],
-        )
+        health = self._health
+        add("ready", "", {}, int(health.status != Status.FAIL))
         for severity in Severity:
-            severities.add_metric([severity], int(severity == self._severity))
-        labels = GaugeMetricFamily(
-            "precheck_dependency_info",
-            "Always 1. The labels contain the options of the dependency.",
-            labels=["dependency", "urgency", "runbook"],
-        )
-        for name, dependency in self._dependencies.items():
-            labels.add_metric([name, dependency.urgency, dependency.runbook], 1)
-        return [severities, labels]
+            add("severity", "", {"severity": severity}, int(severity == health.severity))
+        # A name from the command line may contain bytes that are not UTF-8.
+        named = {name.encode(errors="replace").decode(): d for name, d in health.by_name().items()}
+        for label, dependency in named.items():
+            for name, suffix, labels, value in _samples(dependency):
+                add(f"dependency_{name}", suffix, {"dependency": label} | labels, value)
+        return iter(metrics.values())
+
+
+def _samples(dependency: Dependency) -> Iterator[tuple[str, str, dict[str, str], float]]:
+    """Yield the metric, the suffix, the labels and the value of each sample."""
+    yield "up", "", {}, int(dependency.usable is True)
+    for condition in Condition:
+        yield "state", "", {"state": condition}, int(condition == dependency.condition)
+    yield "probes", "_total", {"result": "ready"}, dependency.successes
+    for cause, count in dependency.failures:
+        yield "cause", "", {"cause": cause}, int(cause == dependency.cause)
+        yield "probes", "_total", {"result": cause}, count
+    yield "probe_seconds", "_count", {}, dependency.probes
+    yield "probe_seconds", "_sum", {}, round(dependency.seconds, 6)
+    yield "last_good_timestamp_seconds", "", {}, round(dependency.last_good or 0, 3)
+    totals = dependency.calls.totals
+    yield "calls", "_total", {"result": "ok"}, totals.calls - totals.failed
+    yield "calls", "_total", {"result": "failed"}, totals.failed
+    yield "call_seconds", "_count", {}, totals.calls
+    yield "call_seconds", "_sum", {}, round(totals.seconds, 6)
+    yield "hanging_calls", "", {}, dependency.calls.hanging
+    yield "info", "", {"urgency": dependency.urgency, "runbook": dependency.runbook}, 1
 
 
 def exposition(health: Health, *, openmetrics: bool) -> tuple[bytes, str]:
