@@ -96,7 +96,7 @@ ORDERS = {
 @pytest.mark.parametrize(("manifests", "expected"), ORDERS.values(), ids=ORDERS)
 def test_start_order(manifests: list[Json], expected: str) -> None:
     """Waits always count, and addresses unless they form a cycle."""
-    order = graph(*manifests).order
+    order = graph(*manifests)
     assert "; ".join(" ".join(item.name for item in wave) for wave in order.waves) == expected
     assert not order.blocked
 
@@ -104,7 +104,7 @@ def test_start_order(manifests: list[Json], expected: str) -> None:
 def test_a_deadlock() -> None:
     """It blocks those who wait for it, but not those who only have an address."""
     found = graph(*app("b", "b:80"), *app("c", "b:80"), *A_CALLS_B)
-    assert [item.name for item in found.order.blocked] == ["b", "c"]
+    assert [item.name for item in found.blocked] == ["b", "c"]
 
 
 @pytest.mark.parametrize(
