@@ -10,12 +10,14 @@ import os
 from collections.abc import Iterable, Iterator
 
 from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady
 from service_precheck.core.text import seconds
 from service_precheck.engine import schedule
 from service_precheck.net.addresses import is_address
 from service_precheck.net.dns.config import DNS_PORT, Config, Files
 from service_precheck.net.dns.plan import Candidate, Frequency, plan
 from service_precheck.net.dns.resolver import SWEEP_INTERVAL_SECONDS
+from service_precheck.protocols.mongodb.seedlist import refuse_ambiguous
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, Node, leaves
 from service_precheck.targets.target import COMMON, Option, Target, masked_query
 from service_precheck.targets.values import write_duration
@@ -102,7 +104,7 @@ def _target(target: Target, files: Files) -> Iterator[str]:
     yield from _schedule(target)
     given = dict(target.given)
     if scheme.name == "mongodb" and target.flag("srv"):
-        yield _line("name", f"the SRV record _mongodb._tcp.{target.host}, without the search list")
+        yield from _seedlist(target.host, files.config())
     elif not given.get("proxy") and not given.get("unix-socket"):
         for host in dict(target.hosts) or ([target.host] if target.host else ()):
             if not is_address(host):
@@ -209,6 +211,16 @@ def _names(target: Target, host: str, files: Files) -> Iterator[str]:
     search = f"; search {' '.join(config.search)}; ndots {config.ndots}" if config.search else ""
     source = "#server" if server else f"{config.note or files.resolv_path}{search}"
     yield _line("DNS servers", f"{servers} ({source})")
+
+
+def _seedlist(host: str, config: Config) -> Iterator[str]:
+    """Yield the SRV record that lists MongoDB's hosts, or why the gate does not look it up."""
+    try:
+        refuse_ambiguous(host, config)
+    except NotReady as error:
+        yield from _lines("ambiguous", (f"{error.verdict.seen};", error.verdict.hint))
+    else:
+        yield _line("name", f"the SRV record _mongodb._tcp.{host}, without the search list")
 
 
 def _ambiguity(candidate: Candidate, config: Config) -> Iterator[str]:
