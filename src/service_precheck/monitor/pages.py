@@ -82,30 +82,25 @@ def _healthz(health: Health) -> bytes:
 
 def _check(dependency: Dependency) -> dict[str, object]:
     """Return the fields of a dependency. The draft defines `status`, `time`, `output`, `links`."""
-    fields: dict[str, object] = {"status": STATUS_BY_CONDITION[dependency.condition]}
-    if dependency.checked is not None:
-        fields["time"] = rfc3339(dependency.checked)
-    fields |= _reason(dependency.state)
-    if dependency.degradation:
-        fields["output"] = dependency.message
-    fields["condition"] = dependency.condition
-    if dependency.since is not None:
-        fields["since"] = rfc3339(dependency.since)
-    fields["optional"] = dependency.state.optional
-    fields["urgency"] = dependency.urgency
-    fields["severity"] = dependency.severity
-    if dependency.description:
-        fields["description"] = dependency.description
-    if dependency.runbook:
-        fields["links"] = {"runbook": dependency.runbook}
-    if (calls := dependency.calls).totals.calls or calls.hanging:
-        fields["calls"] = {"recent": calls.recent, "failed": calls.failed, "hanging": calls.hanging}
-    if dependency.state.members:
-        fields["members"] = [
-            {"name": member.name, "ready": member.ready, **_reason(member)}
-            for member in dependency.state.members
-        ]
-    return fields
+    state, calls = dependency.state, dependency.calls
+    counts = {"recent": calls.recent, "failed": calls.failed, "hanging": calls.hanging}
+    members = [{"name": part.name, "ready": part.ready, **_reason(part)} for part in state.members]
+    fields = {
+        "status": STATUS_BY_CONDITION[dependency.condition],
+        "time": None if dependency.checked is None else rfc3339(dependency.checked),
+        **_reason(state),
+        **({"output": dependency.message} if dependency.degradation else {}),
+        "condition": dependency.condition,
+        "since": None if dependency.since is None else rfc3339(dependency.since),
+        "optional": state.optional,
+        "urgency": dependency.urgency,
+        "severity": dependency.severity,
+        "description": dependency.description or None,
+        "links": {"runbook": dependency.runbook} if dependency.runbook else None,
+        "calls": counts if calls.totals.calls or calls.hanging else None,
+        "members": members or None,
+    }
+    return {name: value for name, value in fields.items() if value is not None}
 
 
 def _reason(state: State) -> dict[str, object]:
