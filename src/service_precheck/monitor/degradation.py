@@ -16,7 +16,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from itertools import takewhile
 
 from service_precheck.core.causes import Cause
 
@@ -104,23 +103,19 @@ def _with_trouble(
     failed = failures(calls)
     # Rounding keeps 0.2 times 35 from being more than 7.
     many = max(limits.failures, round(limits.failure_ratio * len(calls), 9))
-    if _is_stalled(tally, limits) and now > evidence.outage_ended + SHARING_SECONDS:
-        count = len(tally.hanging)
-        trouble = f"{count} calls hang" if count > 1 else "1 call hangs"
-        return replace(evidence, trouble=trouble, trouble_seen=now)
-    if len(failed) >= many:
-        return replace(evidence, trouble=_described(failed, len(calls)), trouble_seen=now)
-    if _rejects_writes(evidence, tally, limits, now):
-        trouble = f"writes fail with {tally.rejected[-1].error}"
-        return replace(evidence, trouble=trouble, trouble_seen=now)
-    if not evidence.trouble:
-        return evidence
     lacks_success = len(failed) > 1 and failed[-1].began > tally.last_success
-    if len(failed) > RECOVERY_SHARE * many or lacks_success:
-        return replace(evidence, trouble=_described(failed, len(calls)), trouble_seen=now)
-    if now >= evidence.trouble_seen + RECOVERY_SECONDS:
-        return replace(evidence, trouble="")
-    return evidence
+    if _is_stalled(tally, limits) and now > evidence.outage_ended + SHARING_SECONDS:
+        trouble = f"{len(tally.hanging)} calls hang" if len(tally.hanging) > 1 else "1 call hangs"
+    elif len(failed) >= many:
+        trouble = _described(failed, len(calls))
+    elif _rejects_writes(evidence, tally, limits, now):
+        trouble = f"writes fail with {tally.rejected[-1].error}"
+    elif evidence.trouble and (len(failed) > RECOVERY_SHARE * many or lacks_success):
+        trouble = _described(failed, len(calls))
+    else:
+        has_recovered = now >= evidence.trouble_seen + RECOVERY_SECONDS
+        return replace(evidence, trouble="") if has_recovered else evidence
+    return replace(evidence, trouble=trouble, trouble_seen=now)
 
 
 def _still_fail(tally: Tally, now: float) -> bool:
@@ -181,7 +176,7 @@ def _degradation(before: Dependency, evidence: Evidence, rules: Rules, now: floa
         return ""
     is_confirmed = evidence.probe_began >= evidence.disputed_since
     if evidence.probed == Condition.DOWN:
-        if _has_relapsed(before):
+        if any(change.condition == Condition.DEGRADED for change in before.outage()):
             # Occasional calls must not switch between down and degraded again and again.
             is_confirmed &= now >= evidence.disputed_since + rules.limits.window_seconds
         if before.condition == Condition.DOWN and not is_confirmed:
@@ -197,9 +192,3 @@ def _degradation(before: Dependency, evidence: Evidence, rules: Rules, now: floa
     if was_degraded or now >= evidence.disputed_since + CONFIRMATION_SECONDS:
         return f"{evidence.trouble}, and no probe has finished since"
     return ""
-
-
-def _has_relapsed(dependency: Dependency) -> bool:
-    """Return True if successful calls have already interrupted this outage."""
-    outage = takewhile(lambda change: change.probed == Condition.DOWN, dependency.changes[::-1])
-    return any(change.condition == Condition.DEGRADED for change in outage)

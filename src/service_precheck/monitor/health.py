@@ -5,9 +5,10 @@ All objects are immutable and contain no secrets.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
+from itertools import takewhile
 from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
@@ -216,6 +217,10 @@ class Dependency:
         """The cause of the last probe's failure, or None after a success."""
         verdict = self.state.verdict
         return None if verdict is None else verdict.cause
+
+    def outage(self) -> Iterator[Change]:
+        """Return the changes since the probes began to fail, the newest first."""
+        return takewhile(lambda change: change.probed == Condition.DOWN, reversed(self.changes))
 
     def expired(self) -> Dependency:
         """Return the dependency after its last result has become too old."""

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import random
 import time
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
@@ -41,6 +42,8 @@ POST_DELAY_SECONDS = 0.5
 # Remember this many changes of each dependency.
 MAX_CHANGES = 20
 MAX_PARALLEL_PROBES = 16
+
+Failures = tuple[tuple[Cause, int], ...]
 
 
 class Watcher:
@@ -76,9 +79,8 @@ class Watcher:
         # When the attempts that run now began, how often each leaf has failed since it was last
         # ready, and the dependency that it belongs to. A leaf that was never ready is not doubtful.
         self._starts: dict[Leaf, float] = {}
-        self._failures = dict.fromkeys(
-            self._tree.leaves, 0 if before.was_ready else FAILURES_UNTIL_DOWN
-        )
+        failures = 0 if before.was_ready else FAILURES_UNTIL_DOWN
+        self._failures = dict.fromkeys(self._tree.leaves, failures)
         self._members = {leaf: node for node in self._tree.members for leaf in _leaves(node)}
         # Replicas often see at the same time that a dependency is ready. So that they do not all
         # probe it at the same time from then on, each one shortens its next pause to another share.
@@ -244,9 +246,7 @@ class Watcher:
             # application.
             return FOREVER
         interval = leaf.interval or self._every
-        return (
-            max(interval, MIN_REFUSED_SECONDS) if verdict.cause == Cause.AUTH_REFUSED else interval
-        )
+        return max(interval, MIN_REFUSED_SECONDS if verdict.cause == Cause.AUTH_REFUSED else 0)
 
     def _update(self, node: Node, took: float) -> None:
         """Find out what a verdict means for the dependency, and report it."""
@@ -259,9 +259,7 @@ class Watcher:
             checked=checked,
             last_good=checked if probed == Condition.UP else before.last_good,
             probes=before.probes + 1,
-            failures=_counted(
-                before.failures, None if state.verdict is None else state.verdict.cause
-            ),
+            failures=_counted(before.failures, state.verdict),
             seconds=before.seconds + took,
             latency=took,
         )
@@ -342,12 +340,7 @@ def _has_new_cause(node: Node, dependency: Dependency) -> bool:
     # Causes that alternate must not fill the log.
     if dependency.probed != Condition.DOWN or dependency.cause is None or _is_undecided(node):
         return False
-    for change in reversed(dependency.changes):
-        if change.probed != Condition.DOWN:
-            break
-        if change.cause == dependency.cause:
-            return False
-    return True
+    return all(change.cause != dependency.cause for change in dependency.outage())
 
 
 def _is_unfinished(verdict: Verdict) -> bool:
@@ -382,14 +375,11 @@ def _is_own_problem(leaf: Leaf) -> bool:
     return verdict.shortage or (has_server and not verdict.inconclusive)
 
 
-def _counted(
-    failures: tuple[tuple[Cause, int], ...], cause: Cause | None
-) -> tuple[tuple[Cause, int], ...]:
+def _counted(failures: Failures, verdict: Verdict | None) -> Failures:
     """Return the numbers of failures after one more probe."""
-    if cause is None:
-        return failures
-    counts = dict(failures)
-    counts[cause] = counts.get(cause, 0) + 1
+    counts = Counter(dict(failures))
+    if verdict and verdict.cause:
+        counts[verdict.cause] += 1
     return tuple(counts.items())
 
 
