@@ -16,8 +16,7 @@ def print_result(text: str, status: int) -> int:
     try:
         _write(sys.stdout, text)
     except OSError as error:
-        if isinstance(error, BrokenPipeError):
-            return BROKEN_PIPE_STATUS
+        return BROKEN_PIPE_STATUS if isinstance(error, BrokenPipeError) else status
     return status
 
 

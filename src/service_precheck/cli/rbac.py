@@ -56,9 +56,7 @@ DISCOVERY_TIMEOUT_SECONDS = 5.0
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     """Print the manifests, and return the exit status."""
     request = SYNTAX.read_targets(arguments, environment)
-    namespace, account, name = (
-        str(request.options[key] or "") for key in ("namespace", "service-account", "name")
-    )
+    namespace, account = request.options["namespace"], request.options["service-account"]
     targets = [leaf for leaf in leaves(request.root) if leaf.scheme.name == "kube"]
     if not targets:
         raise OperatorError((Mistake("", "no target starts with kube://, so none needs rights"),))
@@ -74,7 +72,9 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
                 "knows; use a kubeconfig file for a cluster that has this kind\n"
             )
             return 1
-    sys.stdout.write("---\n".join(manifests(rules, namespace, account, name)))
+    sys.stdout.write(
+        "---\n".join(manifests(rules, namespace, account, request.options["name"] or ""))
+    )
     return 0
 
 

@@ -54,12 +54,9 @@ def write(descriptor: int, text: str) -> None:
     start = 0
     try:
         while start < len(data):
-            end = len(data)
-            if end - start > ATOMIC_WRITE_BYTES:
-                end = (
-                    data.rfind(b"\n", start, start + ATOMIC_WRITE_BYTES) + 1
-                    or start + ATOMIC_WRITE_BYTES
-                )
+            end = start + ATOMIC_WRITE_BYTES
+            if end < len(data):
+                end = data.rfind(b"\n", start, end) + 1 or end
             if not polling.is_writable(descriptor):
                 break
             start += os.write(descriptor if own < 0 else own, data[start:end])

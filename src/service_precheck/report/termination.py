@@ -61,9 +61,8 @@ class TerminationLog:
             self.write(text)
 
     def end(self, outcome: Outcome) -> None:
-        self.write(
-            "" if outcome.ready else "\n".join((sentence(outcome), *reasons(outcome.states, "")))
-        )
+        lines = [] if outcome.ready else [sentence(outcome), *reasons(outcome.states, "")]
+        self.write("\n".join(lines))
 
     def write(self, text: str) -> None:
         """Replace the file's content with at most 1 KiB of text. Do not create a missing file."""
