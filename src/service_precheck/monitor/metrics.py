@@ -14,38 +14,32 @@ from prometheus_client.registry import Collector
 
 from .health import Condition, Dependency, Health, Severity, Status
 
-# The metrics of each type, without the prefix `precheck_`.
+# The help for each name and type, without the prefix `precheck_`.
 HELP = {
-    "gauge": {
-        "ready": "1 if this replica is ready, 0 if not.",
-        "severity": "1 for the current severity of this replica, 0 for the others.",
-        "dependency_up": (
-            "1 if the application can use the dependency, 0 if it cannot or if this is not known."
-        ),
-        "dependency_state": "1 for the current state, 0 for the others.",
-        "dependency_cause": (
-            "1 for the reason why the last probe failed, 0 for the reasons of earlier failures."
-        ),
-        "dependency_last_good_timestamp_seconds": (
-            "The time of the last successful probe in seconds since 1970, or 0 if there was none."
-        ),
-        "dependency_hanging_calls": (
-            "The number of calls that have exceeded the slow limit, and still run."
-        ),
-        "dependency_info": "Always 1. The labels contain the options of the dependency.",
-    },
-    "counter": {
-        "dependency_probes": (
-            "The number of probes. The result is ready, or the cause of the failure."
-        ),
-        "dependency_calls": (
-            "The number of the application's calls that have ended. The result is ok or failed."
-        ),
-    },
-    "summary": {
-        "dependency_probe_seconds": "How long the probes took.",
-        "dependency_call_seconds": "How long the calls took.",
-    },
+    ("ready", "gauge"): "1 if this replica is ready, 0 if not.",
+    ("dependency_up", "gauge"): (
+        "1 if the application can use the dependency, 0 if it cannot or if this is not known."
+    ),
+    ("dependency_state", "gauge"): "1 for the current state, 0 for the others.",
+    ("dependency_cause", "gauge"): (
+        "1 for the reason why the last probe failed, 0 for the reasons of earlier failures."
+    ),
+    ("dependency_probes", "counter"): (
+        "The number of probes. The result is ready, or the cause of the failure."
+    ),
+    ("dependency_probe_seconds", "summary"): "How long the probes took.",
+    ("dependency_last_good_timestamp_seconds", "gauge"): (
+        "The time of the last successful probe in seconds since 1970, or 0 if there was none."
+    ),
+    ("dependency_calls", "counter"): (
+        "The number of the application's calls that have ended. The result is ok or failed."
+    ),
+    ("dependency_call_seconds", "summary"): "How long the calls took.",
+    ("dependency_hanging_calls", "gauge"): (
+        "The number of calls that have exceeded the slow limit, and still run."
+    ),
+    ("severity", "gauge"): "1 for the current severity of this replica, 0 for the others.",
+    ("dependency_info", "gauge"): "Always 1. The labels contain the options of the dependency.",
 }
 
 
@@ -59,8 +53,7 @@ class HealthCollector(Collector):
         """Return all metrics."""
         metrics = {
             name: Metric(f"precheck_{name}", text, kind, "seconds" * name.endswith("_seconds"))
-            for kind, texts in HELP.items()
-            for name, text in texts.items()
+            for (name, kind), text in HELP.items()
         }
 
         def add(name: str, suffix: str, labels: dict[str, str], value: float) -> None:
