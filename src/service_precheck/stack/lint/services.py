@@ -15,6 +15,7 @@ from service_precheck.stack.model.objects import (
     as_selector,
     once_per_stack,
 )
+from service_precheck.stack.model.servers import service_port, target_port
 from service_precheck.stack.model.waits import meant_by, waits, wanted_targets
 
 from .findings import Finding, Level, Rule
@@ -75,9 +76,9 @@ def _port(use: Use, service: Service, stack: Stack) -> Finding | None:
 def _target_port(use: Use, service: Service, stack: Stack) -> Finding | None:
     """Return the finding that a Service forwards to a port that no container has."""
     port = use.port or use.default_port or (service.ports[0] if len(service.ports) == 1 else 0)
-    if service.is_headless or not service.entry(port) or not _behind(service, stack):
+    if service.is_headless or not service_port(service, port) or not _behind(service, stack):
         return None
-    target = service.target_port(port)
+    target = target_port(service, port)
     if isinstance(target, str):
         names = {text(declared, "name") for declared in _container_ports(service, stack)} - {""}
         if target in names or "$" in target:

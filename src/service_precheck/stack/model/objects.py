@@ -253,16 +253,6 @@ class Service(Object):
         ports = tuple(number(port, "port") for port in parts(self.manifest, "spec", "ports"))
         return ports if all(ports) else ()
 
-    def entry(self, port: int | None) -> Json:
-        """Return the entry for a port, or an empty object. TCP comes before UDP."""
-        found = [item for item in parts(self.manifest, "spec", "ports") if item.get("port") == port]
-        return min(found, key=lambda item: text(item, "protocol"), default={})
-
-    def target_port(self, port: int) -> int | str:
-        """Return the number or the name of the pods' port to which a port leads."""
-        entry = self.entry(port)
-        return text(entry, "targetPort") or number(entry, "targetPort") or port
-
     def selects(self, workload: Workload) -> bool:
         """Return True if the workload's pods are behind the Service."""
         same = workload.namespace == self.namespace

@@ -130,12 +130,24 @@ def names_scheme(name: str, scheme: str) -> bool:
     return any(store.words.startswith(scheme) and store.is_in(name) for store in _STORES)
 
 
+def service_port(service: Service, port: int | None) -> Json:
+    """Return the entry for a port in a Service, or an empty object. TCP comes before UDP."""
+    found = [item for item in parts(service.manifest, "spec", "ports") if item.get("port") == port]
+    return min(found, key=lambda item: text(item, "protocol"), default={})
+
+
+def target_port(service: Service, port: int) -> int | str:
+    """Return the number or the name of the pods' port to which a Service's port leads."""
+    entry = service_port(service, port)
+    return text(entry, "targetPort") or number(entry, "targetPort") or port
+
+
 def listener(service: Service, port: int | None, stack: Stack) -> tuple[Json, int | None]:
     """Return the container and the port to which a Service's port leads.
 
     If no container declares the port, return the first one.
     """
-    target = service.target_port(port) if port else None
+    target = target_port(service, port) if port else None
     containers = [
         container
         for workload in stack.servers(service)[:1]
@@ -150,7 +162,7 @@ def listener(service: Service, port: int | None, stack: Stack) -> tuple[Json, in
 
 def _at_port(edge: Edge, port: int | None, stack: Stack) -> Server:
     service = edge.service
-    entry = service.entry(port) if service else {}
+    entry = service_port(service, port) if service else {}
     container, target = listener(service, port, stack) if service else ({}, port)
     image = re.split("[:@]", text(container, "image").rpartition("/")[2])[0]
     label = text(entry, "appProtocol") or text(entry, "name")

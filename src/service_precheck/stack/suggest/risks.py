@@ -20,7 +20,7 @@ from service_precheck.stack.model.objects import (
     once_per_stack,
 )
 from service_precheck.stack.model.orders import ARGO_HOOK, WAVE, release_of
-from service_precheck.stack.model.servers import Category, Server, listener, server_of
+from service_precheck.stack.model.servers import Category, Server, listener, server_of, service_port
 
 from .policies import is_allowed, namespace_labels
 
@@ -102,7 +102,7 @@ def _of_backend(
 def _of_port(service: Service, port: int | None, client: Workload, stack: Stack) -> Iterator[str]:
     container, target = listener(service, port, stack)
     declared = values_at(container, "ports.*.containerPort")
-    entry = service.entry(port)
+    entry = service_port(service, port)
     if entry.get("protocol", "TCP") != "TCP" or not (entry or service.is_headless):
         yield f"the Service has no TCP port {port}"
     if service.is_headless:
