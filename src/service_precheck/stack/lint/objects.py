@@ -9,6 +9,7 @@ from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import part, text
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.model.creators import has_creator, may_appear, may_be_unseen
+from service_precheck.stack.model.names import name_of, object_of
 from service_precheck.stack.model.objects import (
     Object,
     Release,
@@ -19,10 +20,7 @@ from service_precheck.stack.model.objects import (
 )
 from service_precheck.stack.model.roles import rbac_command
 from service_precheck.stack.model.spelling import WORKLOAD, lookalikes, namesakes
-from service_precheck.stack.model.startup import name_of, object_of
-from service_precheck.stack.model.waits import (
-    ContainerWait,
-)
+from service_precheck.stack.model.waits import ContainerWait
 from service_precheck.targets.target import Target
 
 from .findings import Finding, Level, Rule, missing
@@ -42,15 +40,13 @@ def check_object(
     """Yield the findings about a `kube:` target's object and permissions."""
     if wait.is_gate and _includes_own_pod(target, workload):
         problem = f"it waits for {target}, but its own pod is one of these"
-        yield Finding(
-            Level.ERROR, Rule.TARGET, workload, problem, "choose the other pods with #selector="
-        )
+        remedy = "choose the other pods with #selector="
+        yield Finding(Level.ERROR, Rule.TARGET, workload, problem, remedy)
         return
     if wait.is_gate and lacks_token(workload, wait.container):
         problem = f"it waits for {target}, but its pod gets no token of a service account"
-        yield Finding(
-            Level.WARNING, Rule.ROLE, workload, problem, "set automountServiceAccountToken: true"
-        )
+        remedy = "set automountServiceAccountToken: true"
+        yield Finding(Level.WARNING, Rule.ROLE, workload, problem, remedy)
     if wait.is_gate and (needed := missing_right(workload, target, stack)):
         what = needed.resource or f"this kind of the API group {needed.group}"
         problem = f"it waits for {target}, but no role lets it list and watch {what}"

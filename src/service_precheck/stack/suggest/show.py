@@ -14,8 +14,9 @@ import yaml
 
 from service_precheck.core.text import escaped
 from service_precheck.kubernetes.objects import Json, part, text
+from service_precheck.stack.model.containers import Where, containers
+from service_precheck.stack.model.gates import has_gate_image
 from service_precheck.stack.model.objects import TEMPLATES, Stack, Workload
-from service_precheck.stack.model.waits import Where, containers, has_gate_image
 
 from .plan import Suggestion, any_of
 
@@ -90,9 +91,7 @@ def _gates(suggestions: list[Suggestion]) -> dict[Workload, list[Suggestion]]:
 
 def _left_out(suggestions: list[Suggestion]) -> Iterator[str]:
     if not suggestions:
-        yield "\n" + _comment(
-            "No workload in the input has the address of a server in its settings."
-        )
+        yield "\n# No workload in the input has the address of a server in its settings.\n"
     names = defaultdict[str, dict[str, set[str]]](lambda: defaultdict(set))
     for found in (suggestion for suggestion in suggestions if suggestion.reason):
         names[found.reason][f"{found.workload.namespace}/{found.workload}"].add(found.name)
