@@ -44,7 +44,7 @@ runs:
         VARIANT: ${{ inputs.full == 'true' && 'image-full' || 'image' }}
       run: |
         "$PYTHON" -m venv "$RUNNER_TEMP/service-precheck"
-        pip=("$RUNNER_TEMP/service-precheck/bin/python" -m pip install --quiet --no-deps)
+        pip=("$RUNNER_TEMP/service-precheck/bin/python" -m pip install -q --no-deps --no-compile)
         export PIP_DISABLE_PIP_VERSION_CHECK=1
         "${pip[@]}" --require-hashes -r "$GITHUB_ACTION_PATH/requirements/$VARIANT.txt" \
           -r "$GITHUB_ACTION_PATH/requirements/build.txt"
