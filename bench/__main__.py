@@ -18,7 +18,7 @@ from pathlib import Path
 
 from tools.servers.paths import cache
 
-from . import cost, lateness, lint, many, monitor, services, signals, size, verdicts
+from . import cost, lateness, lint, many, monitor, services, signals, size, slow_start, verdicts
 from .launch import Failed
 from .results import Row
 from .rivals import ALL, WAIT4X, Field, checkers
@@ -35,6 +35,7 @@ ALONE: dict[str, Measure] = {
     "many": many.many,
     "sigterm": signals.sigterm,
     "services-late": services.lateness,
+    "slow-start": slow_start.measure,
     "stack": services.stack,
     "monitor": monitor.monitor,
     "lint": lint.lint,
@@ -54,6 +55,7 @@ TITLES = {
     "lateness": "Delay from a target becoming ready to the exit",
     "queries": "Load on other systems while waiting",
     "services-late": "Services with their own protocols: delay after a service is ready",
+    "slow-start": "Delay after a server has started slowly",
     "stack": "One gate that waits for eight servers",
     "monitor": "The monitor",
     "lint": "Time to lint a large stack",

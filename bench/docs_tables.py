@@ -41,6 +41,7 @@ LATENESS = {
     "slow-start/page": "page, after 10-110 s",
     "slow-start/postgresql": "PostgreSQL, after 10-110 s",
     "slow-start/mysql": "MySQL, after 10-110 s",
+    "slow-start/service": "Kubernetes Service, after 10-110 s",
     "services-lateness/redis": "Redis, after seconds",
     "lateness/name/2": "name, after 2-8 s",
     "lateness/name/60": "name, after 1-5 min",

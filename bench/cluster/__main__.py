@@ -13,15 +13,16 @@ from functools import partial
 from pathlib import Path
 
 from bench.results import Row
-from bench.rivals import DEBIAN, Field
+from bench.rivals import DEBIAN, GATE, Field
 from bench.session import Session, parser
 from tools.cluster import __main__ as run
 from tools.cluster.settings import BIN
 
-from . import airflow, start, stories, why
+from . import airflow, service, start, stories, why
 
 MEASURES: dict[str, Callable[..., Iterator[Row]]] = {
     "start": start.measure,
+    "service": service.measure,
     "mysql": stories.mysql,
     "hdfs": stories.hdfs,
     "airflow": airflow.measure,
@@ -29,6 +30,7 @@ MEASURES: dict[str, Callable[..., Iterator[Row]]] = {
 }
 TITLES = {
     "start": "The start of a pod",
+    "service": "Delay after a Service gets its first endpoint",
     "mysql": "MySQL: two apps wait for a primary and its replicas",
     "hdfs": "HDFS with automatic failover: every daemon waits",
     "airflow": "Apache Airflow: our gates, and the init containers of its chart",
@@ -57,7 +59,7 @@ def main() -> int:
         )
         return 2
     session = Session("cluster", options)
-    with Field([DEBIAN]) as field:
+    with Field([GATE, DEBIAN]) as field:
         session.versions = field.versions() | parts()
         for name in session.chosen(measures):
             session.measure(name, TITLES[name], partial(measures[name], field, quick=options.quick))

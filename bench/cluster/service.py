@@ -16,7 +16,7 @@ from functools import partial
 from bench.lateness import Steps, play
 from bench.launch import Failed, Launcher
 from bench.results import Row
-from bench.rivals import GATE, PORT, WAIT4X, Field
+from bench.rivals import DEBIAN, GATE, PORT, WAIT4X, Field
 from bench.slow_start import MAX_WAIT_SECONDS, Start, draw_waits, rows
 from tests.bed.world import Etc, inside, resolv_conf
 from tests.cluster.bed import IMAGES, Namespace, Object, new, until
@@ -33,7 +33,8 @@ STAGGER_SECONDS = 3.0
 def measure(field: Field, *, quick: bool) -> Iterator[Row]:
     """Wait for the ports of Services whose selectors match no pod yet."""
     names = [f"web-{number}" for number in range(2 if quick else 8)]
-    programs = field.of(PORT, GATE, WAIT4X)
+    # As in the other measures on the cluster, wait4x is Debian's build.
+    programs = field.of(PORT, GATE) | {WAIT4X: field.of(PORT, DEBIAN)[DEBIAN]}
     with running_cluster() as cluster, contextlib.ExitStack() as stack:
         namespace = Namespace(cluster, "service")
         namespace.create()
