@@ -74,6 +74,8 @@ _HARMLESS = frozenset(map(_plain, HARMLESS))
 
 def read(_scheme: str, driver: str, url: str) -> Address:
     """Return what a URL or connection string requires. Raises Wrong."""
+    if "ssl" in driver or "tls" in driver:
+        raise Wrong("the scheme cannot turn TLS on; write mysql://HOST#tls=require")
     if driver == "pdo":
         # `mysql:host=db;port=3306;dbname=shop`
         url = f"//?{literal(url).replace('&', '%26').replace(';', '&')}"

@@ -62,6 +62,8 @@ _HARMLESS = frozenset(name.lower() for name in HARMLESS)
 
 def read(_scheme: str, driver: str, url: str) -> Address:
     """Return what a URL or connection string requires. Raises Wrong."""
+    if "ssl" in driver or "tls" in driver:
+        raise Wrong("the scheme cannot turn TLS on; write postgresql://HOST#tls=require")
     java = driver.startswith("jdbc:")
     if driver in ("libpq", "pdo"):
         address, given = Address([]), _words(url.replace(";", " ") if driver == "pdo" else url)
