@@ -6,23 +6,17 @@ payload, in three bytes. A sequence number of one byte follows, which restarts a
 command. Then comes the payload. Numbers are little-endian.
 """
 
-from __future__ import annotations
-
 import struct
 from contextlib import suppress
 from dataclasses import dataclass
-from enum import IntEnum, IntFlag
-from typing import TYPE_CHECKING, Self
+from enum import IntFlag
+from typing import Self
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.net import unexpected
 from service_precheck.net.stream import Stream
-from service_precheck.net.tls_settings import Session, Settings
-
-if TYPE_CHECKING:
-    from service_precheck.net.tls import TlsClient
 
 
 class Capability(IntFlag):
@@ -36,14 +30,7 @@ class Capability(IntFlag):
     CONNECT_ATTRS = 0x10_0000
 
 
-class Command(IntEnum):
-    """The commands that the probe sends."""
-
-    COM_QUIT = 1
-    COM_INIT_DB = 2
-    COM_QUERY = 3
-
-
+_COM_QUIT, _COM_INIT_DB, _COM_QUERY = 1, 2, 3
 # First bytes of packets.
 OK, MORE_DATA, NULL, LOCAL_INFILE, EOF, ERR = 0x00, 0x01, 0xFB, 0xFB, 0xFE, 0xFF
 # The number of the character set utf8mb4_general_ci, in both MySQL and MariaDB.
@@ -67,17 +54,15 @@ FULL_PACKET_BYTES = 0xFFFFFF
 # In a greeting, these fields follow the version: the start of the nonce, both halves of the
 # capabilities, and the length of the whole nonce with its closing zero byte.
 _GREETING = struct.Struct("<4x 8s x H 3x H B 10x")
+# The first byte of a long length, and the number of bytes that follow it.
+_LENGTH_SIZES = {0xFC: 2, 0xFD: 3, 0xFE: 8}
 _CUT_OFF = "a result that ends in the middle of a field"
 
 Row = dict[str, str | None]
 
 
 class ServerError(Exception):
-    """Raised when the server returns an error (an ERR packet).
-
-    As text, it has the form "1045: Access denied ...". `state` is the SQLSTATE, or an empty text if
-    the server did not send one.
-    """
+    """An ERR packet, such as "1045: Access denied ...". `state` is the SQLSTATE, or empty."""
 
     def __init__(self, peer: str, code: int, state: str, message: str) -> None:
         super().__init__(f"{code}: {printable(message, 300)}")
@@ -89,11 +74,7 @@ class ServerError(Exception):
 
 @dataclass(frozen=True)
 class Greeting:
-    """The server's first message.
-
-    `plugin` is the server's default login method. `nonce` is the random data that a login must
-    include.
-    """
+    """The server's first message, with its default login method and random data for the login."""
 
     version: str
     capabilities: int
@@ -134,33 +115,18 @@ class Fields:
         self._position += count
         return taken
 
-    def number(self, size: int) -> int:
-        """Return an integer of `size` bytes."""
-        return int.from_bytes(self.take(size), "little")
-
-    def until_nul(self) -> bytes:
-        """Return the bytes before the next zero byte, or all that is left if there is none.
-
-        Some servers omit the last zero byte.
-        """
-        end = self._data.find(b"\0", self._position)
-        end = len(self._data) if end < 0 else end
-        taken = self._data[self._position : end]
-        self._position = end + 1
-        return taken
-
     def rest(self) -> bytes:
         """Return all bytes that are left."""
         return self._data[self._position :]
 
     def length(self) -> int:
         """Return a length-encoded integer."""
-        first = self.number(1)
-        if first >= NULL:
-            if first not in (0xFC, 0xFD, 0xFE):
-                raise ValueError("not a length")
-            return self.number({0xFC: 2, 0xFD: 3, 0xFE: 8}[first])
-        return first
+        first = self.take(1)[0]
+        if first < NULL:
+            return first
+        if first not in _LENGTH_SIZES:
+            raise ValueError("not a length")
+        return int.from_bytes(self.take(_LENGTH_SIZES[first]), "little")
 
     def value(self) -> str | None:
         """Return a length-encoded text, or None for NULL.
@@ -184,7 +150,8 @@ class Client:
     """
 
     def __init__(self, stream: Stream) -> None:
-        self._stream = stream
+        self.stream = stream
+        self.peer = stream.peer
         self._sequence = 0
         self._logged_in = False
         # True while the server waits for a command. Only in this state does it understand COM_QUIT.
@@ -195,38 +162,21 @@ class Client:
         return self
 
     def __exit__(self, *_: object) -> None:
-        if not self._idle:
-            return
-        with suppress(NotReady):
-            self._command(Command.COM_QUIT)
-
-    @property
-    def peer(self) -> str:
-        """The server's address, as messages show it."""
-        return self._stream.peer
+        if self._idle:
+            with suppress(NotReady):
+                self._command(_COM_QUIT)
 
     def receive(self, limit: int = MAX_RESULT_BYTES) -> bytes:
         """Return the payload of the next packet. It has at least one byte."""
         size = self._read_header()
         if size > limit:
-            raise blocked(
-                Cause.PROTOCOL, f"{self.peer} sent a packet of {size} bytes, which is too long"
-            )
+            raise self._invalid(f"a packet of {size} bytes, which is too long")
         return self._read_payload(size)
 
     def send(self, payload: bytes) -> None:
         """Send one packet."""
-        self._stream.write(len(payload).to_bytes(3, "little") + bytes((self._sequence,)) + payload)
+        self.stream.write(len(payload).to_bytes(3, "little") + bytes((self._sequence,)) + payload)
         self._sequence = self._sequence + 1 & 0xFF
-
-    def start_tls(self, capabilities: int, settings: Settings, host: str) -> Session:
-        """Request TLS and do the handshake."""
-        self.send(login_header(capabilities | Capability.SSL))
-        return self._stream.upgrade(settings, host)
-
-    def verifier(self, settings: Settings, host: str) -> TlsClient:
-        """Return a TLS client without a connection, to verify the server's certificate with."""
-        return self._stream.tls_client(settings, host)
 
     def logged_in(self) -> None:
         """Note that the login succeeded, so the server waits for commands now."""
@@ -234,15 +184,12 @@ class Client:
 
     def use(self, database: str) -> None:
         """Select the default database."""
-        self._command(Command.COM_INIT_DB, database)
+        self._command(_COM_INIT_DB, database)
         self.receive()
         self._idle = True
 
     def query(self, sql: str) -> list[Row]:
-        """Run a statement and return its rows. Some statements return none.
-
-        Each row is a dictionary that maps the names of the columns to their values.
-        """
+        """Run a statement and return its rows, by the names of the columns. Some return none."""
         names = self._start_query(sql, MAX_COLUMNS)
         rows: list[Row] = []
         left = MAX_RESULT_BYTES
@@ -276,32 +223,30 @@ class Client:
         self._idle = True
         return first
 
-    def _command(self, command: Command, text: str = "") -> None:
+    def _command(self, command: int, text: str = "") -> None:
         self._idle = False
         self._sequence = 0
         self.send(bytes((command,)) + text.encode("utf-8", "replace"))
 
     def _start_query(self, sql: str, max_columns: int) -> list[str]:
         """Send a statement and return the names of its columns, if it has any."""
-        self._command(Command.COM_QUERY, sql)
+        self._command(_COM_QUERY, sql)
         left = MAX_RESULT_BYTES
         head = self.receive(left)
         if head[0] == OK:
             return []
-        names = []
         try:
             columns = Fields(head).length() if head[0] != LOCAL_INFILE else 0
-            if not 0 < columns <= max_columns:
-                raise self._invalid("a result without columns, or with too many")
-            for _ in range(columns):
-                definition = self.receive(left)
-                left -= len(definition)
-                fields = Fields(definition)
-                # The name of the column follows the catalog, the schema, the table and the original
-                # table.
-                names.append([fields.value() for _ in range(5)][4] or "")
         except ValueError as error:
             raise self._invalid(_CUT_OFF) from error
+        if not 0 < columns <= max_columns:
+            raise self._invalid("a result without columns, or with too many")
+        names = []
+        for _ in range(columns):
+            definition = self.receive(left)
+            left -= len(definition)
+            # The name follows the catalog, the schema, the table and the original table.
+            names.append(self._values(definition, 5)[4] or "")
         self.receive(left)
         return names
 
@@ -315,80 +260,63 @@ class Client:
     def _skip_row(self, size: int) -> None:
         """Read a row without keeping it in memory. A long row continues in further packets."""
         while True:
-            self._stream.skip(size, "the whole row")
+            self.stream.skip(size, "the whole row")
             if size < FULL_PACKET_BYTES:
                 return
             size = self._read_header()
 
     def _read_header(self) -> int:
         """Return the size of the next packet."""
-        header = self._stream.read_exactly(4, "a packet")
+        header = self.stream.read_exactly(4, "a packet")
         self._sequence = header[3] + 1 & 0xFF
         return int.from_bytes(header[:3], "little")
 
     def _read_payload(self, size: int) -> bytes:
         if not size:
             raise self._invalid("an empty packet")
-        payload = self._stream.read_exactly(size, f"a packet of {size} bytes")
-        if payload[0] == ERR:
-            self._idle = self._logged_in
-            raise self._server_error(payload)
-        return payload
+        payload = self.stream.read_exactly(size, f"a packet of {size} bytes")
+        if payload[0] != ERR:
+            return payload
+        self._idle = self._logged_in
+        code = int.from_bytes(payload[1:3], "little")
+        text = payload[3:].decode("utf-8", "replace")
+        state, message = (text[1:6], text[6:]) if text.startswith("#") else ("", text)
+        raise ServerError(self.peer, code, state, message)
 
     def _read_greeting(self) -> Greeting:
         size = self._read_header()
         if size > MAX_GREETING_BYTES:
-            raise self._other_protocol(size)
+            header = size.to_bytes(3, "little") + bytes((self._sequence - 1 & 0xFF,))
+            raise unexpected.explain(self.stream, header, "MySQL")
         payload = self._read_payload(size)
         if payload[0] != 10:
             raise self._invalid(f"a greeting of version {payload[0]}")
-        fields = Fields(payload)
+        version, rest = until_nul(payload[1:])
+        fields = Fields(rest)
         try:
-            fields.take(1)
-            version = fields.until_nul().decode("utf-8", "replace")
             nonce, low, high, length = _GREETING.unpack(fields.take(_GREETING.size))
-            capabilities = high << 16 | low
-            nonce = (nonce + fields.take(max(13, length - 8)))[:20]
+            nonce += fields.take(max(13, length - 8))
         except ValueError as error:
             raise self._invalid("an incomplete greeting") from error
-        if (
-            not capabilities & Capability.PROTOCOL_41
-            or not capabilities & Capability.SECURE_CONNECTION
-        ):
+        if not (low & Capability.PROTOCOL_41 and low & Capability.SECURE_CONNECTION):
             seen = f"{self.peer} only speaks the protocol from before MySQL 4.1"
             raise blocked(Cause.UNSUPPORTED, seen)
-        return Greeting(version, capabilities, nonce, fields.until_nul().decode("ascii", "replace"))
-
-    def _server_error(self, payload: bytes) -> ServerError:
-        code = int.from_bytes(payload[1:3], "little")
-        message, state = payload[3:], b""
-        if message[:1] == b"#":
-            message, state = message[6:], message[1:6]
-        return ServerError(
-            self.peer, code, state.decode("ascii", "replace"), message.decode("utf-8", "replace")
-        )
-
-    def _other_protocol(self, size: int) -> NotReady:
-        """Return the error for a server whose first bytes are not a greeting.
-
-        `_read_header` took these bytes for the header of a packet that has `size` bytes.
-        """
-        first = size.to_bytes(3, "little") + bytes((self._sequence - 1 & 0xFF,))
-        return unexpected.explain(self._stream, first, "MySQL")
+        plugin, _ = until_nul(fields.rest())
+        return Greeting(version, high << 16 | low, nonce[:20], plugin)
 
     def _invalid(self, what: str) -> NotReady:
-        """Return the error for a message that breaks the protocol."""
-        return blocked(
-            Cause.PROTOCOL, f"{self.peer} sent {what}, which is not valid in MySQL's protocol"
-        )
+        return blocked(Cause.PROTOCOL, f"{self.peer} sent {what}")
 
 
 def _ends_result(packet: bytes) -> bool:
-    """Return True if a packet marks the end of a result.
-
-    A row may start with the same byte, but such a row is longer.
-    """
+    """Return True at the end of a result. A row that starts with the same byte is longer."""
     return packet[0] == EOF and len(packet) < 9
+
+
+def until_nul(data: bytes) -> tuple[str, bytes]:
+    """Return the text before the first zero byte, and the rest. Some servers omit the last one."""
+    text, _, rest = data.partition(b"\0")
+    return text.decode("utf-8", "replace"), rest
 
 
 def login_header(capabilities: int) -> bytes:

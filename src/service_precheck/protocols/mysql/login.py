@@ -14,23 +14,13 @@ an empty proof, and the server refuses the login. If the probe closed the connec
 server would count that as an error of the client's address (`max_connect_errors`).
 """
 
-from __future__ import annotations
-
 from hashlib import sha1, sha256
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 
-from .client import (
-    MORE_DATA,
-    OK,
-    Capability,
-    Client,
-    Fields,
-    ServerError,
-    login_header,
-)
+from .client import MORE_DATA, OK, Capability, Client, ServerError, login_header, until_nul
 
 NATIVE = "mysql_native_password"
 CACHING = "caching_sha2_password"
@@ -56,12 +46,9 @@ _UNSUPPORTED_RETRY_SECONDS = 30.0
 _MAX_MESSAGES = 8
 
 _HINTS = {
-    "client_ed25519": f"let the account log in with {NATIVE} as well: "
-    "ALTER USER ... IDENTIFIED VIA ed25519 USING PASSWORD('...') "
-    "OR mysql_native_password USING PASSWORD('...')",
-    "mysql_old_password": (
-        "set the account's password again: the stored one is from before MySQL 4.1"
-    ),
+    "client_ed25519": f"let the account log in with {NATIVE} as well: ALTER USER ... IDENTIFIED "
+    "VIA ed25519 USING PASSWORD('...') OR mysql_native_password USING PASSWORD('...')",
+    "mysql_old_password": "set the account's password again: it is from before MySQL 4.1",
 }
 
 
@@ -112,21 +99,15 @@ class Login:
         self._trusted = trusted
         self._any_key = any_key
         self._nonce = server.greeting.nonce
-        self._plugin = server.greeting.plugin
-        if self._plugin not in (NATIVE, CACHING):
-            self._plugin = CACHING
+        has_plugins = server.greeting.capabilities & Capability.PLUGIN_AUTH
+        self._plugin = CACHING if has_plugins and server.greeting.plugin != NATIVE else NATIVE
         # The reason why the client sent an empty proof, if it did. The server may still offer
         # another method.
         self._obstacle: NotReady | None = None
 
     def run(self) -> None:
-        """Log in.
-
-        Raises ServerError if the server refuses the login, and NotReady for other problems.
-        """
+        """Log in. Raises ServerError if the server refuses the login, and NotReady."""
         offered = self._server.greeting.capabilities
-        if not offered & Capability.PLUGIN_AUTH:
-            self._plugin = NATIVE
         proof = self._proof()
         response = login_header(capabilities(offered))
         response += self._user.encode("utf-8", "replace") + b"\0" + bytes((len(proof),)) + proof
@@ -157,10 +138,9 @@ class Login:
 
     def _switch_method(self, message: bytes) -> bytes:
         """Return the reply to a request for another login method."""
-        fields = Fields(message[1:])
+        plugin, nonce = until_nul(message[1:])
         # If the request does not name a method, it means the oldest one.
-        self._plugin = fields.until_nul().decode("ascii", "replace") or "mysql_old_password"
-        self._nonce = fields.rest()[:20]
+        self._plugin, self._nonce = plugin or "mysql_old_password", nonce[:20]
         self._obstacle = None
         if self._plugin in (NATIVE, CACHING):
             return self._proof()
@@ -170,21 +150,15 @@ class Login:
             return self._password_or_key_request()
         if self._plugin != CLEAR:
             hint = _HINTS.get(self._plugin, f"use an account with one of {', '.join(LOGINS)}")
-            return self._give_up(
-                f"requires the login method {self._name}, which is not supported", hint
-            )
+            what = f"requires the login method {self._name}, which is not supported"
+            return self._give_up(what, hint)
         if not self._trusted:
-            hint = (
-                "use #tls=require: then only a server with a trusted certificate gets the password"
-            )
+            hint = "use #tls=require: then only a server with a trusted certificate gets it"
             return self._give_up(f"requires the password in clear text ({self._name})", hint)
         return self._password + b"\0"
 
     def _continue(self, data: bytes) -> bytes | None:
-        """Return the reply to further data that the server sends for the current login method.
-
-        Return None if the data needs no reply.
-        """
+        """Return the reply to further data for the current method, or None if it needs no reply."""
         if self._plugin == CACHING and data == _FAST:
             return None
         if self._plugin == CACHING and data == _FULL:
@@ -196,14 +170,10 @@ class Login:
             try:
                 return rsa.encrypt(masked, data)
             except ValueError as error:
-                hint = "use #tls=prefer: over TLS, the login does not need this key"
-                return self._give_up(
-                    f"sent an unusable key to encrypt the password with: {error}", hint
-                )
-        raise self._obstacle or blocked(
-            Cause.PROTOCOL,
-            f"{self._server.peer} sent unexpected data for the login method {self._name}",
-        )
+                what = f"sent an unusable key to encrypt the password with: {error}"
+                return self._give_up(what, "use #tls=prefer: over TLS, the login needs no key")
+        seen = f"{self._server.peer} sent unexpected data for the login method {self._name}"
+        raise self._obstacle or blocked(Cause.PROTOCOL, seen)
 
     def _password_or_key_request(self) -> bytes:
         """Return the password itself, or a request for the key with which to encrypt it."""
@@ -218,10 +188,7 @@ class Login:
         )
 
     def _proof(self) -> bytes:
-        """Return a proof that the client knows the password.
-
-        The proof does not reveal the password.
-        """
+        """Return a proof that the client knows the password, which does not reveal it."""
         if not self._password:
             return b""
         if self._plugin == CACHING:
@@ -238,9 +205,7 @@ class Login:
     def _give_up(self, what: str, hint: str) -> bytes:
         """Store the reason why this login method is not possible, and return an empty proof."""
         seen = f"{self._server.peer} {what}"
-        self._obstacle = blocked(
-            Cause.UNSUPPORTED, seen, hint, retry_after=_UNSUPPORTED_RETRY_SECONDS
-        )
+        self._obstacle = blocked(Cause.UNSUPPORTED, seen, hint, _UNSUPPORTED_RETRY_SECONDS)
         return _EMPTY_PROOFS.get(self._plugin, b"")
 
 

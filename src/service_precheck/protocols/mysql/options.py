@@ -1,21 +1,8 @@
 """The options of a `mysql:` target, and the checks that concern several of them at once."""
 
-from __future__ import annotations
-
-from dataclasses import dataclass
-from typing import Self
-
 from service_precheck.core.text import percent_decoded
+from service_precheck.targets import security
 from service_precheck.targets.aws import AWS_IAM, AWS_REGION
-from service_precheck.targets.security import (
-    LOGIN_OPTIONS,
-    ON_AUTH_REFUSED,
-    STARTTLS,
-    TLS_OPTIONS,
-    check_login,
-    check_needs_login,
-    wants_tls,
-)
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import DURATION, FLAG, PATH, TEXT, Kind, Wrong, choice
 
@@ -34,10 +21,10 @@ def _read_query(text: str) -> str:
 
 
 OPTIONS = (
-    *LOGIN_OPTIONS,
+    *security.LOGIN_OPTIONS,
     AWS_IAM,
     AWS_REGION,
-    ON_AUTH_REFUSED,
+    security.ON_AUTH_REFUSED,
     Option(
         "role",
         choice("primary", "replica"),
@@ -59,75 +46,39 @@ OPTIONS = (
     ),
     Option("galera", FLAG, "the server must be a synced node of a working Galera cluster", False),
     Option("unix-socket", PATH, "a Unix socket to connect to instead of the host"),
-    STARTTLS,
-    *TLS_OPTIONS,
+    security.STARTTLS,
+    *security.TLS_OPTIONS,
 )
 NEED_LOGIN = ("aws-iam", "role", "max-lag", "table", "query", "galera")
 
 
-@dataclass(frozen=True)
 class Spec:
-    """The requirements of a `mysql:` target.
+    """The values that a `mysql:` target implies. Texts are empty where it sets none."""
 
-    `user` and `database` are empty if the target does not name them. `max_lag` is in seconds. `tls`
-    is the value of `#tls=`, which is "off" by default on a Unix socket.
-    """
-
-    user: str
-    database: str
-    role: str
-    max_lag: float | None
-    tables: tuple[str, ...]
-    query: str
-    galera: bool
-    socket: str
-    tls: str
-
-    @classmethod
-    def from_target(cls, target: Target) -> Self:
-        """Return the requirements of a target."""
-        max_lag = target.number("max-lag")
-        return cls(
-            user=target.login_user,
-            database=percent_decoded(target.path.removeprefix("/")),
-            role=target.text("role") or ("" if max_lag is None else "replica"),
-            max_lag=max_lag,
-            tables=target.texts("table"),
-            query=target.text("query"),
-            galera=target.flag("galera"),
-            socket=target.text("unix-socket"),
-            tls=_tls(target),
-        )
-
-
-def _tls(target: Target) -> str:
-    if wants_tls(target):
-        return "require"
-    if target.text("unix-socket") and not any(name == "tls" for name, _ in target.given):
-        return "off"
-    return target.text("tls")
+    def __init__(self, target: Target) -> None:
+        self.database = percent_decoded(target.path.removeprefix("/"))
+        self.max_lag = target.number("max-lag")
+        self.role = target.text("role") or ("" if self.max_lag is None else "replica")
+        self.tls = "require" if security.wants_tls(target) else target.text("tls")
+        if self.tls == "prefer" and target.text("unix-socket") and "tls" not in dict(target.given):
+            self.tls = "off"
 
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    spec = Spec.from_target(target)
+    spec = Spec(target)
     mistakes = [
-        *check_login(target, user_alone=True),
-        *check_needs_login(target, NEED_LOGIN, "a database" if spec.database else ""),
+        *security.check_login(target, user_alone=True),
+        *security.check_needs_login(target, NEED_LOGIN, "a database" if spec.database else ""),
     ]
     if target.texts("alpn"):
         mistakes.append("MySQL does not support ALPN; remove #alpn=")
     if "\0" in spec.database:
         mistakes.append("the database contains a NUL character; remove %00")
     if "/" in spec.database:
-        mistakes.append(
-            f"the database {spec.database!r} contains a slash; write mysql://HOST/DATABASE"
-        )
+        mistakes.append("the database contains a slash; write mysql://HOST/DATABASE")
     if spec.role == "primary" and spec.max_lag is not None:
         mistakes.append("#max-lag= does not work with #role=primary; use #role=replica")
-    if not spec.database:
-        bare = [table for table in spec.tables if "." not in table]
-        mistakes += [
-            f"#table={table} needs a database; write #table=DATABASE.{table}" for table in bare
-        ]
+    bare = [table for table in target.texts("table") if "." not in table and not spec.database]
+    mistakes += [f"#table={name} needs a database; write #table=DATABASE.{name}" for name in bare]
     return tuple(mistakes)

@@ -19,8 +19,6 @@ login takes one of the server's connections, even if the client has left. So the
 late reply before it logs in again.
 """
 
-from __future__ import annotations
-
 import secrets
 
 from service_precheck.core.causes import TLS_CAUSES, Cause
@@ -65,17 +63,17 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Check that the server accepts the login and passes the checks that the options add."""
     try_tls_files(target, attempt)
     target = aws.with_token(target, attempt)
-    spec = Spec.from_target(target)
-    password = credentials.password(target) if spec.user else ""
+    spec = Spec(target)
+    password = credentials.password(target) if target.login_user else ""
     with _connect(target, attempt) as connection:
         login_finished = False
         try:
             with Client(connection) as server:
-                if not spec.user:
+                if not target.login_user:
                     return _check_without_login(target, spec, server)
                 _log_in(target, spec, server, password)
                 login_finished = True
-                proven = _check(spec, server, attempt)
+                proven = _check(target, spec, server, attempt)
                 return ready(f"{server.peer} {proven} ({server.greeting.product})")
         except ServerError as error:
             login_finished = True
@@ -115,10 +113,7 @@ def _connect(target: Target, attempt: Attempt) -> Stream:
 
 
 def _with_growing_delay(target: Target, error: NotReady, max_seconds: float) -> NotReady:
-    """Return the error with a delay before the next attempt.
-
-    The delay doubles after each unfinished login, up to `max_seconds`.
-    """
+    """Return the error with a delay that doubles after each unfinished login, to `max_seconds`."""
     address = target.host, target.port
     count = _unfinished_logins[address] = _unfinished_logins.get(address, 0) + 1
     delay = min(max_seconds, 2.0 ** min(count - 1, 10))
@@ -126,13 +121,10 @@ def _with_growing_delay(target: Target, error: NotReady, max_seconds: float) -> 
 
 
 def _check_without_login(target: Target, spec: Spec, server: Client) -> Verdict:
-    """Check that the server handles logins.
-
-    To find out, send a login that the server should refuse.
-    """
+    """Check that the server handles logins, with a login that it should refuse."""
     # There is no password to protect, so "prefer" does not use TLS here.
     if spec.tls == "require":
-        _start_tls(target, spec, server)
+        tls.start_tls(target, server, checked=True)
     refusal = log_in_as_unknown_user(server, _unknown_user(target))
     if refusal is not None:
         if not errors.refuses_login(refusal):
@@ -155,11 +147,13 @@ def _unknown_user(target: Target) -> str:
 
 
 def _log_in(target: Target, spec: Spec, server: Client, password: str) -> None:
-    encrypted = _start_tls(target, spec, server)
-    local = bool(spec.socket)
+    encrypted = spec.tls == "require" or (spec.tls == "prefer" and server.greeting.tls)
+    if encrypted:
+        tls.start_tls(target, server, checked=spec.tls == "require")
+    local = bool(target.text("unix-socket"))
     Login(
         server,
-        spec.user,
+        target.login_user,
         password,
         private=encrypted or local,
         trusted=local or (spec.tls == "require" and not target.flag("insecure")),
@@ -167,39 +161,30 @@ def _log_in(target: Target, spec: Spec, server: Client, password: str) -> None:
     ).run()
 
 
-def _start_tls(target: Target, spec: Spec, server: Client) -> bool:
-    """Start TLS if the target requires it, or prefers it and the server offers it.
-
-    Return True if the connection uses TLS now.
-    """
-    if spec.tls == "off" or (spec.tls == "prefer" and not server.greeting.tls):
-        return False
-    tls.start_tls(target, server, checked=spec.tls == "require")
-    return True
-
-
-def _check(spec: Spec, server: Client, attempt: Attempt) -> str:
+def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> str:
     """Run the checks that the target's options add, and return a description of the results."""
+    galera, tables, query = target.flag("galera"), target.texts("table"), target.text("query")
     proven = []
     if spec.database:
         server.use(spec.database)
-    if spec.galera or spec.role:
-        primary = spec.role == "primary"
-        variables = state.read_variables(server) if spec.galera or primary else {}
-        if spec.galera:
-            proven.append(state.check_galera(server, variables, synced=True))
-        elif state.uses_galera(variables):
-            state.check_galera(server, variables, synced=False)
-        if primary:
-            proven.append(state.check_writable(server, variables))
-        elif spec.role:
-            proven.append(state.check_replication(server, spec.max_lag))
-    limit = _limit_statements(server, attempt) if spec.tables or spec.query else 0.0
-    for table in spec.tables:
-        _check_table(server, table)
+    variables = state.read_variables(server) if galera or spec.role == "primary" else {}
+    if galera:
+        proven.append(state.check_galera(server, variables, synced=True))
+    elif state.uses_galera(variables):
+        state.check_galera(server, variables, synced=False)
+    if spec.role == "primary":
+        proven.append(state.check_writable(server, variables))
+    elif spec.role:
+        proven.append(state.check_replication(server, spec.max_lag))
+    limit = _limit_statements(server, attempt) if tables or query else 0.0
+    for table in tables:
+        try:
+            server.query(f"SELECT 1 FROM {_quoted(table)} LIMIT 1")  # noqa: S608 it is quoted
+        except ServerError as error:
+            raise errors.explain(error, of_table=True) from error
         proven.append(f"has the table {printable(table)}")
-    if spec.query:
-        _check_query(server, spec.query, limit)
+    if query:
+        _check_query(server, query, limit)
         proven.append("returns a row for the query")
     # A server may accept a login and then refuse every statement, for example if the password has
     # expired. A proxy may accept the login and the name of the database without asking a server.
@@ -208,13 +193,6 @@ def _check(spec: Spec, server: Client, attempt: Attempt) -> str:
     if spec.database:
         proven.insert(0, f"has the database {printable(spec.database)}")
     return ", ".join(proven) or "accepts the login and answers a query"
-
-
-def _check_table(server: Client, table: str) -> None:
-    try:
-        server.query(f"SELECT 1 FROM {_quoted(table)} LIMIT 1")  # noqa: S608 it is quoted
-    except ServerError as error:
-        raise errors.explain(error, of_table=True) from error
 
 
 def _check_query(server: Client, query: str, limit: float) -> None:
@@ -226,17 +204,13 @@ def _check_query(server: Client, query: str, limit: float) -> None:
     # If the limit interrupts SLEEP() or GET_LOCK(), the server may return a value instead of an
     # error. The server's clock may run slightly faster than this one.
     if clock.monotonic() - started >= 0.99 * limit:
-        raise blocked(
-            Cause.NO_REPLY, f"{server.peer} did not finish the query within the time limit"
-        )
+        seen = f"{server.peer} did not finish the query within the time limit"
+        raise blocked(Cause.NO_REPLY, seen)
     check_row(server.peer, row)
 
 
 def _limit_statements(server: Client, attempt: Attempt) -> float:
-    """Forbid writes in this session, and let no statement or lock outlast the attempt.
-
-    Return the time limit for each statement, in seconds.
-    """
+    """Forbid writes, and let no statement or lock outlast the attempt. Return their time limit."""
     left = attempt.deadline - clock.monotonic()
     left = round(max(0.05, left - min(REPLY_MARGIN_SECONDS, left / 2)), 3)
     if server.greeting.mariadb:

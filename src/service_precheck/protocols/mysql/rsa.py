@@ -4,8 +4,6 @@ The login methods `caching_sha2_password` and `sha256_password` need this withou
 with OAEP and SHA-1 (RFC 8017 section 7.1.1).
 """
 
-from __future__ import annotations
-
 from cryptography.exceptions import InternalError, UnsupportedAlgorithm
 from cryptography.hazmat.primitives.asymmetric.padding import MGF1, OAEP
 from cryptography.hazmat.primitives.asymmetric.rsa import RSAPublicKey

@@ -4,7 +4,7 @@ Each check is one statement, or two on a Galera node. Only the check of replicat
 privilege: `REPLICATION CLIENT` on MySQL, `REPLICA MONITOR` (formerly `SLAVE MONITOR`) on MariaDB.
 """
 
-from __future__ import annotations
+import re
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
@@ -57,52 +57,43 @@ def check_writable(server: Client, variables: dict[str, str]) -> str:
     level = variables[_RECOVERY]
     if level not in (("0", "1", "2", "3", "4") if server.greeting.mariadb else _OFF):
         seen = f"{server.peer} rejects writes: {_RECOVERY} is {printable(level, 20)}"
-        raise blocked(
-            Cause.READ_ONLY, seen, f"finish the recovery, and restart without {_RECOVERY}"
-        )
-    on = [name for name in names if variables[name] not in _OFF]
-    if on:
+        hint = f"finish the recovery, and restart without {_RECOVERY}"
+        raise blocked(Cause.READ_ONLY, seen, hint)
+    if on := [name for name in names if variables[name] not in _OFF]:
         hint = "wait until this server becomes the primary, or use the primary's address"
-        only_default = on == names[-1:]
-        raise blocked(
-            Cause.READ_ONLY,
-            f"{server.peer} rejects writes: {on[0]} is on",
-            "" if only_default else hint,
-        )
+        seen = f"{server.peer} rejects writes: {on[0]} is on"
+        raise blocked(Cause.READ_ONLY, seen, "" if on == names[-1:] else hint)
     return "takes writes"
 
 
 def check_replication(server: Client, max_lag: float | None) -> str:
-    """Check that the server replicates from all its sources, and return a description.
-
-    The server may be at most `max_lag` seconds behind. Raises NotReady (`not-ready`,
-    `replica-lag`).
-    """
+    """Check that the server is at most `max_lag` seconds behind each source, and describe it."""
     rows = _replication_status(server)
     if not rows:
         hint = "set up replication on this server, or use the address of a replica"
         raise blocked(Cause.NOT_READY, f"{server.peer} is not a replica", hint)
-    proven = []
-    for row in rows:
-        source = printable(f"{_field(row, 'Host')}:{_field(row, 'Port')}")
-        for thread in ("IO", "SQL"):
-            state = _field(row, f"{thread}_Running") or "No"
-            if state != "Yes":
-                raise _stopped(server, row, source, thread, state)
-        behind = _field(row, "Seconds_Behind") or ""
-        # Accept only digits, and not too many of them for `int`.
-        lag = int(behind) if behind.isdecimal() and behind.isascii() and len(behind) < 12 else None
-        if max_lag is not None and lag == 0 and server.greeting.mariadb and _nothing_read(row):
-            seen = f"{server.peer} has not read anything from {source} yet, so its lag is unknown"
-            raise blocked(Cause.REPLICA_LAG, seen)
-        if max_lag is not None and lag is None:
+    return " and ".join(_check_source(server, _with_new_names(row), max_lag) for row in rows)
+
+
+def _check_source(server: Client, row: Row, max_lag: float | None) -> str:
+    source = printable(f"{row.get('Source_Host')}:{row.get('Source_Port')}")
+    for thread in ("IO", "SQL"):
+        state = row.get(f"Replica_{thread}_Running") or "No"
+        if state != "Yes":
+            raise _stopped(server, row, source, thread, state)
+    behind = row.get("Seconds_Behind_Source") or ""
+    lag = int(behind) if re.fullmatch("[0-9]{1,11}", behind) else None
+    if max_lag is not None:
+        if lag is None:
             seen = f"{server.peer} does not report how far it is behind {source}"
             raise blocked(Cause.REPLICA_LAG, seen)
-        if max_lag is not None and lag is not None and lag > max_lag:
+        if lag == 0 and server.greeting.mariadb and _nothing_read(row):
+            seen = f"{server.peer} has not read anything from {source} yet, so its lag is unknown"
+            raise blocked(Cause.REPLICA_LAG, seen)
+        if lag > max_lag:
             seen = f"{server.peer} is {seconds(lag)} behind {source}"
             raise blocked(Cause.REPLICA_LAG, f"{seen}, and #max-lag= allows {seconds(max_lag)}")
-        proven.append(f"replicates from {source}" + ("" if lag is None else f", {lag} s behind"))
-    return " and ".join(proven)
+    return f"replicates from {source}" + ("" if lag is None else f", {lag} s behind")
 
 
 def uses_galera(variables: dict[str, str]) -> bool:
@@ -145,9 +136,8 @@ def check_galera(server: Client, variables: dict[str, str], *, synced: bool) -> 
             raise blocked(Cause.NOT_READY, seen, hint)
         raise blocked(Cause.STARTING, seen)
     if ready != "ON":
-        raise blocked(
-            Cause.STARTING, f"{server.peer} is Synced, but wsrep_ready is {printable(ready, 40)}"
-        )
+        seen = f"{server.peer} is Synced, but wsrep_ready is {printable(ready, 40)}"
+        raise blocked(Cause.STARTING, seen)
     size = status.get("wsrep_cluster_size") or "unknown"
     return f"is {printable(state, 60)} in a Primary component of size {printable(size, 20)}"
 
@@ -178,18 +168,6 @@ def _replication_status(server: Client) -> list[Row]:
         return server.query("SHOW SLAVE STATUS")
 
 
-def _field(row: Row, name: str) -> str | None:
-    """Return a field of the replication status. Its full name depends on the server.
-
-    `name` is the part that all its names share. For example, "Seconds_Behind" returns
-    `Seconds_Behind_Source` or `Seconds_Behind_Master`.
-    """
-    replica, source = ("Slave", "Master") if "Slave_IO_Running" in row else ("Replica", "Source")
-    if name.endswith("_Running"):
-        return row.get(f"{replica}_{name}")
-    return row.get(f"{name}_{source}" if name == "Seconds_Behind" else f"{source}_{name}")
-
-
 def _nothing_read(row: Row) -> bool:
     """Return True if the SQL thread is still at the start of the first relay log.
 
@@ -208,17 +186,14 @@ def _stopped(server: Client, row: Row, source: str, thread: str, state: str) -> 
     message = row.get(f"Last_{thread}_Error")
     if not message:
         return blocked(Cause.NOT_READY, seen, "run START REPLICA" if state == "No" else "")
-    number = printable(row.get(f"Last_{thread}_Errno") or "", 20)
-    error = f"error {number or 'without a number'}"
+    error = f"error {printable(row.get(f'Last_{thread}_Errno') or 'without a number', 20)}"
     if thread == "IO":
         return blocked(Cause.NOT_READY, f"{seen} ({error}: {printable(message, 300)})")
-    # The rest of the message quotes the statement and values of its rows, which do not belong in a
-    # log.
-    start = message.partition("'")[0].partition(";")[0].strip()
-    seen += (
-        f" ({error} in a statement)"
-        if start in ("", "Error")
-        else f" ({error}: {printable(start, 300)})"
-    )
+    # The message quotes the statement and values of its rows, which do not belong in a log.
     statement = "SHOW ALL SLAVES STATUS" if server.greeting.mariadb else "SHOW REPLICA STATUS"
-    return blocked(Cause.NOT_READY, seen, f"run {statement} to see the whole error")
+    return blocked(Cause.NOT_READY, f"{seen} ({error})", f"run {statement} to see the whole error")
+
+
+def _with_new_names(row: Row) -> Row:
+    """Return a replication status with the names that MySQL has used since 8.0.22."""
+    return {k.replace("Slave", "Replica").replace("Master", "Source"): v for k, v in row.items()}

@@ -10,8 +10,8 @@ OpenSSL verifies the certificate. For this, a second TLS client, which has no co
 the certificate chain as if a server had sent it (RFC 5246 sections 7.4.1.3 and 7.4.2).
 """
 
-from __future__ import annotations
-
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -21,7 +21,7 @@ from service_precheck.net.tls_settings import Settings
 from service_precheck.targets.security import tls_settings
 from service_precheck.targets.target import Target
 
-from .client import Client
+from .client import Capability, Client, login_header
 from .login import capabilities, log_in_as_unknown_user
 
 if TYPE_CHECKING:
@@ -39,41 +39,34 @@ _EXTENSIONS = b"\x00\x05\xff\x01\x00\x01\x00"
 
 
 def start_tls(target: Target, server: Client, *, checked: bool) -> None:
-    """Start TLS. With `checked`, also verify the server's certificate.
-
-    Raises NotReady if the server does not offer TLS (`tls-plaintext`), or if its certificate is not
-    valid.
-    """
-    if not server.greeting.tls:
-        log_in_as_unknown_user(server)
-        raise blocked(Cause.TLS_PLAINTEXT, f"{server.peer} does not offer TLS")
+    """Start TLS. With `checked`, also verify the server's certificate. Raises NotReady."""
     wanted = tls_settings(target) if checked else Settings(insecure=True)
-    settings = replace(wanted, alpn=(), common_name=True)
+    with _ending_with_login(server):
+        if not server.greeting.tls:
+            raise blocked(Cause.TLS_PLAINTEXT, f"{server.peer} does not offer TLS")
+        verifier = server.stream.tls_client(replace(wanted, alpn=(), common_name=True), target.host)
+    server.send(login_header(capabilities(server.greeting.capabilities) | Capability.SSL))
+    session = server.stream.upgrade(replace(wanted, ca="", min_days=0, insecure=True), target.host)
+    if checked:
+        with _ending_with_login(server):
+            _verify(verifier, session.chain)
+            if not (wanted.insecure or verifier.verified):
+                seen = f"the certificate of {server.peer} was not verified"
+                raise blocked(Cause.TLS_UNTRUSTED, seen)
+
+
+@contextmanager
+def _ending_with_login(server: Client) -> Iterator[None]:
+    """If the block raises NotReady, first send a login that the server refuses."""
     try:
-        verifier = server.verifier(settings, target.host)
+        yield
     except NotReady:
         log_in_as_unknown_user(server)
         raise
-    unchecked = replace(wanted, ca="", min_days=0, insecure=True)
-    offered = capabilities(server.greeting.capabilities)
-    session = server.start_tls(offered, unchecked, target.host)
-    if checked:
-        try:
-            _verify(verifier, session.chain)
-            if not (settings.insecure or verifier.verified):
-                raise blocked(
-                    Cause.TLS_UNTRUSTED, f"the certificate of {server.peer} was not verified"
-                )
-        except NotReady:
-            log_in_as_unknown_user(server)
-            raise
 
 
-def _verify(verifier: TlsClient, chain: tuple[bytes, ...]) -> None:
-    """Let `verifier` check a chain of certificates. Raises NotReady.
-
-    The certificates are in DER format, and the server's own certificate comes first.
-    """
+def _verify(verifier: "TlsClient", chain: tuple[bytes, ...]) -> None:
+    """Let `verifier` check certificates in DER format, the server's own first. Raises NotReady."""
     verifier.shake_hands()
     cipher = _CIPHERS[_RSA in chain[0]] if chain else _CIPHERS[True]
     hello = b"\x03\x03" + bytes(33) + cipher + b"\x00" + _EXTENSIONS

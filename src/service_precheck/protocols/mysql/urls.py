@@ -5,8 +5,6 @@ MariaDB's, and "DSN (Data Source Name)" in the README of go-sql-driver/mysql. Th
 plain URLs.
 """
 
-from __future__ import annotations
-
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.drivers import Address, literal, pairs, split, with_port
 from service_precheck.targets.target import quoted
@@ -14,20 +12,10 @@ from service_precheck.targets.values import Wrong
 
 # The gate's option for each value of `sslMode`, `ssl-mode` and Go's `tls`, without its hyphens.
 _TLS = {
-    "0": "tls=off",
-    "1": "tls=require",
-    "disable": "tls=off",
-    "disabled": "tls=off",
-    "false": "tls=off",
+    **dict.fromkeys(("0", "false", "disable", "disabled"), "tls=off"),
     "preferred": "tls=prefer",
-    "required": "insecure",
-    "require": "insecure",
-    "skipverify": "insecure",
-    "trust": "insecure",
-    "true": "tls=require",
-    "verifyca": "tls=require",
-    "verifyfull": "tls=require",
-    "verifyidentity": "tls=require",
+    **dict.fromkeys(("require", "required", "skipverify", "trust"), "insecure"),
+    **dict.fromkeys(("1", "true", "verifyca", "verifyfull", "verifyidentity"), "tls=require"),
 }
 _MODES = "DISABLED, PREFERRED, REQUIRED, VERIFY_CA, VERIFY_IDENTITY"
 # These parameters do not change whether a server is ready, so the gate ignores them.
@@ -62,10 +50,7 @@ HARMLESS = frozenset(
 
 
 def _plain(name: str) -> str:
-    """Return a name as the drivers compare it.
-
-    `ssl_mode`, `ssl-mode` and `sslMode` are the same.
-    """
+    """Return a name as drivers compare it: `ssl_mode`, `ssl-mode` and `sslMode` are the same."""
     return name.lower().replace("-", "").replace("_", "")
 
 
@@ -121,10 +106,9 @@ def read(_scheme: str, driver: str, url: str) -> Address:
 
 
 def _read_go(text: str) -> tuple[Address, str]:
-    """Read `USER:PASSWORD@tcp(HOST:PORT)/DATABASE?NAME=VALUE`. Return the address, and the part
-    after the host.
+    """Read `USER:PASSWORD@tcp(HOST:PORT)/DATABASE?NAME=VALUE`, with any character in the password.
 
-    The password may contain any character.
+    Return the address, and the part after the host.
     """
     start = max(text.rfind("tcp("), text.rfind("unix("))
     user, _, password = text[:start].removesuffix("@").partition(":")

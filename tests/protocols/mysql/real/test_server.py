@@ -387,7 +387,7 @@ def test_an_error_with_a_value(ask: Ask, db: MariaDB) -> None:
     for option in (f"#query={query}", "#table=broken"):
         assert ask(of + option).seen == f"{db.place} returned error 1644: the query failed"
     verdict = ask(f"{of}#query=SELECT EXP(1000 * version) FROM migrations")
-    not_ready(verdict, "not-ready", "1690: a value is invalid or out of range", "run the query")
+    not_ready(verdict, "not-ready", "1690: the query failed", "run the query")
 
 
 def test_many_and_long_rows(ask: Ask, db: MariaDB) -> None:
