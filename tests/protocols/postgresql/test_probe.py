@@ -190,25 +190,13 @@ def test_errors_that_the_real_tests_cannot_cause() -> None:
     assert explain("57P03", D="Hot standby mode is disabled.").hint
 
 
-@pytest.mark.parametrize(
-    ("code", "words"),
-    [
-        ("58P01", "a file is missing"),
-        ("58030", "I/O error"),
-        ("XX001", "data is corrupted"),
-        ("XX002", "an index is corrupted"),
-    ],
-)
-def test_a_query_that_meets_damaged_storage(code: str, words: str) -> None:
-    """The verdict describes the damage.
-
-    It leaves out the message, because a file's name may come from a row.
-    """
+@pytest.mark.parametrize("code", ["58P01", "58030", "XX001", "XX002"])
+def test_a_query_that_meets_damaged_storage(code: str) -> None:
+    """The verdict has the code, but not the message, because a file's name may come from a row."""
     fields = {"V": "ERROR", "C": code, "M": 'could not open file "hunter2"'}
     returned = ServerError("db:5432", fields, encrypted=False)
     seen = errors.explain(returned, tls_off=True, of_query=True).verdict.seen
-    assert words in seen
-    assert "hunter2" not in seen
+    assert seen == f"db:5432 returned ERROR {code}: the query failed"
 
 
 def test_a_server_that_cannot_start_a_process(ask: Ask) -> None:
@@ -257,7 +245,7 @@ def test_no_password_in_clear_text_without_tls(step: int, ask: Ask) -> None:
 
 def state(text: str, *row: str | None) -> Verdict | str:
     try:
-        spec = Spec.from_target(target(f"postgresql://me@db/shop{text}"))
+        spec = Spec(target(f"postgresql://me@db/shop{text}"))
         return postgresql_state.check(spec, "db:5432", row)
     except NotReady as caught:
         return caught.verdict
@@ -307,15 +295,14 @@ def test_any_state(row: list[str | None]) -> None:
 
 def test_table_names_are_quoted() -> None:
     """If a table's name contains a quote, the quote does not end the SQL string."""
-    sql = postgresql_state.query(Spec.from_target(target("postgresql://me@db#table=a\\'b")))
+    sql = postgresql_state.query(Spec(target("postgresql://me@db#table=a\\'b")))
     assert r"to_regclass(E'a\\''b')" in sql
 
 
 @pytest.mark.parametrize("kind", [*b"HGWdc"])
 def test_copy(kind: int) -> None:
-    """If the server sends a COPY message, the cause is `protocol`, and the verdict names the
-    message."""
-    with pytest.raises(NotReady, match="a COPY message") as caught:
+    """If the server sends a COPY message, the cause is `protocol`."""
+    with pytest.raises(NotReady) as caught:
         read_rows(message(bytes((kind,)), b"\0\0\0"))
     assert caught.value.verdict.cause == "protocol"
 
@@ -339,7 +326,7 @@ def test_tls_mode(text: str) -> None:
 
     A Unix socket never uses TLS.
     """
-    assert Spec.from_target(target(f"postgresql://me@db/x{text}")).tls == TLS_MODES[text]
+    assert Spec(target(f"postgresql://me@db/x{text}")).tls == TLS_MODES[text]
 
 
 def test_both_names_of_the_scheme() -> None:

@@ -5,8 +5,6 @@ See "Frontend/Backend Protocol" in PostgreSQL's documentation, with its sections
 at any time.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 
@@ -30,18 +28,12 @@ MAX_MESSAGES = 1000
 _MAX_ERROR_BYTES = 30_000
 # The types of the replies to our requests, and of the messages that a server may send at any time.
 _KINDS = b"RKZTDCI12snv" + b"NSA"
-# The types of messages that belong to COPY.
-_COPY = b"HGWdc"
 
 Row = tuple[str | None, ...]
 
 
 class ServerError(Exception):
-    """Raised when the server returns an error (ErrorResponse).
-
-    As text, it has the form "FATAL 57P03: the database system ...". `fields` contains the fields of
-    the error by their one-letter names. `encrypted` is true if the error came over TLS.
-    """
+    """An ErrorResponse, with its `fields` by their one-letter names. It may come `encrypted`."""
 
     # True if the server had already accepted the text of the statement.
     after_parse = False
@@ -51,40 +43,18 @@ class ServerError(Exception):
         self.peer = peer
         self.fields = fields
         self.encrypted = encrypted
-
-    @property
-    def code(self) -> str:
-        """The SQLSTATE, or an empty text if the server did not send one."""
-        return self.fields.get("C", "")
-
-    @property
-    def no_matching_rule(self) -> bool:
-        """True if pg_hba.conf has no rule for this client on this kind of connection."""
-        return self.code == "28000" and self.fields.get("R") == "ClientAuthentication"
-
-    @property
-    def from_pooler(self) -> bool:
-        """True if a pooler made this error.
-
-        Only PostgreSQL itself names the routine that reports it.
-        """
-        return "R" not in self.fields
-
-    @property
-    def fatal(self) -> bool:
-        """True if the server ends the session after this error."""
-        return self._severity in ("FATAL", "PANIC")
-
-    @property
-    def _severity(self) -> str:
-        """The severity of the error.
-
-        PostgreSQL 9.6 and later also send it in English, which is preferred here.
-        """
-        return self.fields.get("V") or self.fields.get("S") or "ERROR"
+        self.code = fields.get("C", "")  # the SQLSTATE
+        # PostgreSQL 9.6 and later also send the severity in English (V).
+        self._severity = fields.get("V") or fields.get("S") or "ERROR"
+        # The server ends the session after such an error.
+        self.fatal = self._severity in ("FATAL", "PANIC")
+        # Only PostgreSQL itself names the routine (R) that reports an error.
+        self.from_pooler = "R" not in fields
+        # pg_hba.conf has no rule for this client on this kind of connection.
+        self.no_matching_rule = self.code == "28000" and fields.get("R") == "ClientAuthentication"
 
     def __str__(self) -> str:
-        """Return the severity, the SQLSTATE, the message and its detail on one line."""
+        """Return one line, such as "FATAL 57P03: the database system ... (detail)"."""
         text = f"{f'{self._severity} {self.code}'.rstrip()}: {self.fields.get('M', '').strip()}"
         detail = self.fields.get("D", "")
         return printable(f"{text} ({detail.removesuffix('.')})" if detail else text, 300)
@@ -101,20 +71,13 @@ class Client:
 
     def __init__(self, stream: Stream) -> None:
         self._stream = stream
+        self.peer = stream.peer
         self.tls = ""
         self.version = ""
         self._messages_left = MAX_MESSAGES
 
-    @property
-    def peer(self) -> str:
-        """The server's address, as messages show it."""
-        return self._stream.peer
-
     def offers_tls(self) -> bool:
-        """Request TLS (SSLRequest).
-
-        Return True if the server agrees. It then waits for the handshake.
-        """
+        """Send SSLRequest. Return True if the server agrees, and waits for the handshake."""
         self._stream.write(_with_length(SSL_REQUEST.to_bytes(4, "big")))
         reply = self._stream.read_exactly(1, "its reply to SSLRequest")
         if reply == b"E":
@@ -137,10 +100,7 @@ class Client:
         self._stream.write(kind + _with_length(body))
 
     def receive(self) -> tuple[bytes, bytes]:
-        """Return the type and the body of the next reply.
-
-        Notices are skipped. If the server sends its version, store it in `version`.
-        """
+        """Return the type and the body of the next reply. Skip notices, and store the version."""
         while self._messages_left > 0:
             head = self._stream.read_exactly(5, "a complete reply")
             kind = head[:1]
@@ -148,8 +108,6 @@ class Client:
             if kind == b"E":
                 raise self._read_error(head[1:])
             length = int.from_bytes(head[1:], "big") - 4
-            if kind in _COPY and length <= MAX_MESSAGE_BYTES:
-                raise self.invalid("a COPY message")
             if kind not in _KINDS or length < 0:
                 raise self._other_protocol(head)
             if length > MAX_MESSAGE_BYTES:
@@ -239,23 +197,18 @@ class Client:
     def _read_error(self, length: bytes) -> ServerError:
         """Read the rest of an ErrorResponse, which follows its length."""
         size = int.from_bytes(length, "big")
-        if size > _MAX_ERROR_BYTES:
-            text = length + self._stream.read_until(b"\0", MAX_MESSAGE_BYTES, "its error")
-            if not text[:-1].decode("utf-8", "replace").strip().isprintable():
-                raise self._other_protocol(b"E" + text)
-            return self._server_error({"V": "FATAL", "M": _text(text[:-1])})
         if size < 5:
             raise self._other_protocol(b"E" + length)
-        fields = {}
-        for field in self._stream.read_exactly(size - 4, "its error").split(b"\0"):
-            if field:
-                fields[_text(field[:1])] = _text(field[1:])
-        code = fields.get("C", "")
-        if "M" not in fields or not re.fullmatch(r"[A-Za-z0-9]{5}", code):
-            raise self.invalid("an error without a code or a message")
-        return self._server_error(fields)
-
-    def _server_error(self, fields: dict[str, str]) -> ServerError:
+        if size > _MAX_ERROR_BYTES:
+            text = length + self._stream.read_until(b"\0", MAX_MESSAGE_BYTES, "its error")
+            fields = {"V": "FATAL", "M": _text(text[:-1])}
+            if not fields["M"].strip().isprintable():
+                raise self._other_protocol(b"E" + text)
+        else:
+            body = self._stream.read_exactly(size - 4, "its error")
+            fields = {_text(field[:1]): _text(field[1:]) for field in body.split(b"\0") if field}
+            if "M" not in fields or not re.fullmatch(r"[A-Za-z0-9]{5}", fields.get("C", "")):
+                raise self.invalid("an error without a code or a message")
         return ServerError(self.peer, fields, encrypted=bool(self.tls))
 
     def _columns(self, body: bytes) -> Row:
@@ -271,7 +224,6 @@ class Client:
         return tuple(columns)
 
     def _other_protocol(self, first: bytes) -> NotReady:
-        """Return the error for a server whose reply starts with bytes of another protocol."""
         return unexpected.explain(self._stream, first, "PostgreSQL")
 
 

@@ -6,8 +6,6 @@ documentation. The supported methods are `scram-sha-256` (without channel bindin
 `cert`, `peer` and `ident`, the probe sends nothing.
 """
 
-from __future__ import annotations
-
 import hashlib
 from contextlib import suppress
 from enum import IntEnum
@@ -58,7 +56,7 @@ def receive_request(server: Client) -> tuple[int, bytes]:
     return int.from_bytes(body[:4], "big"), body[4:]
 
 
-def log_in(server: Client, target: Target, user: str, *, private: bool) -> None:
+def log_in(server: Client, target: Target, *, private: bool) -> None:
     """Log in, and wait until the server is ready for a query.
 
     If `private` is true, the probe may send the password in clear text. Raises ServerError if the
@@ -66,15 +64,13 @@ def log_in(server: Client, target: Target, user: str, *, private: bool) -> None:
     """
     method, data = receive_request(server)
     if method != Authentication.OK:
-        _send_password(server, target, user, method, data, private)
+        _send_password(server, target, method, data, private)
     for _ in server.rows():
         raise server.invalid("a row before any query")
 
 
-def _send_password(
-    server: Client, target: Target, user: str, method: int, data: bytes, private: bool
-) -> None:
-    name = METHODS.get(method, f"method {method}")
+def _send_password(server: Client, target: Target, method: int, data: bytes, private: bool) -> None:
+    user, name = target.login_user, METHODS.get(method, f"method {method}")
     if method not in (Authentication.PASSWORD, Authentication.MD5, Authentication.SASL):
         raise _unsupported(server, name)
     if method == Authentication.SASL and _SCRAM.encode() not in data.split(b"\0"):
@@ -125,10 +121,7 @@ def _md5(server: Client, password: str, user: str, salt: bytes) -> str:
 
 
 def _expect(server: Client, number: int) -> bytes:
-    """Return the data of the next authentication message.
-
-    Raises NotReady if its number is not `number`.
-    """
+    """Return the data of the next authentication message, which must have this number."""
     received, data = receive_request(server)
     if received != number:
         raise server.invalid(f"authentication message {received} instead of {number}")
@@ -136,8 +129,6 @@ def _expect(server: Client, number: int) -> bytes:
 
 
 def _unsupported(server: Client, method: str) -> NotReady:
-    seen = (
-        f"{server.peer} requires the login method {printable(method, 200)}, which is not supported"
-    )
+    seen = f"{server.peer} requires the login method {printable(method, 200)}"
     hint = "change this user's rule in pg_hba.conf to scram-sha-256 or cert"
-    return blocked(Cause.UNSUPPORTED, seen, hint)
+    return blocked(Cause.UNSUPPORTED, f"{seen}, which is not supported", hint)

@@ -1,24 +1,8 @@
-"""The options of a `postgresql:` target, and the checks that concern several of them at once.
-
-See "Connection URIs" under "Database Connection Control Functions" in PostgreSQL's documentation.
-"""
-
-from __future__ import annotations
-
-from dataclasses import dataclass
-from typing import Self
+"""The options of a `postgresql:` target, and the checks that concern several of them at once."""
 
 from service_precheck.core.text import percent_decoded
+from service_precheck.targets import security
 from service_precheck.targets.aws import AWS_IAM, AWS_REGION
-from service_precheck.targets.security import (
-    LOGIN_OPTIONS,
-    ON_AUTH_REFUSED,
-    STARTTLS,
-    TLS_OPTIONS,
-    check_login,
-    check_needs_login,
-    wants_tls,
-)
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import DURATION, PATH, TEXT, Kind, Wrong, choice
 
@@ -53,87 +37,58 @@ OPTIONS = (
         "a query that must return a row; a single NULL, false or 0 does not count",
     ),
     Option("options", TEXT, "settings for the session, as in libpq: -c role=reader"),
-    *LOGIN_OPTIONS,
+    *security.LOGIN_OPTIONS,
     AWS_IAM,
     AWS_REGION,
-    ON_AUTH_REFUSED,
+    security.ON_AUTH_REFUSED,
     Option(
         "unix-socket",
         PATH,
         "a Unix socket to connect to instead of the host, or the directory that contains it",
     ),
-    STARTTLS,
-    *TLS_OPTIONS,
+    security.STARTTLS,
+    *security.TLS_OPTIONS,
 )
 NEED_LOGIN = ("aws-iam", "role", "max-lag", "table", "query")
 
 
-@dataclass(frozen=True)
 class Spec:
-    """The requirements of a `postgresql:` target.
+    """The requirements of a `postgresql:` target. Texts are empty where it sets none."""
 
-    `user` is empty if the target does not name one. `max_lag` is in seconds. `tls` is the value of
-    `#tls=`. `session` contains further parameters for the start of the session.
-    """
-
-    user: str
-    database: str
-    role: str
-    max_lag: float | None
-    table: str
-    query: str
-    session: dict[str, str]
-    socket: str
-    tls: str
-
-    @classmethod
-    def from_target(cls, target: Target) -> Self:
-        """Return the requirements of a target."""
-        user = target.login_user
-        return cls(
-            user=user,
-            # As in libpq, the default is the database with the user's name.
-            database=percent_decoded(target.path.removeprefix("/")) or user,
-            role=target.text("role"),
-            max_lag=target.number("max-lag"),
-            table=target.text("table"),
-            query=target.text("query"),
-            session={"options": target.text("options")} if target.text("options") else {},
-            socket=_socket(target),
-            tls=_tls(target),
-        )
-
-
-def _socket(target: Target) -> str:
-    """Return the path of the Unix socket.
-
-    If the target names only the directory of the socket, add the name of the socket, which contains
-    the port.
-    """
-    path = target.text("unix-socket")
-    if not path or ".s.PGSQL." in path:
-        return path
-    return f"{path.rstrip('/')}/.s.PGSQL.{target.port}"
-
-
-def _tls(target: Target) -> str:
-    if target.text("unix-socket"):
+    def __init__(self, target: Target) -> None:
+        self.user = target.login_user
+        # As in libpq, the default is the database with the user's name.
+        self.database = percent_decoded(target.path.removeprefix("/")) or self.user
+        self.role = target.text("role")
+        self.max_lag = target.number("max-lag")
+        self.table = target.text("table")
+        self.query = target.text("query")
+        # Further parameters for the start of the session.
+        self.session = {"options": target.text("options")} if target.text("options") else {}
+        self.socket = target.text("unix-socket")
+        if self.socket and ".s.PGSQL." not in self.socket:
+            self.socket = f"{self.socket.rstrip('/')}/.s.PGSQL.{target.port}"
         # PostgreSQL does not offer TLS on Unix sockets.
-        return "off"
-    return "require" if wants_tls(target) else target.text("tls")
+        self.tls = (
+            "off"
+            if self.socket
+            else "require"
+            if security.wants_tls(target)
+            else target.text("tls")
+        )
 
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    spec = Spec.from_target(target)
+    spec = Spec(target)
     path = "a database" if target.path not in ("", "/") else ""
     mistakes = [
-        *check_login(target, user_alone=True),
-        *check_needs_login(target, NEED_LOGIN, path),
+        *security.check_login(target, user_alone=True),
+        *security.check_needs_login(target, NEED_LOGIN, path),
     ]
     if spec.role == "primary" and spec.max_lag is not None:
         mistakes.append("#max-lag= does not work with #role=primary; use #role=replica")
-    if spec.socket and wants_tls(target):
+    if spec.socket and security.wants_tls(target):
         mistakes.append("PostgreSQL does not offer TLS on Unix sockets; remove the TLS options")
     has_nul = "\0" in spec.query + target.text("options")
     if has_nul or not (spec.database + spec.table).isprintable():

@@ -16,8 +16,6 @@ its state or with a request for a password, and the probe closes the connection.
 log this (see `recv_password_packet` in its `auth.c`), but it would log a wrong password.
 """
 
-from __future__ import annotations
-
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -28,14 +26,7 @@ from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import Settings
 from service_precheck.system import clock
-from service_precheck.targets import aws
-from service_precheck.targets.security import (
-    BEHIND_PROXY,
-    NO_LOGIN,
-    connect,
-    tls_settings,
-    try_tls_files,
-)
+from service_precheck.targets import aws, security
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors, login, state
@@ -59,9 +50,9 @@ NO_REPLY_HINT = (
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Check that the server accepts the login and passes the checks that the options add."""
-    try_tls_files(target, attempt)
+    security.try_tls_files(target, attempt)
     target = aws.with_token(target, attempt)
-    spec = Spec.from_target(target)
+    spec = Spec(target)
     if isinstance(attempt.kept, Stream):
         attempt.kept.close_after_reply(attempt, MAX_KEPT_SECONDS)
     try:
@@ -71,15 +62,18 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             raise _explain(spec, error) from error
         first = error
     try:
-        # Like libpq, try again without TLS, because pg_hba.conf may allow this client only without
-        # TLS.
+        # Like libpq, try again, because pg_hba.conf may allow this client only without TLS.
         return _probe_once(target, spec, attempt, "off")
     except ServerError as second:
         raise _explain(spec, first if second.no_matching_rule else second) from second
 
 
 def _probe_once(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdict:
-    with _connect(target, spec, attempt) as connection:
+    with (
+        connect_unix(spec.socket, attempt)
+        if spec.socket
+        else security.connect(target, attempt, tls=False)
+    ) as connection:
         server = Client(connection)
         has_session = False
         try:
@@ -98,24 +92,15 @@ def _probe_once(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdi
             raise silent from error
 
 
-def _connect(target: Target, spec: Spec, attempt: Attempt) -> Stream:
-    if spec.socket:
-        return connect_unix(spec.socket, attempt)
-    return connect(target, attempt, tls=False)
-
-
 def _start_tls(target: Target, spec: Spec, server: Client) -> None:
     if server.offers_tls():
-        server.start_tls(_tls_settings(target, spec), target.host)
+        settings = (
+            security.tls_settings(target) if spec.tls == "require" else Settings(insecure=True)
+        )
+        server.start_tls(settings, target.host)
     elif spec.tls != "prefer":
         hint = "set ssl=on in postgresql.conf"
         raise blocked(Cause.TLS_PLAINTEXT, f"{server.peer} does not offer TLS", hint)
-
-
-def _tls_settings(target: Target, spec: Spec) -> Settings:
-    if spec.tls == "require":
-        return tls_settings(target)
-    return Settings(server_name=target.text("server-name"), insecure=True)
 
 
 def _check_without_login(spec: Spec, server: Client) -> Verdict:
@@ -128,7 +113,7 @@ def _check_without_login(spec: Spec, server: Client) -> Verdict:
             # A pooler may accept logins without a server, but only a server can answer a query.
             server.query("SELECT 1")
             server.end()
-            return ready(f"{server.peer} accepts logins without a password ({NO_LOGIN})")
+            return ready(f"{server.peer} accepts logins without a password ({security.NO_LOGIN})")
     except ServerError as error:
         # With `auth_type = any`, pgbouncer returns this error for a database that it does not know.
         is_unknown = error.from_pooler and error.fields.get("M") == "bouncer config error"
@@ -136,10 +121,10 @@ def _check_without_login(spec: Spec, server: Client) -> Verdict:
             raise
         if error.from_pooler:
             seen = f"{server.peer} is a pooler, and may refuse logins without a server: {error}"
-            raise blocked(Cause.AUTH_REQUIRED, seen, BEHIND_PROXY) from error
-        return ready(f"{server.peer} handles logins ({NO_LOGIN})")
+            raise blocked(Cause.AUTH_REQUIRED, seen, security.BEHIND_PROXY) from error
+        return ready(f"{server.peer} handles logins ({security.NO_LOGIN})")
     name = login.METHODS.get(method, f"method {method}")
-    return ready(f"{server.peer} requires a login by {name} ({NO_LOGIN})")
+    return ready(f"{server.peer} requires a login by {name} ({security.NO_LOGIN})")
 
 
 def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verdict:
@@ -151,7 +136,7 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verd
         application_name=NAME,
         **spec.session,
     )
-    login.log_in(server, target, spec.user, private=bool(server.tls) or spec.tls == "off")
+    login.log_in(server, target, private=bool(server.tls) or spec.tls == "off")
     try:
         rows = server.query(state.query(spec))
         if len(rows) != 1:

@@ -1,6 +1,4 @@
-"""Check a server's role, its lag and a table with a single query.
-
-If the table exists, try to read it.
+"""Check a server's role, its lag and a table with a single query. Then try to read the table.
 
 See "Recovery Control Functions" and `pg_stat_wal_receiver` in PostgreSQL's documentation. These
 functions take no locks, and any user may call them. But only members of `pg_read_all_stats` see the
@@ -10,8 +8,6 @@ Every function, relation and operator is qualified with `pg_catalog`. Otherwise,
 replace it with an object in the search path. `IN` and `LIKE` use unqualified operators, so avoid
 them. The search path itself must stay as it is, because it applies to the target's table and query.
 """
-
-from __future__ import annotations
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
@@ -100,12 +96,9 @@ def _hiding_schema(table: str) -> str:
 
 
 def check(spec: Spec, peer: str, row: Row) -> str:
-    """Check the row that the server returned for `query`. Raises NotReady.
-
-    Return a description for the verdict, such as "takes writes".
-    """
+    """Check the row that the server returned for `query`, and describe it. Raises NotReady."""
     # Treat missing columns as unknown.
-    columns = [*row, *[None] * 8]
+    columns = [*row, *[None] * 9]
     recovery, read_only, *rest = columns
     if recovery not in ("t", "f") or read_only not in ("on", "off"):
         seen = f"{peer} does not report whether it is a standby, or whether it is read-only"
@@ -114,13 +107,12 @@ def check(spec: Spec, peer: str, row: Row) -> str:
     if spec.role == "primary" and standby:
         raise blocked(Cause.READ_ONLY, f"{peer} is a standby, not the primary")
     if spec.role == "primary" and read_only == "on":
-        raise blocked(
-            Cause.READ_ONLY, f"{peer} rejects writes: default_transaction_read_only is on"
-        )
+        seen = f"{peer} rejects writes: default_transaction_read_only is on"
+        raise blocked(Cause.READ_ONLY, seen)
     if spec.role == "replica" and not standby:
         raise blocked(Cause.NOT_READY, f"{peer} is a primary, not a standby")
     proven = [
-        {"primary": "takes writes", "replica": "serves reads"}.get(spec.role, "answers queries")
+        {"primary": "takes writes", "replica": "serves reads", "": "answers queries"}[spec.role]
     ]
     if spec.max_lag is not None:
         lag, receives, *rest = rest
@@ -132,18 +124,12 @@ def check(spec: Spec, peer: str, row: Row) -> str:
 
 
 def _check_table(spec: Spec, peer: str, columns: list[str | None]) -> str:
-    """Check the table's entry in the catalog, and return a description for the verdict.
-
-    Raises NotReady.
-    """
+    """Check the table's entry in the catalog, and return a description for the verdict."""
     readable, hiding_schema, populated, unlogged, name, *_ = columns
     table, user = printable(spec.table, 100), printable(spec.user)
     if not name and hiding_schema:
         schema = printable(hiding_schema, 100)
-        seen = (
-            f"{peer} has the table {table} in the schema {schema}, but {user} may not use the "
-            "schema"
-        )
+        seen = f"{peer} has the table {table}, but {user} may not use the schema {schema}"
         hint = f"run GRANT USAGE ON SCHEMA {_identifier(schema)} TO {_identifier(user)}"
         raise blocked(Cause.FORBIDDEN, seen, hint)
     unquoted = "".join(spec.table.split('"')[::2])
@@ -164,16 +150,13 @@ def _check_table(spec: Spec, peer: str, columns: list[str | None]) -> str:
         seen = f"{peer} has the materialized view {table}, but it is not populated"
         raise blocked(Cause.NOT_READY, seen, f"run REFRESH MATERIALIZED VIEW {full_name}{fill_in}")
     if unlogged == "t":
-        raise blocked(
-            Cause.NOT_READY, f"{peer} is a standby, and cannot read the unlogged table {table}"
-        )
+        seen = f"{peer} is a standby, and cannot read the unlogged table {table}"
+        raise blocked(Cause.NOT_READY, seen)
     return f"has the table {table}"
 
 
 def read_table(spec: Spec, server: Client, row: Row) -> None:
-    """Let the server run a read of the table that returns no rows.
-
-    `row` has passed `check`. Raises NotReady.
+    """Run a read of the table that returns no rows. `row` has passed `check`. Raises NotReady.
 
     A read without columns needs a privilege on any one column. The server checks all privileges of
     the subquery, but `OFFSET 0` and `WHERE false` keep it from planning the subquery. Planning
@@ -194,10 +177,7 @@ def read_table(spec: Spec, server: Client, row: Row) -> None:
 
 
 def _check_lag(max_lag: float, user: str, peer: str, text: str | None, receives: str | None) -> str:
-    """Check how far a standby is behind its primary, and return a description for the verdict.
-
-    Raises NotReady (`replica-lag`, `protocol`).
-    """
+    """Check how far a standby is behind its primary, and return a description for the verdict."""
     receiver = "" if receives == "t" else "; it receives nothing from its primary"
     hint = ""
     if receives is None:

@@ -4,25 +4,19 @@ See "Connection Strings" in libpq's documentation, and "Initializing the Driver"
 other drivers follow one of the two, except where this module says so.
 """
 
-from __future__ import annotations
-
 import re
 
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.drivers import Address, literal, pairs, split, with_port
+from service_precheck.targets.security import LOGIN
 from service_precheck.targets.target import password_start, quoted
 from service_precheck.targets.values import Wrong
 
 # The role for each value of `target_session_attrs` (libpq) and `targetServerType` (pgJDBC).
 _ROLES = {
     "any": "",
-    "read-write": "primary",
-    "primary": "primary",
-    "master": "primary",
-    "read-only": "replica",
-    "standby": "replica",
-    "secondary": "replica",
-    "slave": "replica",
+    **dict.fromkeys(("read-write", "primary", "master"), "primary"),
+    **dict.fromkeys(("read-only", "standby", "secondary", "slave"), "replica"),
     **dict.fromkeys(("prefer-standby", "preferprimary", "prefersecondary", "preferslave"), ""),
 }
 # A value in a connection string, with or without quotes. A backslash escapes the next character.
@@ -98,14 +92,11 @@ def read(_scheme: str, driver: str, url: str) -> Address:
     for name in ("target_session_attrs", "targetservertype"):
         value = settings.pop(name, "any")
         if value.lower() not in _ROLES:
-            raise Wrong(
-                f"the value of ?{written[name]}= is unknown; use one of {', '.join(_ROLES)}"
-            )
+            roles = ", ".join(_ROLES)
+            raise Wrong(f"the value of ?{written[name]}= is unknown; use one of {roles}")
         if role := _ROLES[value.lower()]:
             address.options.append(f"role={role}")
-            address.needs["user"] = (
-                f"?{written[name]}= needs a login; add #user=NAME#password-env=VARIABLE"
-            )
+            address.needs["user"] = f"?{written[name]}= needs a login; add {LOGIN}"
     address.unknown += [
         written[name]
         for name, value in settings.items()
@@ -149,10 +140,7 @@ def _words(text: str) -> list[tuple[str, str]]:
 
 
 def _is_name(text: str) -> bool:
-    """Return True if a text can name a setting.
-
-    Go's drivers accept more names than libpq, such as `app.tenant`.
-    """
+    """Return True if a text can name a setting. Go's drivers also accept `app.tenant`."""
     return text.replace(".", "_").replace("-", "_").isidentifier() and text[0] != "-"
 
 

@@ -335,12 +335,12 @@ def test_query_fails(server: PostgreSQL, ask: Ask, query: str) -> None:
 @pytest.mark.parametrize(
     ("value", "shown"),
     [
-        ("a::int", "22P02: a value is invalid or out of range"),
-        ("a::json", "22P02: a value is invalid or out of range"),
+        ("a::int", "22P02: the query failed"),
+        ("a::json", "22P02: the query failed"),
         ("a::regclass", "42P01: an object does not exist"),
-        ("to_tsquery(a || ' &')", "42601: the syntax of a value is invalid"),
-        ("('a ' || a)::regtype", "42601: the syntax of a value is invalid"),
-        ("(a || '.b.c')::regclass", "0A000: the server does not support an operation or a value"),
+        ("to_tsquery(a || ' &')", "42601: the query failed"),
+        ("('a ' || a)::regtype", "42601: the query failed"),
+        ("(a || '.b.c')::regclass", "0A000: the query failed"),
         ("b", '42703: column "b" does not exist'),
     ],
 )
@@ -360,7 +360,7 @@ def test_a_file_that_the_server_may_not_read(server: PostgreSQL, ask: Ask) -> No
     place = f"postgresql://app:{WORD}@{server.address}/postgres"
     verdict = ask(f"{place}#query=SELECT pg_read_file('alice')")
     assert verdict.cause == "not-ready"
-    assert verdict.seen == f"{server.address} returned ERROR 42501: the server may not use a file"
+    assert verdict.seen == f"{server.address} returned ERROR 42501: the query failed"
 
 
 def test_query_that_takes_too_long(server: PostgreSQL, ask: Ask) -> None:
