@@ -16,9 +16,8 @@ from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.core.verdict import ready
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.stream import Stream
-from service_precheck.protocols.redis import client, cluster, errors, sentinel, state
-from service_precheck.protocols.redis.client import Client, ServerError
-from service_precheck.protocols.redis.info import Info
+from service_precheck.protocols.redis import client, errors, state
+from service_precheck.protocols.redis.client import Client, Info, ServerError
 from service_precheck.system import clock
 from service_precheck.targets import grammar
 from tests.bed.asking import Ask
@@ -160,11 +159,11 @@ def test_any_reply(reply: bytes) -> None:
     ServerError."""
     cause(lambda: state.check_primary(Client(Replies(reply))))
     cause(lambda: state.check_replica(Client(Replies(reply)), link=True))
-    cause(lambda: cluster.check(Client(Replies(reply)), every_slot=True))
-    cause(lambda: sentinel.find_primary(Client(Replies(reply)), "main"))
+    cause(lambda: state.check_cluster(Client(Replies(reply)), every_slot=True))
+    cause(lambda: state.find_primary(Client(Replies(reply)), "main"))
     for command in (("PING",), ("AUTH", "pw"), ("SENTINEL", "MASTER", "main")):
         error = ServerError(reply.decode("latin-1"), command)
-        cause(partial(cluster.redirection, Client(Replies(b"")), error))
+        cause(partial(state.redirection, Client(Replies(b"")), error))
         assert errors.explain(error, Client(Replies(reply)), "").verdict.cause in tuple(Cause)
 
 
@@ -197,7 +196,7 @@ def test_any_info(info: dict[str, str]) -> None:
     cause(lambda: state.check_primary(Client(Replies(reply))))
     for link in (False, True):
         cause(partial(state.check_replica, Client(Replies(reply)), link=link))
-    cause(lambda: cluster.check(Client(Replies(reply)), every_slot=False))
+    cause(lambda: state.check_cluster(Client(Replies(reply)), every_slot=False))
     assert Info(text).progress().isprintable()
 
 

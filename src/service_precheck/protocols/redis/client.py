@@ -6,14 +6,15 @@ are simple strings, errors, integers, bulk strings and flat arrays of bulk strin
 causes the error `protocol`.
 """
 
-from __future__ import annotations
-
 import re
+from collections.abc import Iterator
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
+from service_precheck.core.text import seconds
 from service_precheck.net import unexpected
+from service_precheck.net.addresses import host_port
 from service_precheck.net.stream import Stream
 
 # The most bytes of a line, the most bytes of a bulk string, and the most members of an array. The
@@ -23,18 +24,14 @@ MAX_LINE_BYTES = 4096
 MAX_BULK_BYTES = 1 << 19
 MAX_ARRAY_LENGTH = 256
 _KINDS = (b"+", b"-", b":", b"$", b"*")
-# A verdict shows at most this many characters of an invalid reply.
-_MAX_SHOWN_CHARACTERS = 60
+_ROLES = {"master": "primary", "slave": "replica"}
+_PRODUCTS = ("Valkey", "Dragonfly")
 
 Value = str | int | tuple[str | None, ...] | None
 
 
 class ServerError(Exception):
-    """Raised when the server replies with an error.
-
-    `code` is the first word of the error, such as `WRONGPASS`. `command` is the command that
-    failed, including its arguments.
-    """
+    """An error reply to a `command`. `code` is its first word, such as `WRONGPASS`."""
 
     def __init__(self, message: str, command: tuple[str, ...]) -> None:
         super().__init__(message)
@@ -44,18 +41,11 @@ class ServerError(Exception):
 
 
 class Client:
-    """Sends commands over a stream.
-
-    Raises ServerError for an error reply, and NotReady for other problems.
-    """
+    """Sends commands over a stream. Raises ServerError for an error reply, and NotReady."""
 
     def __init__(self, stream: Stream) -> None:
         self.stream = stream
-
-    @property
-    def peer(self) -> str:
-        """The server's address, as messages show it."""
-        return self.stream.peer
+        self.peer = stream.peer
 
     def call(self, *command: str) -> Value:
         """Send a command and return the reply."""
@@ -66,31 +56,96 @@ class Client:
         """Send a command whose reply must be a string, and return this string."""
         reply = self.call(*command)
         if not isinstance(reply, str):
-            raise self.unexpected(" ".join(command), repr(reply))
+            raise self.unexpected(" ".join(command), reply)
         return reply
 
-    def unexpected(self, command: str, reply: str) -> NotReady:
+    def log_in(self, user: str, password: str) -> str:
+        """Log in with a password (`requirepass`) or as a user (ACL). Describe the result."""
+        try:
+            reply = self.call("AUTH", user, password) if user else self.call("AUTH", password)
+        except ServerError as error:
+            # The server accepts all commands. Continue, as drivers do. The text changed in Redis 6.
+            if "any password" in error.message or "no password" in error.message:
+                return "requires no password (the target has one)"
+            raise
+        if reply != "OK":
+            raise self.unexpected("AUTH", reply)
+        return f"accepts the login of {printable(user, 60)}" if user else "accepts the password"
+
+    def unexpected(self, command: str, reply: Value) -> NotReady:
         """Return the exception for a reply that the server should never send to this command."""
-        shown = printable(reply, 100)
-        return blocked(
-            Cause.PROTOCOL, f"{self.peer} sent an unexpected reply to {command}: {shown}"
-        )
+        seen = f"{self.peer} sent an unexpected reply to {command}: {printable(repr(reply), 100)}"
+        return blocked(Cause.PROTOCOL, seen)
+
+
+class Info:
+    """The fields of a reply to the command INFO or CLUSTER INFO.
+
+    They stay in one text, because a dictionary of a long reply would take thirty times the memory.
+    """
+
+    def __init__(self, reply: str) -> None:
+        self._reply = "\r\n" + reply
+
+    def _values(self, start: str) -> Iterator[str]:
+        """Yield the rest of each line that begins with `start`."""
+        for line in re.finditer(rf"\r\n{re.escape(start)}(.*?)(?=\r\n|\Z)", self._reply, re.DOTALL):
+            yield line[1]
+
+    def _value(self, name: str) -> str:
+        return next(self._values(f"{name}:"), "")
+
+    def text(self, name: str) -> str:
+        """Return the text of a field, or an empty text if the field is missing."""
+        return printable(self._value(name), 100)
+
+    def number(self, name: str) -> int:
+        """Return the whole number in a field, or -1 if there is none."""
+        digits = self._value(name)
+        return int(digits) if re.fullmatch(r"[0-9]{1,18}", digits) else -1
+
+    @property
+    def role(self) -> str:
+        """The role that the server reports, such as `primary`, `replica` or `sentinel`."""
+        role = self.text("role") or self.text("redis_mode") or "server without a role"
+        return _ROLES.get(role, role)
+
+    @property
+    def version(self) -> str:
+        """The product and its version, such as `Redis 7.0.15` or `Valkey 9.1.2`."""
+        make = next((make for make in _PRODUCTS if self.text(f"{make.lower()}_version")), "Redis")
+        return f"{make} {self.text(f'{make.lower()}_version')}".rstrip()
+
+    @property
+    def upstream(self) -> str:
+        """The address of a replica's primary, in the form `host:port`."""
+        return host_port(self.text("master_host"), max(0, self.number("master_port")))
+
+    def progress(self) -> str:
+        """Return how much of its data the server has loaded, or "" if it does not report that."""
+        percent, left = self.text("loading_loaded_perc"), self.number("loading_eta_seconds")
+        if not percent:
+            return ""
+        return f"{percent}% loaded, {seconds(left)} left" if left >= 0 else f"{percent}% loaded"
+
+    def can_evict(self) -> bool:
+        """Return True if the server can delete keys to make room when its memory is full."""
+        policy = self.text("maxmemory_policy")
+        if not policy.startswith("volatile"):
+            return policy != "noeviction"
+        # A policy that starts with `volatile` deletes only keys with an expiry time.
+        databases = self._values("db")
+        return any(",expires=" in keys and ",expires=0" not in keys for keys in databases)
 
 
 def encode(command: tuple[str, ...]) -> bytes:
     """Encode a command with its arguments."""
-    parts = [b"*%d\r\n" % len(command)]
-    for word in command:
-        raw = word.encode()
-        parts.append(b"$%d\r\n%b\r\n" % (len(raw), raw))
-    return b"".join(parts)
+    words = (b"$%d\r\n%b\r\n" % (len(word), word) for word in map(str.encode, command))
+    return b"*%d\r\n" % len(command) + b"".join(words)
 
 
 def read_reply(stream: Stream, command: tuple[str, ...]) -> Value:
-    """Read the next reply from the stream, which answers `command`.
-
-    Raises ServerError, NotReady.
-    """
+    """Read the reply to `command`. Raises ServerError, NotReady."""
     what = f"its reply to {command[0]}"
     kind = stream.read_exactly(1, what)
     if kind not in _KINDS:
@@ -116,7 +171,7 @@ def _member(stream: Stream, what: str) -> str | None:
     head = stream.read_until(b"\r\n", MAX_LINE_BYTES, what)[:-2]
     number = _number(head[1:])
     if head[:1] != b"$" or number is None or number > MAX_LINE_BYTES:
-        shown = printable(_text(head), _MAX_SHOWN_CHARACTERS)
+        shown = printable(_text(head), 60)
         raise blocked(Cause.PROTOCOL, f"{stream.peer} sent '{shown}' in {what}")
     return _bulk(stream, number, what)
 

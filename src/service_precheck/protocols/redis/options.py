@@ -1,26 +1,16 @@
 """The options and requirements of a `redis:` or `rediss:` target."""
 
-from __future__ import annotations
-
 import re
-from dataclasses import dataclass
-from typing import Self
 
 from service_precheck.core.secrets import keep_secret
 from service_precheck.core.text import percent_decoded
-from service_precheck.targets.security import (
-    LOGIN_OPTIONS,
-    ON_AUTH_REFUSED,
-    USER,
-    check_data_key,
-    check_login,
-)
+from service_precheck.targets import security
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import FLAG, PATH, SECRET_PATH, TEXT, VARIABLE, Kind, choice
 
 OPTIONS = (
-    *LOGIN_OPTIONS,
-    ON_AUTH_REFUSED,
+    *security.LOGIN_OPTIONS,
+    security.ON_AUTH_REFUSED,
     Option(
         "role",
         choice("primary", "replica"),
@@ -40,7 +30,7 @@ OPTIONS = (
         TEXT,
         "use the host as a sentinel, and check the primary that it watches under this name",
     ),
-    Option("sentinel-user", USER, "the user to log in to the sentinel as"),
+    Option("sentinel-user", security.USER, "the user to log in to the sentinel as"),
     Option("sentinel-password-file", SECRET_PATH, "a file with the sentinel's password"),
     Option("sentinel-password-env", VARIABLE, "a variable with the sentinel's password"),
     Option("sentinel-password", Kind("TEXT", keep_secret), "the sentinel's password", secret=True),
@@ -48,40 +38,10 @@ OPTIONS = (
 )
 
 
-@dataclass(frozen=True)
-class Spec:
-    """The requirements of a `redis:` target. Fields are empty or false where the target sets none.
-
-    `database` is None if the URL contains an invalid database number. With `sentinel`, the other
-    fields apply to the primary that the sentinel watches under this name.
-    """
-
-    cluster: bool
-    database: int | None
-    has_login: bool
-    key: str
-    link: bool
-    role: str
-    sentinel: str
-    user: str
-
-    @classmethod
-    def from_target(cls, target: Target) -> Self:
-        """Return the requirements of a target."""
-        text = percent_decoded(target.path.strip("/")) or "0"
-        is_number = re.fullmatch(r"[0-9]{1,9}", text)
-        user = target.login_user
-        password = target.password or target.text("password-file") or target.text("password-env")
-        return cls(
-            cluster=target.flag("cluster"),
-            database=int(text) if is_number else None,
-            has_login=bool(user or password),
-            key=target.text("key"),
-            link=target.flag("link"),
-            role="primary" if target.text("sentinel") else target.text("role"),
-            sentinel=target.text("sentinel"),
-            user=user,
-        )
+def database(target: Target) -> int | None:
+    """Return the number of the target's database, or None if it is not valid."""
+    text = percent_decoded(target.path.strip("/")) or "0"
+    return int(text) if re.fullmatch(r"[0-9]{1,9}", text) else None
 
 
 def sentinel_login(target: Target) -> Target | None:
@@ -94,29 +54,26 @@ def sentinel_login(target: Target) -> Target | None:
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    mistakes = [*check_login(target, user_alone=True, password_alone=True)]
-    spec = Spec.from_target(target)
-    if spec.database is None:
+    mistakes = [*security.check_login(target, user_alone=True, password_alone=True)]
+    if database(target) is None:
         mistakes.append(
             "the database is not a number; use a number, as in redis://cache/3, "
             "or remove the path if it is a prefix for keys"
         )
-    if spec.link and target.text("role") == "primary":
+    if target.flag("link") and target.text("role") == "primary":
         mistakes.append("#link does not work with #role=primary; use #role=replica")
-    if spec.sentinel:
+    if target.text("sentinel"):
         options = ("#link", "#cluster", "#unix-socket=")
         others = [option for option in options if target.option(option.strip("#="))]
         if target.text("role") == "replica":
             others.append("#role=replica")
-        mistakes += [
-            f"{other} does not work with #sentinel=; remove one of them" for other in others
-        ]
+        mistakes += [f"{name} does not work with #sentinel=; remove one of them" for name in others]
     elif sentinel_login(target):
         mistakes.append("a login for the sentinel needs the primary's name; add #sentinel=NAME")
     if sum(name.startswith("sentinel-password") for name, _ in target.given) > 1:
         mistakes.append("the sentinel has more than one password; keep one of them")
     if target.scheme.plain:
-        mistakes += check_data_key(target)
+        mistakes += security.check_data_key(target)
         if target.text("unix-socket"):
             mistakes.append("#unix-socket= does not work with TLS; use redis://")
     return tuple(mistakes)

@@ -11,23 +11,20 @@ only writes, so the probe ignores it unless the target requires a primary. The p
 connection without sending QUIT, because this command is deprecated.
 """
 
-from __future__ import annotations
-
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.stream import Stream
+from service_precheck.net.failures import amending
+from service_precheck.targets import credentials
 from service_precheck.targets.security import TLS_OPTIONS_BESIDE_KEY, connect, try_tls_files
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
-from . import cluster, errors, state
+from . import errors, state
 from .client import Client, ServerError
-from .login import log_in
-from .options import OPTIONS, Spec, check, sentinel_login
-from .sentinel import find_primary
+from .options import OPTIONS, check, database, sentinel_login
 
 # The most redirections to follow for one key. A slot that moves between two nodes needs two.
 MAX_REDIRECTIONS = 3
@@ -37,131 +34,121 @@ _SENTINEL_LOGIN = "set its own login with #sentinel-password-file=PATH, and perh
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the server, or a sentinel's primary, meets the target's options."""
     try_tls_files(target, attempt)
-    spec = Spec.from_target(target)
-    if not spec.sentinel:
+    if not target.text("sentinel"):
         with connect(target, attempt) as connection:
-            return ready(_check_server(target, spec, Client(connection), target.host))
-    login = sentinel_login(target)
-    user = login.text("user") if login else spec.user
-    with _connect_to_sentinel(target, attempt) as connection:
-        sentinel = Client(connection)
-        try:
-            if login:
-                log_in(login, user, sentinel)
-            host, port = _find_primary(target, spec, sentinel)
-        except ServerError as error:
-            verdict = errors.explain(error, sentinel, user).verdict
-            if verdict.cause in (Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED):
-                verdict = verdict.replace(seen=f"sentinel {verdict.seen}", hint=_SENTINEL_LOGIN)
-            # A sentinel that does not know the name proves nothing about the primary.
-            raise NotReady(verdict.replace(inconclusive=True)) from error
-    name = printable(spec.sentinel, 60)
+            return ready(_check_server(target, Client(connection), target.host))
+    # A sentinel that is down proves nothing about the primary.
+    with amending(inconclusive=True):
+        connection = connect(target, attempt)
+    with connection:
+        host, port = _ask_sentinel(target, Client(connection))
+    sentinel = f"sentinel {connection.peer}"
+    role = f"the primary of {printable(target.text('sentinel'), 60)}"
     try:
-        listed_by = f"sentinel {sentinel.peer}"
-        with connect(target, attempt, host, port, listed_by=listed_by) as connection:
-            proof = _check_server(target, spec, Client(connection), host)
+        with connect(target, attempt, host, port, listed_by=sentinel) as connection:
+            proof = _check_server(target, Client(connection), host)
     except NotReady as error:
-        source = (
-            f"sentinel {sentinel.peer} names {printable(host_port(host, port))} as the primary of "
-            f"{name}"
-        )
+        source = f"{sentinel} names {printable(host_port(host, port))} as {role}"
         raise NotReady(error.verdict.replace(seen=f"{error.verdict.seen}; {source}")) from error
-    source = f"sentinel {sentinel.peer} has a quorum and names it as the primary of {name}"
-    return ready(f"{proof}; {source}")
+    return ready(f"{proof}; {sentinel} has a quorum and names it as {role}")
 
 
-def _connect_to_sentinel(target: Target, attempt: Attempt) -> Stream:
+def _has_login(target: Target) -> bool:
+    return bool(target.login_user) or target.has_password()
+
+
+def _log_in(target: Target, client: Client) -> str:
+    return client.log_in(target.login_user, credentials.password(target))
+
+
+def _ask_sentinel(target: Target, client: Client) -> tuple[str, int]:
+    """Return the host and port of the primary that the sentinel watches. Raises NotReady."""
+    login = sentinel_login(target)
     try:
-        return connect(target, attempt)
-    except NotReady as error:
-        # A sentinel that is down proves nothing about the primary.
-        raise NotReady(error.verdict.replace(inconclusive=True)) from error
-
-
-def _find_primary(target: Target, spec: Spec, client: Client) -> tuple[str, int]:
-    """Return the host and port of the primary that the sentinel watches."""
-    try:
-        return find_primary(client, spec.sentinel)
+        if login:
+            _log_in(login, client)
+        try:
+            return state.find_primary(client, target.text("sentinel"))
+        except ServerError as error:
+            # The target's login is for the primary. Most sentinels need none, so send it only if
+            # the sentinel requires one and has none of its own.
+            if error.code != "NOAUTH" or login or not _has_login(target):
+                raise
+        _log_in(target, client)
+        return state.find_primary(client, target.text("sentinel"))
     except ServerError as error:
-        # The login is for the primary. Most sentinels need no login, so send it only if the
-        # sentinel requires one and has none of its own.
-        if error.code != "NOAUTH" or not spec.has_login or sentinel_login(target):
-            raise
-    log_in(target, spec.user, client)
-    return find_primary(client, spec.sentinel)
+        verdict = errors.explain(error, client, (login or target).login_user).verdict
+        if verdict.cause in (Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED):
+            verdict = verdict.replace(seen=f"sentinel {verdict.seen}", hint=_SENTINEL_LOGIN)
+        # A sentinel that does not know the name proves nothing about the primary.
+        raise NotReady(verdict.replace(inconclusive=True)) from error
 
 
-def _check_server(target: Target, spec: Spec, client: Client, host: str) -> str:
+def _check_server(target: Target, client: Client, host: str) -> str:
     """Check the server that `client` is connected to, and return a description for the verdict."""
     try:
-        proofs = _prove(target, spec, client, host)
+        *others, last = _prove(target, client, host) or ["answers PING"]
     except ServerError as error:
-        raise errors.explain(error, client, spec.user) from error
-    *others, last = proofs or ["answers PING"]
+        raise errors.explain(error, client, target.login_user) from error
     return f"{client.peer} {', '.join(others)}{' and ' if others else ''}{last}"
 
 
-def _prove(target: Target, spec: Spec, client: Client, host: str) -> list[str]:
-    proofs = [log_in(target, spec.user, client)] if spec.has_login else []
-    if spec.database:
-        client.call("SELECT", str(spec.database))
-        proofs.append(f"has database {spec.database}")
+def _prove(target: Target, client: Client, host: str) -> list[str]:
+    role = "primary" if target.text("sentinel") else target.text("role")
+    proofs = [_log_in(target, client)] if _has_login(target) else []
+    if number := database(target):
+        client.call("SELECT", str(number))
+        proofs.append(f"has database {number}")
     try:
-        reply = client.call("PING")
-        if reply != "PONG":
-            raise client.unexpected("PING", repr(reply))
+        if (reply := client.call("PING")) != "PONG":
+            raise client.unexpected("PING", reply)
     except ServerError as error:
-        if error.code != "MISCONF" or spec.role == "primary":
+        if error.code != "MISCONF" or role == "primary":
             raise
         proofs.append(f"rejects writes for now ({printable(error.message, 100)})")
-    if spec.role or spec.link:
-        if spec.role == "primary":
-            proofs.append(state.check_primary(client))
-        else:
-            proofs.append(state.check_replica(client, link=spec.link))
-    if spec.cluster:
-        proofs.append(cluster.check(client, every_slot=True))
-    if spec.key:
-        owner = _find_key(target, spec, client, host)
-        found = f"has the key {printable(spec.key, 100)}"
+    if role == "primary":
+        proofs.append(state.check_primary(client))
+    elif role or target.flag("link"):
+        proofs.append(state.check_replica(client, link=target.flag("link")))
+    if target.flag("cluster"):
+        proofs.append(state.check_cluster(client, every_slot=True))
+    if key := target.text("key"):
+        owner = _find_key(target, client, host)
+        found = f"has the key {printable(key, 100)}"
         proofs.append(found if owner is client else f"redirects to {owner.peer}, which {found}")
     return proofs
 
 
-def _find_key(
-    target: Target, spec: Spec, client: Client, host: str, redirections: int = 0
-) -> Client:
-    """Return the client of the server that has the key.
-
-    If necessary, follow the redirections of a cluster.
-    """
+def _find_key(target: Target, client: Client, host: str, redirections: int = 0) -> Client:
+    """Return the client of the server that has the key. Follow the redirections of a cluster."""
     try:
-        reply = client.call("EXISTS", spec.key)
+        reply = client.call("EXISTS", target.text("key"))
     except ServerError as error:
         if error.code not in ("MOVED", "ASK") or redirections == MAX_REDIRECTIONS:
             raise
-        next_host, port = cluster.redirection(client, error)
-        next_host = next_host or host
-        is_moving = error.code == "ASK"
-    else:
-        if reply == 0:
-            doubt = state.why_outdated(client)
-            seen = f"{client.peer} has no key {printable(spec.key, 100)}{doubt}"
-            raise NotReady(Verdict(Cause.MISSING_OBJECT, seen, inconclusive=bool(doubt)))
-        if reply != 1:
-            raise client.unexpected("EXISTS", repr(reply))
-        return client
-    attempt = client.stream.attempt
-    with connect(target, attempt, next_host, port, listed_by=client.peer) as connection:
+        return _follow(target, client, error, host, redirections + 1)
+    if reply == 0:
+        doubt = state.why_outdated(client)
+        seen = f"{client.peer} has no key {printable(target.text('key'), 100)}{doubt}"
+        raise NotReady(Verdict(Cause.MISSING_OBJECT, seen, inconclusive=bool(doubt)))
+    if reply != 1:
+        raise client.unexpected("EXISTS", reply)
+    return client
+
+
+def _follow(target: Target, client: Client, moved: ServerError, host: str, count: int) -> Client:
+    other, port = state.redirection(client, moved)
+    host = other or host
+    with connect(target, client.stream.attempt, host, port, listed_by=client.peer) as connection:
         node = Client(connection)
         try:
-            if spec.has_login:
-                log_in(target, spec.user, node)
-            if is_moving:
+            if _has_login(target):
+                _log_in(target, node)
+            if moved.code == "ASK":
                 node.call("ASKING")
-            return _find_key(target, spec, node, next_host, redirections + 1)
+            return _find_key(target, node, host, count)
         except ServerError as error:
-            raise errors.explain(error, node, spec.user) from error
+            raise errors.explain(error, node, target.login_user) from error
 
 
 _REDIS = Scheme(

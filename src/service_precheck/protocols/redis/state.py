@@ -1,27 +1,27 @@
-"""Check the state of a server: does a primary take writes, and does a replica follow its primary?
+"""Check the state of a primary, a replica, a cluster or a sentinel.
 
 The gate never writes to a server. From the reply to INFO, it concludes whether the server would
-accept a write.
-"""
+accept a write. See the Redis cluster specification, and "High availability with Redis Sentinel".
 
-from __future__ import annotations
+The checks return a description for the verdict. They raise NotReady and ServerError.
+"""
 
 import re
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
 from service_precheck.core.text import seconds
+from service_precheck.core.verdict import Verdict
+from service_precheck.net.addresses import host_port, is_address, is_name, read_port
 
-from . import cluster
-from .client import Client, ServerError
-from .info import Info
+from .client import Client, Info, ServerError
+
+SLOTS = 16_384
 
 
 def check_primary(client: Client) -> str:
-    """Check that the server takes writes, and return a description for the verdict.
-
-    Raises NotReady, ServerError.
-    """
+    """Check that the server takes writes."""
     info = Info(client.text("INFO"))
     if info.role == "replica":
         seen = f"{client.peer} is a replica of {info.upstream}, not a primary"
@@ -33,8 +33,7 @@ def check_primary(client: Client) -> str:
     handover = info.text("master_failover_state")
     if handover not in ("", "no-failover"):
         raise blocked(Cause.READ_ONLY, f"{client.peer} is handing over to a replica ({handover})")
-    # INFO contains this field only while a shutdown waits for replicas. Writes are paused until the
-    # exit.
+    # INFO contains this field only while a shutdown waits for replicas, and pauses writes.
     if info.text("shutdown_in_milliseconds"):
         raise blocked(Cause.READ_ONLY, f"{client.peer} is shutting down, so it takes no writes")
     # Only Valkey reports other pauses, such as that of CLIENT PAUSE.
@@ -47,8 +46,8 @@ def check_primary(client: Client) -> str:
     if in_sync >= 0:
         _check_replicas(client, in_sync)
     if info.text("cluster_enabled") == "1":
-        cluster.check(client, every_slot=False)
-        cluster.check_own_slots(client)
+        check_cluster(client, every_slot=False)
+        _check_own_slots(client)
     return f"takes writes ({info.version})"
 
 
@@ -66,36 +65,28 @@ def _check_memory(client: Client, info: Info) -> None:
 
 
 def _check_replicas(client: Client, in_sync: int) -> None:
-    """Raise NotReady if fewer replicas are in sync than `min-replicas-to-write` requires.
+    """Check that as many replicas are in sync as `min-replicas-to-write` requires.
 
-    Raise ServerError if the user may not read this setting. If the server has no command CONFIG, no
-    permission can help, so check only that at least one replica is in sync.
+    If the server has no command CONFIG, no permission can help, so one replica is enough.
     """
-    required = "1"
-    if in_sync:
-        try:
-            reply = client.call("CONFIG", "GET", "min-replicas-to-write")
-        except ServerError as error:
-            if "unknown command" not in error.message.lower():
-                raise
-            reply = None
-        required = reply[1] or "" if isinstance(reply, tuple) and len(reply) == 2 else ""
-    known = re.fullmatch(r"[0-9]{1,8}", required)
-    if not in_sync or (known and in_sync < int(required)):
-        raise blocked(
-            Cause.READ_ONLY,
-            f"{client.peer} rejects writes: {in_sync} "
-            f"{'replica is' if in_sync == 1 else 'replicas are'} in sync, "
-            "fewer than min-replicas-to-write requires",
+    required = 1
+    try:
+        match in_sync and client.call("CONFIG", "GET", "min-replicas-to-write"):
+            case (_, str(digits)) if re.fullmatch(r"[0-9]{1,8}", digits):
+                required = int(digits)
+    except ServerError as error:
+        if "unknown command" not in error.message.lower():
+            raise
+    if in_sync < required:
+        replicas = f"{in_sync} {'replica is' if in_sync == 1 else 'replicas are'} in sync"
+        seen = (
+            f"{client.peer} rejects writes: {replicas}, fewer than min-replicas-to-write requires"
         )
+        raise blocked(Cause.READ_ONLY, seen)
 
 
 def check_replica(client: Client, *, link: bool) -> str:
-    """Check that the server follows a primary, and return a description for the verdict.
-
-    With `link`, the server must be connected to its primary, and must have a complete copy of the
-    primary's data. Raises NotReady, ServerError.
-    """
+    """Check that the server follows a primary. With `link`, it must be connected and in sync."""
     info = Info(client.text("INFO"))
     if info.role != "replica":
         raise blocked(Cause.NOT_READY, f"{client.peer} is a {info.role}, not a replica")
@@ -110,6 +101,65 @@ def check_replica(client: Client, *, link: bool) -> str:
         raise blocked(Cause.REPLICA_LAG, seen)
     up = " with its link up" if link else ""
     return f"is a replica of {info.upstream}{up} ({info.version})"
+
+
+def check_cluster(client: Client, *, every_slot: bool) -> str:
+    """Check that the node's cluster works. With `every_slot`, it must also serve every slot."""
+    try:
+        info = Info(client.text("CLUSTER", "INFO"))
+    except ServerError as error:
+        if "cluster support disabled" not in error.message:
+            raise
+        seen = f"{client.peer} is not part of a cluster: {printable(error.message, 100)}"
+        hint = "set 'cluster-enabled yes' on the server, or remove #cluster"
+        raise NotReady(Verdict(Cause.FAILED, seen, hint, final=True)) from error
+    state, served = info.text("cluster_state"), max(0, info.number("cluster_slots_ok"))
+    seen = f"{client.peer} reports cluster_state:{state}"
+    if served < SLOTS and (every_slot or state != "ok"):
+        assigned = max(0, info.number("cluster_slots_assigned"))
+        slots = f"{served} of {SLOTS} slots served, {assigned} assigned"
+        raise blocked(Cause.TOO_FEW, f"{seen} ({slots})")
+    if state != "ok":
+        raise blocked(Cause.NOT_READY, seen)
+    return f"is in a cluster that serves all {SLOTS} slots"
+
+
+def _check_own_slots(client: Client) -> None:
+    for line in client.text("CLUSTER", "NODES").splitlines():
+        # The third field has the flags. Slots start at the ninth; those that move are in brackets.
+        fields = line.split(None, 8)
+        if len(fields) == 9 and "myself" in fields[2].split(",") and fields[8][0].isdecimal():
+            return
+    seen = f"{client.peer} owns no slots of its cluster, so it takes no writes"
+    hint = "assign slots to this node, or replace #role=primary with #cluster"
+    raise blocked(Cause.NOT_READY, seen, hint)
+
+
+def redirection(client: Client, error: ServerError) -> tuple[str, int]:
+    """Return the host and port in `MOVED 3999 10.0.0.7:6379`. An empty host means the same one."""
+    host, _, digits = error.message.rpartition(" ")[2].rpartition(":")
+    port = read_port(digits)
+    if port is None or (host and not is_address(host) and not is_name(host)):
+        raise client.unexpected(error.command[0], error.message)
+    return host, port
+
+
+def find_primary(client: Client, name: str) -> tuple[str, int]:
+    """Return the host and port of the primary that a sentinel watches under this name."""
+    # GET-MASTER-ADDR-BY-NAME returns only the address. MASTER also reports whether the primary is
+    # down, so the gate does not need to wait for a connection that fails.
+    reply = client.call("SENTINEL", "MASTER", name)
+    fields = dict(zip(reply[::2], reply[1::2], strict=False)) if isinstance(reply, tuple) else {}
+    host, port = fields.get("ip") or "", read_port(fields.get("port") or "")
+    if port is None or not (is_address(host) or is_name(host)):
+        raise client.unexpected("SENTINEL MASTER", reply)
+    flags = fields.get("flags") or ""
+    if {"s_down", "o_down"} & set(flags.split(",")):
+        primary = f"{printable(host_port(host, port))}, the primary of {printable(name, 60)}"
+        seen = f"{client.peer} reports that {primary}, is down (flags {printable(flags, 80)})"
+        raise blocked(Cause.NO_LEADER, seen)
+    client.call("SENTINEL", "CKQUORUM", name)
+    return host, port
 
 
 def why_outdated(client: Client) -> str:

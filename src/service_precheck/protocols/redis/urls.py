@@ -3,8 +3,6 @@
 See `Redis.from_url` in redis-py's documentation, and "Using Redis" in Celery's.
 """
 
-from __future__ import annotations
-
 from service_precheck.targets.drivers import Address, pairs, split
 from service_precheck.targets.target import quoted
 from service_precheck.targets.values import Wrong
@@ -78,7 +76,5 @@ def _tls(given: dict[str, str]) -> list[str]:
     files = {ours: given.pop(name) for name, ours in _FILES.items() if name in given}
     if not checks:
         files.pop("ca", None)
-    return [
-        *([] if checks else ["insecure"]),
-        *(f"{name}={quoted(path)}" for name, path in files.items()),
-    ]
+    options = [f"{name}={quoted(path)}" for name, path in files.items()]
+    return options if checks else ["insecure", *options]
