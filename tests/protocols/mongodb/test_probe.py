@@ -187,7 +187,7 @@ FIELDS = st.sampled_from(
 def test_any_hello(reply: dict[str, object]) -> None:
     """Whatever a reply to `hello` contains, the probe can describe the member, and can explain an
     error."""
-    member = Member.from_hello("db:27017", ("db", 27017), reply)
+    member = Member("db:27017", ("db", 27017), reply)
     assert str(member)
     error = explain(ServerError("hello", reply), "db:27017", "")
     assert isinstance(error, NotReady)
@@ -217,7 +217,7 @@ def test_names_in_a_configuration(name: str, address: tuple[str, int] | None) ->
 
     It ignores names that are not a valid host and port.
     """
-    member = Member.from_hello("db:27017", ("db", 27017), {"setName": "rs0", "hosts": [name]})
+    member = Member("db:27017", ("db", 27017), {"setName": "rs0", "hosts": [name]})
     assert member.listed == ((address,) if address else ())
 
 
@@ -226,7 +226,7 @@ def test_long_lists_are_cut(ask: Ask) -> None:
     limit."""
     hosts = [f"127.0.0.1:{port}" for port in range(1, 400)]
     reply = oracle.encode({"setName": "rs0", "hosts": hosts, "secondary": True, "ok": 1.0})
-    member = Member.from_hello("db:27017", ("db", 27017), bson.decode(reply))
+    member = Member("db:27017", ("db", 27017), bson.decode(reply))
     assert len(member.listed) == MAX_MEMBERS
     with Server(say(message(reply))) as server:
         verdict = ask(f"mongodb://{server.address}/#role=primary", timeout=2)
@@ -347,7 +347,7 @@ def test_connection_strings(rest: str, expected: dict[str, Any]) -> None:
 
     It ignores parameters that it does not need.
     """
-    spec = Spec.from_target(parsed(f"mongodb://app:app-secret@db{rest}"))
+    spec = Spec(parsed(f"mongodb://app:app-secret@db{rest}"))
     assert {name: getattr(spec, name) for name in expected} == expected
 
 

@@ -4,8 +4,6 @@ See bsonspec.org, version 1.1. The decoder limits the depth of documents, and ch
 against the number of bytes that arrived. It rejects types that no reply contains.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Mapping
 
@@ -53,10 +51,7 @@ def _number(value: int) -> bytes:
 
 
 def decode(raw: bytes) -> dict[str, object]:
-    """Decode the document in `raw`.
-
-    Arrays become lists. Raises ValueError if the document is invalid.
-    """
+    """Decode a document. Arrays become lists. Raises ValueError if it is invalid."""
     document, end = _document(raw, 0, MAX_DEPTH)
     if end != len(raw):
         raise ValueError("bytes after the document")

@@ -4,8 +4,6 @@ See "MongoDB Wire Protocol" in MongoDB's documentation. Commands and replies are
 type OP_MSG, which all servers since MongoDB 3.6 support.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Mapping
 
@@ -21,8 +19,7 @@ from . import bson
 MAX_REPLY_BYTES = 65_536
 _OP_MSG = 2013
 _CHECKSUM = 1
-# The length, the ID, the ID of the request, the opcode, the flags, and the kind of the only
-# section.
+# The length, the ID, the request's ID, the opcode, the flags, and the kind of the only section.
 _HEADER = struct.Struct("<IIIIIB")
 # An empty document has five bytes.
 _MIN_REPLY_BYTES = _HEADER.size + 5
@@ -30,11 +27,7 @@ _REQUEST_ID = 1
 
 
 class ServerError(Exception):
-    """Raised when a server replies with an error.
-
-    `code` is the number of the error, or 0 if it has none. `command` is the name of the command
-    that failed.
-    """
+    """A reply with an error to the command named `command`. `code` is 0 if it has no number."""
 
     def __init__(self, command: str, reply: Mapping[str, object]) -> None:
         code, name, message = (reply.get(key) for key in ("code", "codeName", "errmsg"))
@@ -49,33 +42,21 @@ class ServerError(Exception):
 
 
 class Client:
-    """Runs commands over a stream.
-
-    Raises ServerError if a command fails, and NotReady for other problems.
-    """
+    """Runs commands over a stream. Raises ServerError if a command fails, and NotReady."""
 
     def __init__(self, stream: Stream) -> None:
         self.stream = stream
-
-    @property
-    def peer(self) -> str:
-        """The server's address, as messages show it."""
-        return self.stream.peer
+        self.peer = stream.peer
 
     def run(self, command: Mapping[str, object], database: str = "admin") -> dict[str, object]:
-        """Run a command on a database and return the reply.
-
-        The first key in `command` is the command's name.
-        """
-        self._send(bson.encode({**command, "$db": database}))
+        """Run a command, whose name is its first key, and return the reply."""
+        document = bson.encode({**command, "$db": database})
+        header = _HEADER.pack(_HEADER.size + len(document), _REQUEST_ID, 0, _OP_MSG, 0, 0)
+        self.stream.write(header + document)
         reply = self._receive()
         if reply.get("ok") != 1:
             raise ServerError(next(iter(command)), reply)
         return reply
-
-    def _send(self, document: bytes) -> None:
-        header = _HEADER.pack(_HEADER.size + len(document), _REQUEST_ID, 0, _OP_MSG, 0, 0)
-        self.stream.write(header + document)
 
     def _receive(self) -> dict[str, object]:
         start = self.stream.read_exactly(4, "a reply")

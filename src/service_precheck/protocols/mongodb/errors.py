@@ -1,43 +1,47 @@
-"""Explain the errors of MongoDB, each with a cause.
+"""Explain why a command failed, or why no server meets the requirements of a target."""
 
-The codes are those of MongoDB's `error_codes.yml`.
-"""
-
-from __future__ import annotations
-
-from service_precheck.core.causes import Cause
+from service_precheck.core.causes import NOT_REACHED, Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict
+from service_precheck.net.addresses import host_port
+from service_precheck.targets.target import NOBODY
 
 from .client import ServerError
+from .member import HostPort, Member, Role
+from .options import Spec
 
+# The codes are those of MongoDB's `error_codes.yml`.
 _BAD_VALUE, _UNAUTHORIZED = 2, 13
 _CAUSES = {
-    1: Cause.NOT_READY,
-    11: Cause.AUTH_REFUSED,
-    18: Cause.AUTH_REFUSED,
-    # MongoDB Atlas uses this code for a refused login.
-    8000: Cause.AUTH_REFUSED,
-    334: Cause.UNSUPPORTED,
-    # The server requires an API version (requireApiVersion).
-    498870: Cause.UNSUPPORTED,
-    91: Cause.NOT_READY,
-    94: Cause.NOT_READY,
-    11600: Cause.NOT_READY,
-    11602: Cause.STARTING,
-    13436: Cause.STARTING,
-    189: Cause.NO_LEADER,
-    10107: Cause.NO_LEADER,
-    13435: Cause.NO_LEADER,
+    **dict.fromkeys((1, 91, 94, 11600), Cause.NOT_READY),
+    # 8000 comes from MongoDB Atlas.
+    **dict.fromkeys((11, 18, 8000), Cause.AUTH_REFUSED),
+    # The server lacks the login mechanism, or requires an API version (requireApiVersion).
+    **dict.fromkeys((334, 498870), Cause.UNSUPPORTED),
+    **dict.fromkeys((11602, 13436), Cause.STARTING),
+    **dict.fromkeys((189, 10107, 13435), Cause.NO_LEADER),
     462: Cause.OVERLOADED,
 }
+_MAX_SHOWN_SERVERS = 4
+_UNCONFIGURED = (
+    "if the set is new, run rs.initiate() on one member; after a restart, wait a moment; "
+    "otherwise, check that rs.conf() on the primary has this member's current name"
+)
+_NOT_LISTED = "use a name from the set's configuration (rs.conf()): drivers connect only to these"
+_OUT_OF_REACH = "make the names in the set's configuration (rs.conf()) reachable: drivers use them"
+_NO_TLS = "add #tls if the server requires TLS; if this is a proxy, check the server behind it"
+_NO_CERTIFICATE = "if the server requires a client certificate, set one that it trusts with #cert="
+# If servers have different causes, the error has the one that comes first in this list. Failed
+# connections usually come last, because a member's own report explains more.
+_RANKS = (Cause.NO_LEADER, Cause.STARTING, Cause.NOT_READY, Cause.READ_ONLY)
+_FIRST, _LATER, _LAST = -1, len(_RANKS), len(_RANKS) + 1
+_LOOKING_UP = {Cause.RESOLVER_FAILURE, Cause.RESOLVER_TIMEOUT}
+_CONNECTING = {*_LOOKING_UP, *NOBODY, *NOT_REACHED, Cause.CLOSED_EARLY, Cause.NO_REPLY}
 
 
 def explain(error: ServerError, peer: str, source: str) -> NotReady:
-    """Return the exception for a command that failed.
-
-    `source` is the database that contains the user, or an empty text if the target has no login.
-    """
+    """Return the exception for a failed command. `source` is the database of the user, if any."""
     # The probe sends `hello` before it logs in, so the login did not cause this error.
     if error.command in ("hello", "isMaster"):
         source = ""
@@ -57,3 +61,74 @@ def explain(error: ServerError, peer: str, source: str) -> NotReady:
             f"if the user is not in the database {printable(source, 60)}, add ?authSource={other}"
         )
     return blocked(cause, f"{peer} refused the login: {error}", hint)
+
+
+def none_suitable(spec: Spec, members: list[Member], failures: dict[HostPort, Verdict]) -> NotReady:
+    """Return the exception for a target without a suitable member. It describes each server."""
+    obstacles = []
+    for member in members:
+        cause, detail, hint = _unsuitable(member, spec)
+        verdict = Verdict(cause, f"{member.peer} is {member}{detail}", hint)
+        obstacles.append((_RANKS.index(cause), verdict))
+    obstacles += [_failed(*failure, members, spec) for failure in failures.items()]
+    # Refused connections and missing names come last: the target is gone only if all hosts are.
+    obstacles.sort(key=lambda obstacle: (obstacle[0], obstacle[1].cause in NOBODY))
+    seen = list(dict.fromkeys(verdict.seen for _, verdict in obstacles))
+    text = "; ".join(seen[:_MAX_SHOWN_SERVERS])
+    if len(seen) > _MAX_SHOWN_SERVERS:
+        text += f"; and {len(seen) - _MAX_SHOWN_SERVERS} more"
+    _, first = obstacles[0]
+    inconclusive = any(verdict.inconclusive for verdict in failures.values())
+    return NotReady(Verdict(first.cause, text, first.hint, inconclusive=inconclusive))
+
+
+def _unsuitable(member: Member, spec: Spec) -> tuple[Cause, str, str]:
+    """Return the cause, the end of the sentence that describes the member, and a hint."""
+    match member.kind:
+        case Role.UNCONFIGURED:
+            return Cause.NOT_READY, f": {member.info}" if member.info else "", _UNCONFIGURED
+        case Role.STARTING:
+            return Cause.STARTING, "", ""
+        case Role.ARBITER:
+            return Cause.NOT_READY, " and has no data", ""
+        case Role.HIDDEN:
+            return Cause.NOT_READY, ", so clients do not use it", ""
+        case Role.STANDALONE if not spec.accepts_standalone:
+            hint = "write only this host, or start the server with --replSet"
+            return Cause.NOT_READY, ", which drivers ignore if the URL has several hosts", hint
+        case Role.SECONDARY if spec.role == Role.PRIMARY:
+            if not member.primary:
+                return Cause.NO_LEADER, ", which has no primary", ""
+            return Cause.READ_ONLY, f", whose primary is {shown(member.primary)}", ""
+    if spec.role == Role.SECONDARY and member.kind != Role.SECONDARY:
+        return Cause.NOT_READY, ", not a secondary", ""
+    if spec.role == Role.PRIMARY and not member.writable:
+        return Cause.READ_ONLY, " and takes no writes", ""
+    names = ", ".join(map(shown, member.listed[:_MAX_SHOWN_SERVERS])) or "no members"
+    detail = f", whose configuration lists {names}, but not {shown(member.address)}"
+    return Cause.NOT_READY, detail, _NOT_LISTED
+
+
+def _failed(
+    address: HostPort, verdict: Verdict, members: list[Member], spec: Spec
+) -> tuple[int, Verdict]:
+    """Return the rank and the explanation of a server that did not describe itself."""
+    listers = [member for member in members if spec.uses_discovery and address in member.listed]
+    is_primary = any(member.primary == address for member in members)
+    any_listed = any(member.is_listed for member in members)
+    # True if the target needs this unreachable member, because no other member is suitable.
+    needed = (is_primary and spec.role == Role.PRIMARY) or (listers and not any_listed)
+    connecting = verdict.cause in _CONNECTING
+    seen, hint = verdict.seen, verdict.hint
+    if listers and connecting:
+        role = "its primary" if is_primary else "a member"
+        seen = f"{listers[0].set_name} lists {shown(address)} as {role}, but {seen}"
+        hint = hint if address in spec.hosts else _OUT_OF_REACH
+    elif verdict.cause == Cause.CLOSED_EARLY:
+        hint = (hint or _NO_CERTIFICATE) if spec.tls else _NO_TLS
+    return _FIRST if needed else _LAST if connecting else _LATER, Verdict(verdict.cause, seen, hint)
+
+
+def shown(address: HostPort) -> str:
+    """Return an address that a server may have listed, as messages show it."""
+    return printable(host_port(*address))

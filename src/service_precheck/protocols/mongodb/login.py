@@ -6,9 +6,8 @@ place of the password. PLAIN (RFC 4616) is for LDAP, and requires TLS. Each logi
 about 15,000 rounds of hashing.
 """
 
-from __future__ import annotations
-
 import hashlib
+from contextlib import suppress
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
@@ -25,25 +24,38 @@ _MAX_FINAL_STEPS = 3
 
 
 def log_in(client: Client, spec: Spec, password: str, member: Member) -> str:
-    """Log in, and return the name of the login mechanism.
-
-    Raises ServerError if the server refuses the login, and NotReady for other problems.
-    """
+    """Log in, and return the name of the login mechanism. Raises ServerError, NotReady."""
     mechanism = spec.mechanism or _choose_mechanism(member)
+
+    def start(payload: bytes) -> dict[str, object]:
+        command = {"saslStart": 1, "mechanism": mechanism, "payload": payload}
+        return client.run({**command, "options": {"skipEmptyExchange": True}}, spec.source)
+
+    def answer(reply: dict[str, object], payload: bytes) -> dict[str, object]:
+        number = reply.get("conversationId")
+        if not isinstance(number, int):
+            raise blocked(Cause.PROTOCOL, f"{client.peer} sent no conversationId in the login")
+        command = {"saslContinue": 1, "conversationId": number, "payload": payload}
+        return client.run(command, spec.source)
+
     if mechanism == "PLAIN":
-        payload = keep_secret(f"\0{spec.user}\0{password}").encode()
-        _finish(client, spec, _start(client, spec, mechanism, payload))
-        return mechanism
-    if mechanism == "SCRAM-SHA-1":
-        password = _digest(client, spec.user, password)
+        reply = start(keep_secret(f"\0{spec.user}\0{password}").encode())
     else:
-        password = _prepared(password)
-    scram = Scram(mechanism, spec.user, password, client.peer)
-    reply = _start(client, spec, mechanism, scram.first())
-    reply = _continue(client, spec, reply, scram.final(_payload(reply)))
-    scram.verify(_payload(reply))
-    _finish(client, spec, reply)
-    return mechanism
+        if mechanism == "SCRAM-SHA-1":
+            password = _digest(client, spec.user, password)
+        else:
+            # No user has a password that SASLprep rejects, so the server will refuse it.
+            with suppress(ValueError):
+                password = keep_secret(saslprep.prepared(password))
+        scram = Scram(mechanism, spec.user, password, client.peer)
+        reply = start(scram.first())
+        reply = answer(reply, scram.final(_payload(reply)))
+        scram.verify(_payload(reply))
+    for _ in range(_MAX_FINAL_STEPS):
+        if reply.get("done") is True:
+            return mechanism
+        reply = answer(reply, b"")
+    raise blocked(Cause.PROTOCOL, f"{client.peer} does not finish the login")
 
 
 def _digest(client: Client, user: str, password: str) -> str:
@@ -56,19 +68,8 @@ def _digest(client: Client, user: str, password: str) -> str:
     return keep_secret(digest.hexdigest())
 
 
-def _prepared(password: str) -> str:
-    try:
-        return keep_secret(saslprep.prepared(password))
-    except ValueError:
-        # No user can have this password, so the server will refuse it.
-        return password
-
-
 def _choose_mechanism(member: Member) -> str:
-    """Return the best login mechanism that the server offers this user, as drivers do.
-
-    If the server does not know the user, or reports no mechanisms, return SCRAM-SHA-1.
-    """
+    """Return the best mechanism that the server offers the user, or SCRAM-SHA-1, as drivers do."""
     if member.mechanisms is None:
         return "SCRAM-SHA-1"
     for mechanism in MECHANISMS[:2]:
@@ -78,34 +79,6 @@ def _choose_mechanism(member: Member) -> str:
     if member.mechanisms:
         seen += f", only with {printable(', '.join(member.mechanisms), 100)}"
     raise blocked(Cause.UNSUPPORTED, seen, f"allow {MECHANISMS[0]} for this user")
-
-
-def _start(client: Client, spec: Spec, mechanism: str, payload: bytes) -> dict[str, object]:
-    command = {
-        "saslStart": 1,
-        "mechanism": mechanism,
-        "payload": payload,
-        "options": {"skipEmptyExchange": True},
-    }
-    return client.run(command, spec.source)
-
-
-def _continue(
-    client: Client, spec: Spec, reply: dict[str, object], payload: bytes
-) -> dict[str, object]:
-    number = reply.get("conversationId")
-    if not isinstance(number, int):
-        raise blocked(Cause.PROTOCOL, f"{client.peer} sent no conversationId in the login")
-    command = {"saslContinue": 1, "conversationId": number, "payload": payload}
-    return client.run(command, spec.source)
-
-
-def _finish(client: Client, spec: Spec, reply: dict[str, object]) -> None:
-    for _ in range(_MAX_FINAL_STEPS):
-        if reply.get("done") is True:
-            return
-        reply = _continue(client, spec, reply, b"")
-    raise blocked(Cause.PROTOCOL, f"{client.peer} does not finish the login")
 
 
 def _payload(reply: dict[str, object]) -> bytes:

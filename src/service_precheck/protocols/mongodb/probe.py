@@ -10,10 +10,8 @@ members as drivers do. It also connects to the members that the set's configurat
 counts only if the probe reached it by its name in that configuration.
 """
 
-from __future__ import annotations
-
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady
+from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.system import clock
@@ -21,16 +19,10 @@ from service_precheck.targets import credentials
 from service_precheck.targets.security import NO_LOGIN, connect, try_tls_files
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
-from . import errors, obstacles
+from . import errors
 from .client import Client, ServerError
 from .login import log_in
-from .member import (
-    PORT,
-    HostPort,
-    Member,
-    Role,
-    serving,
-)
+from .member import PORT, HostPort, Member, Role, serving
 from .options import OPTIONS, QUERY, Spec, check, notes
 from .seedlist import resolved
 
@@ -52,12 +44,12 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     if target.flag("srv"):
         source = f"the SRV record of {target.host}"
         target = resolved(target, attempt)
-    spec = Spec.from_target(target)
+    spec = Spec(target)
     attempt.several_hosts = len(spec.hosts) > 1
     waiting = list(spec.hosts)
     tried: set[HostPort] = set()
     members: list[Member] = []
-    failures: list[tuple[HostPort, NotReady]] = []
+    failures: dict[HostPort, Verdict] = {}
     proof = ""
     while waiting and len(tried) < MAX_SERVERS:
         is_proven = bool(proof) and len(serving(members, spec.uses_discovery)) >= spec.min_members
@@ -86,19 +78,26 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         except NotReady as error:
             if error.verdict.cause in _FINAL:
                 raise
-            failures.append((address, error))
+            failures[address] = error.verdict
             continue
         members.append(member)
         if spec.uses_discovery:
             _add_listed(waiting, tried, member, spec)
-    return _judge(spec, members, failures, proof)
+    if not proof:
+        raise errors.none_suitable(spec, members, failures)
+    count = len(serving(members, spec.uses_discovery))
+    if count < spec.min_members:
+        states = [f"{errors.shown(member.address)} is {member}" for member in members]
+        states += [verdict.seen for verdict in failures.values()]
+        seen = f"{count} of {spec.min_members} members serve clients: {'; '.join(states[:8])}"
+        raise blocked(Cause.TOO_FEW, seen)
+    if spec.min_members:
+        proof += f"; {count} member{' serves' if count == 1 else 's serve'} clients"
+    return ready(proof)
 
 
 def _hello(client: Client, address: HostPort, spec: Spec) -> Member:
-    """Send `hello`, and return the server's description of itself.
-
-    Raises NotReady (`missing-object`) if the server is not in the right replica set.
-    """
+    """Return the server's description of itself. Raises NotReady if it is in another set."""
     request: dict[str, object] = {}
     if spec.user and not spec.mechanism:
         request["saslSupportedMechs"] = f"{spec.source}.{spec.user}"
@@ -109,7 +108,7 @@ def _hello(client: Client, address: HostPort, spec: Spec) -> Member:
             raise
         # Old servers know the command `hello` only by the name `isMaster`.
         reply = client.run({"isMaster": 1, **request})
-    member = Member.from_hello(client.peer, address, reply)
+    member = Member(client.peer, address, reply)
     if spec.set_name not in ("", member.set_name) and member.kind != Role.UNCONFIGURED:
         seen = f"{member.peer} is {member}, not a member of {spec.set_name}"
         # The other hosts may be members of the set.
@@ -138,12 +137,8 @@ def _required_role(member: Member, spec: Spec) -> str:
 
 def _prove(target: Target, spec: Spec, client: Client, member: Member) -> str:
     """Log in if the target has a user, and send `ping`. Return a description of the results."""
-    role = _required_role(member, spec)
-    abilities: dict[str, str] = {
-        Role.PRIMARY: "reports that it takes writes",
-        Role.SECONDARY: "serves reads",
-    }
-    does = abilities.get(role, "answers commands")
+    abilities = {"primary": "reports that it takes writes", "secondary": "serves reads"}
+    does = abilities.get(_required_role(member, spec), "answers commands")
     if spec.user:
         mechanism = log_in(client, spec, credentials.password(target), member)
         proof = f"{client.peer} is {member}, {does} and accepts the login ({mechanism})"
@@ -154,29 +149,13 @@ def _prove(target: Target, spec: Spec, client: Client, member: Member) -> str:
 
 
 def _add_listed(waiting: list[HostPort], tried: set[HostPort], member: Member, spec: Spec) -> None:
-    """Add the members that `member` lists to `waiting`, the list of servers to try.
-
-    If the target requires the primary, put the primary first.
-    """
+    """Add the members that `member` lists to `waiting`. If a primary is required, it goes first."""
     waiting += [host for host in member.listed if host not in tried and host not in waiting]
     primary = member.primary
     if spec.role == Role.PRIMARY and primary is not None and primary not in tried:
         if primary in waiting:
             waiting.remove(primary)
         waiting.insert(0, primary)
-
-
-def _judge(
-    spec: Spec, members: list[Member], failures: list[tuple[HostPort, NotReady]], proof: str
-) -> Verdict:
-    count = len(serving(members, spec.uses_discovery))
-    if proof and count >= spec.min_members:
-        if not spec.min_members:
-            return ready(proof)
-        return ready(f"{proof}; {count} member{' serves' if count == 1 else 's serve'} clients")
-    if proof:
-        raise obstacles.too_few(spec, members, failures)
-    raise obstacles.explain(spec, members, failures)
 
 
 SCHEMES = (

@@ -4,15 +4,16 @@ See "Initial DNS Seedlist Discovery" in the specifications for MongoDB drivers. 
 the hosts, and a TXT record contains parameters for the connection string.
 """
 
-from __future__ import annotations
+from collections.abc import Sequence
+from dataclasses import replace
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
-from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.dns import message
 from service_precheck.net.dns.config import Config
 from service_precheck.net.dns.plan import plan
+from service_precheck.net.failures import unproven
 from service_precheck.targets.target import Target
 
 # A TXT record may set only these parameters.
@@ -37,18 +38,15 @@ def refuse_ambiguous(host: str, config: Config) -> None:
 
 
 def resolved(target: Target, attempt: Attempt) -> Target:
-    """Return the target with the hosts and parameters from DNS. Raises NotReady."""
+    """Return the target with the hosts and parameters from DNS. Raises NotReady.
+
+    A record that drivers refuse does not prove that the servers are gone.
+    """
     config = attempt.resolver.files.config()
     refuse_ambiguous(target.host, config)
     name = target.host.removesuffix(".")
     try:
-        records = attempt.resolver.find(
-            f"_mongodb._tcp.{name}",
-            (message.SRV,),
-            attempt.deadline,
-            absolute=True,
-            since=attempt.since,
-        ).values
+        records = _find(f"_mongodb._tcp.{name}", message.SRV, attempt)
     except NotReady as error:
         if error.verdict.cause != Cause.NAME_NOT_FOUND or not name.lower().endswith(".svc"):
             raise
@@ -62,48 +60,32 @@ def resolved(target: Target, attempt: Attempt) -> Target:
         *_, port, host = record.split(" ")
         if not host.lower().endswith(f".{domain.lower()}"):
             seen = f"the SRV record of {name} lists {host}, which is not in the domain {domain}"
-            raise _invalid(seen, "drivers refuse such a record; correct it in DNS")
+            raise unproven(
+                Cause.MISSING_OBJECT, seen, "drivers refuse such a record; correct it in DNS"
+            )
         if port == "0":
             seen = f"the SRV record of {name} lists {host} with the port 0"
-            raise _invalid(seen, "correct it in DNS")
+            raise unproven(Cause.MISSING_OBJECT, seen, "correct it in DNS")
         hosts.append((f"{host}.", int(port)))
     (first, first_port), *more = hosts
-    return Target(
-        target.scheme,
-        host=first,
-        port=first_port,
-        more=tuple(more),
-        path=target.path,
-        query="&".join(filter(None, (_parameters(name, attempt), target.query))),
-        user=target.user,
-        password=target.password,
-        given=target.given,
-        secrets=target.secrets,
-    )
+    query = "&".join(filter(None, (_parameters(name, attempt), target.query)))
+    return replace(target, host=first, port=first_port, more=tuple(more), query=query)
 
 
 def _parameters(name: str, attempt: Attempt) -> str:
     """Return the parameters in the TXT record of a name, or "" if it has none."""
     try:
-        found = attempt.resolver.find(
-            name, (message.TXT,), attempt.deadline, absolute=True, since=attempt.since
-        )
+        text, *others = _find(name, message.TXT, attempt)
     except NotReady as error:
         if error.verdict.cause in (Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES):
             return ""
         raise
-    text = found.values[0]
-    names = [pair.partition("=")[0].lower() for pair in text.split("&")]
-    if len(found.values) > 1 or any(parameter not in _IN_TXT for parameter in names):
-        seen = f"{name} has a TXT record that drivers refuse"
+    if others or any(pair.partition("=")[0].lower() not in _IN_TXT for pair in text.split("&")):
         hint = "it may contain only authSource, replicaSet and loadBalanced"
-        raise _invalid(seen, hint)
+        raise unproven(Cause.MISSING_OBJECT, f"{name} has a TXT record that drivers refuse", hint)
     return text
 
 
-def _invalid(seen: str, hint: str) -> NotReady:
-    """Return the exception for a record that drivers refuse.
-
-    It does not prove that the servers are gone.
-    """
-    return NotReady(Verdict(Cause.MISSING_OBJECT, seen, hint, inconclusive=True))
+def _find(name: str, rtype: int, attempt: Attempt) -> Sequence[str]:
+    resolver, deadline = attempt.resolver, attempt.deadline
+    return resolver.find(name, (rtype,), deadline, absolute=True, since=attempt.since).values

@@ -1,7 +1,4 @@
-"""Read a URL that starts with `mongodb+srv://`. The gate finds its hosts in DNS (see
-`seedlist`)."""
-
-from __future__ import annotations
+"""Read a URL that starts with `mongodb+srv://`. The module `seedlist` finds its hosts in DNS."""
 
 from service_precheck.targets.drivers import Address, pairs, split
 from service_precheck.targets.values import Wrong
