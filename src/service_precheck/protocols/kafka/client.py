@@ -5,13 +5,11 @@ guide. Each message starts with its length. To end the exchange, the client just
 connection.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Self, TypeVar
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import blocked
+from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.net import fields, unexpected
 from service_precheck.net.stream import Stream
@@ -28,34 +26,6 @@ MAX_REPLY_BYTES = 1 << 20
 _MIN_REPLY_BYTES = 6
 
 
-class ServerError(Exception):
-    """Raised when a broker's reply contains an error code.
-
-    Some replies also contain a `message`. After a refused login, `mechanisms` lists the other login
-    mechanisms that the broker accepts.
-    """
-
-    def __init__(
-        self,
-        peer: str,
-        api: Api,
-        code: int,
-        message: str = "",
-        mechanisms: tuple[str, ...] = (),
-    ) -> None:
-        super().__init__(code)
-        self.peer = peer
-        self.api = api.label
-        self.code = code
-        self.message = message
-        self.mechanisms = mechanisms
-
-    def __str__(self) -> str:
-        """Return the code of the error, its name and its message."""
-        name = messages.error_name(self.code)
-        return f"{name}: {printable(self.message, 300)}" if self.message else name
-
-
 class Client:
     """A connection to one Kafka broker. Use it in a `with` block.
 
@@ -65,8 +35,9 @@ class Client:
     All methods that send a request raise NotReady.
     """
 
-    def __init__(self, connection: Stream) -> None:
-        self._connection = connection
+    def __init__(self, stream: Stream) -> None:
+        self.stream = stream
+        self.peer = stream.peer
         self._count = 0
         self.versions: dict[int, tuple[int, int]] = {}
         self.required_login: tuple[str, ...] = ()
@@ -76,38 +47,21 @@ class Client:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self.close()
-
-    def close(self) -> None:
-        """Close the connection."""
-        self._connection.close()
-
-    @property
-    def peer(self) -> str:
-        """The broker's address, as messages show it."""
-        return self._connection.peer
-
-    def set_deadline(self, deadline: float) -> None:
-        """Set the deadline for all later requests."""
-        self._connection.deadline = deadline
+        self.stream.close()
 
     def request(
-        self,
-        api: Api,
-        body: bytes,
-        read: Callable[[fields.Reader], T],
-        version: int | None = None,
+        self, api: Api, body: bytes, read: Callable[[fields.Reader], T], version: int | None = None
     ) -> T:
         """Send a request, and return the reply as the function `read` parses it."""
         name = api.label
         self._count += 1
         version = messages.VERSIONS[api] if version is None else version
-        self._connection.write(messages.request(api, version, self._count, CLIENT, body))
-        head = self._connection.read_exactly(4, f"a reply to {name}")
+        self.stream.write(messages.request(api, version, self._count, CLIENT, body))
+        head = self.stream.read_exactly(4, f"a reply to {name}")
         length = int.from_bytes(head, "big")
         if not _MIN_REPLY_BYTES <= length <= MAX_REPLY_BYTES:
-            raise unexpected.explain(self._connection, head, "Kafka", "add #tls")
-        reader = fields.Reader(self._connection.read_exactly(length, f"the whole reply to {name}"))
+            raise unexpected.explain(self.stream, head, "Kafka", "add #tls")
+        reader = fields.Reader(self.stream.read_exactly(length, f"the whole reply to {name}"))
         try:
             number, reply = reader.integer(4), read(reader)
         except ValueError as error:
@@ -119,56 +73,45 @@ class Client:
         return reply
 
     def load_versions(self) -> None:
-        """Request the versions of all APIs that the broker supports, and store them in `versions`.
-
-        Raises ServerError.
-        """
+        """Request the versions of all APIs that the broker supports."""
         error, self.versions = self.request(Api.API_VERSIONS, b"", messages.read_versions)
         if error:
-            raise ServerError(self.peer, Api.API_VERSIONS, error)
+            raise self.failure(Api.API_VERSIONS, error)
         if Api.METADATA not in self.versions:
-            raise blocked(
-                Cause.PROTOCOL,
-                f"{self.peer} speaks Kafka but does not support Metadata",
-                "use a broker's port: this may be a controller's, which does not serve clients",
-            )
+            seen = f"{self.peer} speaks Kafka but does not support Metadata"
+            hint = "use a broker's port: this may be a controller's, which does not serve clients"
+            raise blocked(Cause.PROTOCOL, seen, hint)
 
     def supports(self, api: Api) -> bool:
-        """Return whether the broker supports an API.
-
-        Raises NotReady (`unsupported`) if the broker supports only versions of the API that the
-        probe does not know.
-        """
+        """Return whether the broker has an API. Raises NotReady if it lacks the probe's version."""
         oldest, newest = self.versions.get(api, (0, -1))
         version = messages.VERSIONS[api]
         if newest < 0 or oldest <= version <= newest:
             return newest >= 0
-        name = api.label
-        raise blocked(
-            Cause.UNSUPPORTED,
-            f"{self.peer} supports versions {oldest} to {newest} of {name}, not version {version}",
-        )
+        seen = f"{self.peer} supports versions {oldest} to {newest} of {api.label}"
+        raise blocked(Cause.UNSUPPORTED, f"{seen}, not version {version}")
 
     def load_metadata(self, topics: Iterable[str]) -> None:
         """Load the metadata of all brokers and of the given topics into `cluster`."""
         self.supports(Api.METADATA)
-        self.cluster = self.request(
-            Api.METADATA, messages.metadata_request(topics), messages.read_metadata
-        )
+        body = messages.metadata_request(topics)
+        self.cluster = self.request(Api.METADATA, body, messages.read_metadata)
 
     def is_broker(self, cluster_id: str, node: int) -> bool:
-        """Return whether the connected broker is the broker `node` of the cluster `cluster_id`.
-
-        Brokers before Kafka 4.4 do not support this check (KIP-1242). For such a broker, return
-        True.
-        """
+        """Return False if this is not the broker `node`. Kafka reports that since 4.4."""
         newest = self.versions.get(Api.API_VERSIONS, (0, 0))[1]
-        if not cluster_id or newest < messages.VERSION_WITH_BROKER:
+        version = messages.VERSION_WITH_BROKER
+        if not cluster_id or newest < version:
             return True
-        error = self.request(
-            Api.API_VERSIONS,
-            messages.expected_broker(cluster_id, node, CLIENT),
-            messages.read_error,
-            messages.VERSION_WITH_BROKER,
-        )
+        body = messages.expected_broker(cluster_id, node, CLIENT)
+        error = self.request(Api.API_VERSIONS, body, lambda reply: reply.integer(2), version)
         return error != ErrorCode.REBOOTSTRAP_REQUIRED
+
+    def failure(self, api: Api, code: int, message: str = "", login_hint: str = "") -> NotReady:
+        """Return the exception for an error code that makes this connection useless."""
+        error = messages.error_name(code) + (f": {printable(message, 300)}" if message else "")
+        if code == ErrorCode.SASL_AUTHENTICATION_FAILED:
+            seen = f"{self.peer} refused the login: {error}"
+            return blocked(Cause.AUTH_REFUSED, seen, login_hint)
+        cause = Cause.UNSUPPORTED if code == ErrorCode.UNSUPPORTED_VERSION else Cause.PROTOCOL
+        return blocked(cause, f"{self.peer} returned {error} for {api.label}")

@@ -1,14 +1,11 @@
 """Check a broker's metadata about its cluster and topics against the target's options."""
 
-from __future__ import annotations
-
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
 
 from . import messages
-from .errors import explain_topic
 from .messages import Cluster, ErrorCode, Topic
 from .options import Spec
 
@@ -30,10 +27,7 @@ def check_cluster(peer: str, cluster: Cluster, spec: Spec) -> None:
 
 
 def find_leaders(peer: str, cluster: Cluster, spec: Spec) -> dict[int, LedPartitions]:
-    """Check the target's topics, and return the brokers that lead their partitions.
-
-    Raises NotReady.
-    """
+    """Check the target's topics, and return the brokers that lead their partitions."""
     leaders: dict[int, LedPartitions] = {}
     topics = {topic.name: topic for topic in cluster.topics}
     for name in spec.topics:
@@ -88,8 +82,6 @@ def check_in_sync(
 ) -> None:
     """Check that enough in-sync replicas of each partition have answered.
 
-    Raises NotReady (`too-few`).
-
     The metadata alone do not prove this. They list a broker until a controller removes it.
     """
     for topic in cluster.topics:
@@ -97,14 +89,20 @@ def check_in_sync(
             number = len(answered.intersection(partition.in_sync))
             if number >= spec.min_isr:
                 continue
-            replicas = (
-                f"partition {partition.index} of {printable(topic.name)} has {answering(number)}"
-            )
-            error = _too_few(replicas, spec.min_isr)
+            seen = f"partition {partition.index} of {printable(topic.name)} has {answering(number)}"
+            error = _too_few(seen, spec.min_isr)
             if nodes := failed.keys() & partition.in_sync:
                 reason = failed[min(nodes)]
                 raise blocked(Cause.TOO_FEW, f"{error.verdict.seen}: {reason.seen}", reason.hint)
             raise error
+
+
+def explain_topic(peer: str, code: int, subject: str) -> NotReady:
+    """Return the exception for an error of the topic or partition that `subject` names."""
+    seen = f"{peer} returned {messages.error_name(code)} for {subject}"
+    if code in messages.FORBIDDEN:
+        return blocked(Cause.FORBIDDEN, seen, "grant the user Describe on the topic")
+    return blocked(Cause.NO_LEADER if code in messages.NO_LEADER else Cause.PROTOCOL, seen)
 
 
 def answering(number: int) -> str:

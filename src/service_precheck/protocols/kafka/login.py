@@ -5,7 +5,9 @@ login mechanism. Each message of the login then travels in a SaslAuthenticate re
 defined in RFC 4616, and OAUTHBEARER in RFC 7628. The module `net.scram` implements SCRAM.
 """
 
-from __future__ import annotations
+from contextlib import ExitStack
+from dataclasses import replace
+from functools import partial
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
@@ -20,8 +22,7 @@ from service_precheck.targets.security import connect, wants_tls
 from service_precheck.targets.target import Target
 
 from . import messages
-from .client import Client, ServerError
-from .errors import explain
+from .client import Client
 from .messages import Api, ErrorCode
 from .options import BEARER, MECHANISMS, Spec
 
@@ -61,117 +62,90 @@ class Connector:
         # All brokers have the same accounts, and may lock an account after several failed logins.
         # So do not try another broker after a refused login.
         client = hosts.first(self._target, attempt, connect_to, final=(Cause.AUTH_REFUSED,))
-        client.set_deadline(attempt.deadline)
+        client.stream.deadline = attempt.deadline
         return client
 
     def connect(self, host: str, port: int, attempt: Attempt, *, first: bool = False) -> Client:
-        """Connect to the broker at an address, and log in."""
-        while True:
-            client = self._open(host, port, attempt, first)
-            try:
-                if self._prepare(client, first):
-                    return client
-            except ServerError as error:
-                client.close()
-                raise explain(error, self.mechanism) from error
-            except BaseException:
-                client.close()
-                raise
-            client.close()
-
-    def _open(self, host: str, port: int, attempt: Attempt, first: bool) -> Client:
-        target = self._target
+        """Connect to the broker at an address, and log in. From the `first`, load the metadata."""
+        target, listed_by = self._target, ""
         if not first:
             # #server-name= applies only to the target's own hosts. The certificate of any other
             # broker must contain the name that this broker advertises.
             options = tuple(option for option in target.given if option[0] != "server-name")
-            target = Target(target.scheme, host=target.host, port=target.port, given=options)
-        listed_by = "" if first else f"broker {host_port(*self.address)}"
-        return Client(connect(target, attempt, host, port, tls=self._tls, listed_by=listed_by))
-
-    def _prepare(self, client: Client, first: bool) -> bool:
-        """Log in to a broker. If it is the first one, also load its metadata.
-
-        Return False if the broker refused the login mechanism. The broker then closes the
-        connection, and the next connection uses another mechanism.
-        """
-        client.load_versions()
-        if self._spec.user or self._spec.mechanism:
-            if not self._log_in(client):
-                return False
-        elif first:
-            client.required_login = self._required_login(client)
-        if first and not client.required_login:
-            client.load_metadata(self._spec.topics)
-        return True
+            target, listed_by = replace(target, given=options), f"broker {host_port(*self.address)}"
+        while True:
+            with ExitStack() as cleanup:
+                stream = connect(target, attempt, host, port, tls=self._tls, listed_by=listed_by)
+                client = cleanup.enter_context(Client(stream))
+                client.load_versions()
+                if self._spec.user or self._spec.mechanism:
+                    if not self._log_in(client):
+                        # The broker closes this connection. The next one uses another mechanism.
+                        continue
+                elif first:
+                    client.required_login = self._required_login(client)
+                if first and not client.required_login:
+                    client.load_metadata(self._spec.topics)
+                cleanup.pop_all()
+                return client
 
     def _required_login(self, client: Client) -> tuple[str, ...]:
-        """Return the broker's login mechanisms, or none if it does not require a login.
-
-        To find out, send a SaslHandshake request. Any other request could cause an error in the
-        broker's log.
-        """
+        """Return the broker's login mechanisms, or none if it does not require a login."""
+        # Any other request could cause an error in the broker's log.
         error, mechanisms = self._handshake(client)
-        if error == ErrorCode.ILLEGAL_SASL_STATE:
-            return ()
-        if error not in (0, ErrorCode.UNSUPPORTED_SASL_MECHANISM):
-            raise ServerError(client.peer, Api.SASL_HANDSHAKE, error)
-        return mechanisms or ("no mechanism",)
+        return () if error == ErrorCode.ILLEGAL_SASL_STATE else mechanisms or ("no mechanism",)
 
     def _handshake(self, client: Client) -> tuple[int, tuple[str, ...]]:
-        """Send the login mechanism in a SaslHandshake request.
+        """Propose the login mechanism. Return an error code, and the broker's mechanisms.
 
-        Return an error code and the mechanisms that the broker accepts. A broker that does not
-        support SaslHandshake is treated like a broker that does not accept logins.
+        The code is 0, UNSUPPORTED_SASL_MECHANISM, or ILLEGAL_SASL_STATE if it accepts no logins.
         """
         if not client.supports(Api.SASL_HANDSHAKE):
             return ErrorCode.ILLEGAL_SASL_STATE, ()
-        mechanism = self.mechanism or MECHANISMS[0]
-        body = fields.text(mechanism)
-        return client.request(Api.SASL_HANDSHAKE, body, messages.read_mechanisms)
+        body = fields.text(self.mechanism or MECHANISMS[0])
+        error, mechanisms = client.request(Api.SASL_HANDSHAKE, body, messages.read_mechanisms)
+        if error not in (0, ErrorCode.UNSUPPORTED_SASL_MECHANISM, ErrorCode.ILLEGAL_SASL_STATE):
+            raise client.failure(Api.SASL_HANDSHAKE, error)
+        return error, mechanisms
 
     def _log_in(self, client: Client) -> bool:
         """Log in to a broker. Return False if the broker does not accept the login mechanism."""
         error, accepted = self._handshake(client)
         if error == ErrorCode.ILLEGAL_SASL_STATE:
-            raise blocked(
-                Cause.UNSUPPORTED,
-                f"{client.peer} does not accept logins",
-                "remove the login, or use the port of a listener with SASL",
-            )
-        if error == ErrorCode.UNSUPPORTED_SASL_MECHANISM:
+            hint = "remove the login, or use the port of a listener with SASL"
+            raise blocked(Cause.UNSUPPORTED, f"{client.peer} does not accept logins", hint)
+        if error:
             self.mechanism = self._choose_mechanism(client, accepted)
             return False
-        if error:
-            raise ServerError(client.peer, Api.SASL_HANDSHAKE, error)
         self.mechanism = self.mechanism or MECHANISMS[0]
-        known = sorted(name for name in MECHANISMS if name in accepted)
-        others = tuple(name for name in known if name != self.mechanism)
-        if self._spec.mechanism:
-            others = ()
+        send = partial(_authenticate, client, self._refusal_hint(accepted))
         if self.mechanism == BEARER:
-            self._send_token(client)
+            parts = ("n,,", "auth=Bearer " + self._secret, *self._target.texts("extension"), "\x01")
+            if send("\x01".join(parts).encode()):
+                # Any reply is a refusal. Its error follows our acknowledgement (RFC 7628 section
+                # 3.2.3).
+                send(b"\x01")
+                raise blocked(Cause.PROTOCOL, f"{client.peer} did not end a refused login")
         elif self.mechanism == "PLAIN":
-            self._authenticate(client, f"\0{self._spec.user}\0{self._secret}".encode(), others)
+            send(f"\0{self._spec.user}\0{self._secret}".encode())
         else:
             scram = Scram(self.mechanism, self._spec.user, self._secret, client.peer)
-            challenge = self._authenticate(client, scram.first(), others)
-            scram.verify(self._authenticate(client, scram.final(challenge), others))
+            scram.verify(send(scram.final(send(scram.first()))))
         return True
 
-    def _send_token(self, client: Client) -> None:
-        """Log in with OAUTHBEARER. A reply that is not empty is a refusal."""
-        parts = ("n,,", "auth=Bearer " + self._secret, *self._target.texts("extension"), "\x01")
-        if self._authenticate(client, "\x01".join(parts).encode(), ()):
-            # The broker reports its error after this acknowledgement (RFC 7628 section 3.2.3).
-            self._authenticate(client, b"\x01", ())
-            raise blocked(Cause.PROTOCOL, f"{client.peer} did not end a refused login")
+    def _refusal_hint(self, accepted: tuple[str, ...]) -> str:
+        if self.mechanism == BEARER:
+            return "check the token's expiry, issuer and audience; the broker logs the reason"
+        others = [
+            name for name in sorted(MECHANISMS) if name in accepted and name != self.mechanism
+        ]
+        if self._spec.mechanism or not others:
+            return ""
+        options = " or ".join(f"#mechanism={name}" for name in others)
+        return f"if the account is for another mechanism, add {options}"
 
     def _choose_mechanism(self, client: Client, accepted: tuple[str, ...]) -> str:
-        """Return the strongest login mechanism that both the broker and the gate support.
-
-        Raises NotReady (`unsupported`) if there is none.
-        """
+        """Return the strongest login mechanism that both the broker and the gate support."""
         listed = printable(", ".join(accepted), 200) or "no mechanism"
         if self.mechanism:
             seen = f"{client.peer} accepts logins by {listed}, not by {self.mechanism}"
@@ -184,16 +158,12 @@ class Connector:
             hint = "add #tls, or #mechanism=PLAIN to send the password unencrypted"
         raise blocked(Cause.UNSUPPORTED, f"{client.peer} accepts logins by {listed} only", hint)
 
-    def _authenticate(self, client: Client, token: bytes, others: tuple[str, ...]) -> bytes:
-        """Send one message of the login, and return the broker's reply.
 
-        If the broker refuses the login, raise a ServerError that lists `others`, the other login
-        mechanisms that the broker accepts.
-        """
-        client.supports(Api.SASL_AUTHENTICATE)
-        error, message, reply = client.request(
-            Api.SASL_AUTHENTICATE, fields.blob(token), messages.read_token
-        )
-        if error:
-            raise ServerError(client.peer, Api.SASL_AUTHENTICATE, error, message, others)
-        return reply
+def _authenticate(client: Client, refusal_hint: str, token: bytes) -> bytes:
+    """Send one message of the login, and return the broker's reply."""
+    api = Api.SASL_AUTHENTICATE
+    client.supports(api)
+    error, message, reply = client.request(api, fields.blob(token), messages.read_token)
+    if error:
+        raise client.failure(api, error, message, refusal_hint)
+    return reply

@@ -1,22 +1,11 @@
 """Write requests to Kafka brokers and read their replies ("Messages" in the Kafka protocol guide).
 
-The probe uses one fixed version of each API:
-
-| API                  | version | supported by Kafka |
-|----------------------|---------|--------------------|
-| ApiVersions (18)     | 0       | 0.10.0 and later   |
-| SaslHandshake (17)   | 1       | 1.0 and later      |
-| SaslAuthenticate (36)| 0       | 1.0 and later      |
-| Metadata (3)         | 5       | 1.0 and later      |
-| ListOffsets (2)      | 1       | 0.10.1 and later   |
-
-These versions do not use the flexible encoding (KIP-482). To newer brokers, the probe also sends
-version 5 of ApiVersions, which does use it. The probe reads only the error code of that reply.
+The probe uses one fixed version of each API, which Kafka 1.0 and later support. These versions do
+not use the flexible encoding (KIP-482). To newer brokers, the probe also sends version 5 of
+ApiVersions, which does use it. The probe reads only the error code of that reply.
 
 Every function that reads a reply raises ValueError if the reply is invalid.
 """
-
-from __future__ import annotations
 
 import struct
 from collections.abc import Iterable
@@ -113,11 +102,7 @@ class Broker:
 
 @dataclass(frozen=True, slots=True)
 class Partition:
-    """A partition of a topic.
-
-    `leader` is the ID of a broker, or -1 if the partition has no leader. `in_sync` contains the IDs
-    of the brokers whose replicas are in sync.
-    """
+    """A partition, with the IDs of its leader (or -1) and of the brokers that are in sync."""
 
     error: int
     index: int
@@ -136,10 +121,7 @@ class Topic:
 
 @dataclass(frozen=True, slots=True)
 class Cluster:
-    """A Kafka cluster, as one broker describes it.
-
-    `controller` is the ID of a broker, or -1 if the cluster has no controller.
-    """
+    """A cluster, as one broker describes it. `controller` is the ID of a broker, or -1."""
 
     brokers: tuple[Broker, ...]
     cluster_id: str
@@ -154,10 +136,7 @@ def array(elements: Iterable[bytes]) -> bytes:
 
 
 def request(api: Api, version: int, number: int, client: str, body: bytes) -> bytes:
-    """Encode a request with its length and its header (version 1).
-
-    The reply will contain the same `number`.
-    """
+    """Encode a request with its length and header (version 1). The reply repeats `number`."""
     header = struct.pack(">hhi", api, version, number) + text(client)
     return blob(header + body)
 
@@ -173,18 +152,12 @@ def expected_broker(cluster_id: str, node: int, client: str) -> bytes:
 
 
 def metadata_request(topics: Iterable[str]) -> bytes:
-    """Encode the body of a Metadata request for all brokers and the given topics.
-
-    The request forbids the broker to create missing topics.
-    """
+    """Encode a request for all brokers and these topics. It forbids creating missing topics."""
     return array(text(topic) for topic in topics) + b"\0"
 
 
 def offsets_request(topics: Iterable[tuple[str, Iterable[int]]]) -> bytes:
-    """Encode the body of a ListOffsets request for the end offset of each partition.
-
-    Only the leader of a partition returns this offset.
-    """
+    """Encode a request for the end offset of each partition, which only its leader returns."""
     return integer(-1, 4) + array(
         text(topic) + array(struct.pack(">iq", index, _LATEST) for index in partitions)
         for topic, partitions in topics
@@ -194,14 +167,8 @@ def offsets_request(topics: Iterable[tuple[str, Iterable[int]]]) -> bytes:
 def read_versions(reader: Reader) -> tuple[int, dict[int, tuple[int, int]]]:
     """Read an error code, and the oldest and newest supported version of each API."""
     error = reader.integer(2)
-    return error, {
-        reader.integer(2): (reader.integer(2), reader.integer(2)) for _ in reader.array()
-    }
-
-
-def read_error(reader: Reader) -> int:
-    """Read only the error code at the start of a reply."""
-    return reader.integer(2)
+    versions = {reader.integer(2): (reader.integer(2), reader.integer(2)) for _ in reader.array()}
+    return error, versions
 
 
 def read_mechanisms(reader: Reader) -> tuple[int, tuple[str, ...]]:
@@ -218,9 +185,8 @@ def read_metadata(reader: Reader) -> Cluster:
     """Read the reply to a Metadata request, in which a broker describes its cluster."""
     reader.integer(4)  # throttle time in milliseconds
     brokers = tuple(_broker(reader) for _ in reader.array())
-    return Cluster(
-        brokers, reader.text(), reader.integer(4), tuple(_topic(reader) for _ in reader.array())
-    )
+    cluster_id, controller = reader.text(), reader.integer(4)
+    return Cluster(brokers, cluster_id, controller, tuple(_topic(reader) for _ in reader.array()))
 
 
 def read_offsets(reader: Reader) -> tuple[tuple[str, int, int], ...]:
@@ -256,8 +222,5 @@ def _partition(reader: Reader) -> Partition:
 
 
 def _nodes(reader: Reader) -> tuple[int, ...]:
-    """Read an array of broker IDs, and drop duplicates.
-
-    A tuple needs much less memory than a set.
-    """
+    """Read an array of broker IDs, without duplicates. A set would need much more memory."""
     return tuple({reader.integer(4) for _ in reader.array()})

@@ -1,11 +1,8 @@
 """The options of a `kafka:` target."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
-from typing import Self
+from dataclasses import replace
 
 from service_precheck.targets import proxies, security
 from service_precheck.targets.target import Option, Target
@@ -67,59 +64,34 @@ OPTIONS = (
 )
 
 
-@dataclass(frozen=True)
 class Spec:
-    """The requirements of a `kafka:` target.
+    """The requirements of a `kafka:` target. The numbers are minimums, or 0 where it sets none."""
 
-    The numbers are minimums, or 0 where the target sets none. `mechanism` is empty if the gate may
-    choose the login mechanism.
-    """
-
-    topics: tuple[str, ...]
-    partitions: int
-    min_isr: int
-    brokers: int
-    user: str
-    mechanism: str
-
-    @classmethod
-    def from_target(cls, target: Target) -> Self:
-        """Return the requirements of a target."""
+    def __init__(self, target: Target) -> None:
+        self.topics = target.texts("topic")
+        self.partitions = int(target.number("partitions") or 0)
+        self.min_isr = int(target.number("min-isr") or 0)
+        self.brokers = int(target.number("brokers") or 0)
+        self.user = target.login_user
         has_token = target.text("token-file") or target.text("token-url")
-        return cls(
-            topics=target.texts("topic"),
-            partitions=int(target.number("partitions") or 0),
-            min_isr=int(target.number("min-isr") or 0),
-            brokers=int(target.number("brokers") or 0),
-            user=target.login_user,
-            mechanism=BEARER if has_token else target.text("mechanism"),
-        )
+        # Empty if the gate may choose.
+        self.mechanism = BEARER if has_token else target.text("mechanism")
 
 
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    spec = Spec.from_target(target)
+    spec = Spec(target)
     errors = [*security.check_login(target), *_check_token(target, spec)]
     if target.query:
-        errors.append(
-            "a kafka: target has no parameters; remove the ? and the text after it, "
-            "and write #tls for TLS"
-        )
-    if spec.mechanism in MECHANISMS and not spec.user:
-        errors.append("#mechanism= needs a user; add #user=NAME")
-    errors += [
-        f"#{name}= needs a topic; add #topic=NAME"
-        for name, value in (("partitions", spec.partitions), ("min-isr", spec.min_isr))
-        if value and not spec.topics
-    ]
-    errors += [
-        f"#topic={name} is repeated; remove the copy"
-        for name in dict.fromkeys(spec.topics)
-        if spec.topics.count(name) > 1
-    ]
+        errors.append("a kafka: target has no parameters; remove them, and write #tls for TLS")
     if target.path not in ("", "/"):
         errors.append(f"a kafka: target has no path; use #topic={target.path.strip('/')}")
-    return tuple(errors)
+    if spec.mechanism in MECHANISMS and not spec.user:
+        errors.append("#mechanism= needs a user; add #user=NAME")
+    unused = [name for name in ("partitions", "min-isr") if target.number(name) and not spec.topics]
+    errors += [f"#{name}= needs a topic; add #topic=NAME" for name in unused]
+    repeated = [name for name in spec.topics if spec.topics.count(name) > 1]
+    return (*errors, *(f"#topic={name} is repeated; remove the copy" for name in repeated))
 
 
 def _check_token(target: Target, spec: Spec) -> Iterator[str]:

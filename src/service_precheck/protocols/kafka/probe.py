@@ -14,7 +14,7 @@ Kafka client:
 An attempt costs each of these brokers a connection and a few small requests. It writes nothing.
 """
 
-from __future__ import annotations
+from contextlib import nullcontext
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
@@ -34,10 +34,10 @@ from .cluster import (
     check_cluster,
     check_in_sync,
     count,
+    explain_topic,
     find_followers,
     find_leaders,
 )
-from .errors import explain_advertised, explain_topic
 from .login import Connector
 from .messages import Api, Broker
 from .options import BEARER, MECHANISMS, OPTIONS, Spec, check
@@ -47,12 +47,17 @@ _MAX_TIME_SHARES = 3
 # Give up when this many brokers have failed to answer. If the target requires more brokers, that
 # number is the limit instead.
 MAX_FAILED_BROKERS = 8
+_LOOPBACK = ("localhost", "127.0.0.1", "::1")
+_ADVERTISE = "set advertised.listeners to an address that clients can reach"
+# With these causes, the problem is the login, a certificate or the gate's own machine.
+_CERTIFICATE = (Cause.TLS_EXPIRED, Cause.TLS_UNTRUSTED, Cause.TLS_CLIENT_CERT)
+_NOT_THE_ADDRESS = (Cause.AUTH_REFUSED, Cause.UNSUPPORTED, Cause.LOCAL, *_CERTIFICATE)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if a client can find the brokers and reach those that it needs."""
     try_tls_files(target, attempt)
-    spec = Spec.from_target(target)
+    spec = Spec(target)
     cached = attempt.memory.get("token")
     connector = Connector(target, spec, attempt)
     try:
@@ -105,11 +110,7 @@ def _check_brokers(
     # Check the leaders first, and then the broker to which the probe is already connected.
     brokers = sorted(
         first.cluster.brokers,
-        key=lambda listed: (
-            listed.node not in leaders,
-            (listed.host, listed.port) != connector.address,
-            listed.node,
-        ),
+        key=lambda b: (b.node not in leaders, (b.host, b.port) != connector.address, b.node),
     )
     for number, broker in enumerate(brokers):
         leads = broker.node in leaders
@@ -121,11 +122,9 @@ def _check_brokers(
             shared = f"brokers {nodes[address]} and {broker.node} at {printable(address)}"
             if not needed:
                 continue
-        pieces = 1 if leads else min(_MAX_TIME_SHARES, len(brokers) - number)
+        share = attempt.share(1 if leads else min(_MAX_TIME_SHARES, len(brokers) - number))
         try:
-            _check_broker(
-                connector, attempt.share(pieces), first, broker, leaders.get(broker.node, {})
-            )
+            _check_broker(connector, share, first, broker, leaders.get(broker.node, {}))
         except NotReady as error:
             failures += 1
             failed[broker.node] = error.verdict
@@ -133,10 +132,8 @@ def _check_brokers(
             refused = error.verdict.cause == Cause.AUTH_REFUSED
             if refused or leads or len(brokers) - failures < required:
                 raise
-            if (
-                failures >= max(MAX_FAILED_BROKERS, required)
-                or clock.monotonic() >= attempt.deadline
-            ):
+            is_late = clock.monotonic() >= attempt.deadline
+            if is_late or failures >= max(MAX_FAILED_BROKERS, required):
                 check_in_sync(first.cluster, answered, failed, spec)
                 raise
         else:
@@ -145,68 +142,62 @@ def _check_brokers(
             followers = find_followers(first.cluster, answered, spec)
     check_in_sync(first.cluster, answered, failed, spec)
     if len(nodes) < required:
-        seen = (
-            f"{first.peer} advertises both {shared}, so the gate counts only "
-            f"{count(len(nodes), 'broker')}"
-        )
-        hint = (
-            "give each broker its own address in advertised.listeners; if a proxy serves them all, "
-            "remove #brokers="
-        )
-        raise blocked(Cause.TOO_FEW, f"{seen}; {required} are required", hint)
+        counted = f"the gate counts only {count(len(nodes), 'broker')}; {required} are required"
+        hint = "give each its own address in advertised.listeners; behind a proxy, remove #brokers="
+        raise blocked(Cause.TOO_FEW, f"{first.peer} advertises both {shared}, so {counted}", hint)
     return answered
 
 
 def _check_broker(
     connector: Connector, attempt: Attempt, first: Client, broker: Broker, led: LedPartitions
 ) -> None:
-    """Check that a broker answers at its advertised address and leads these partitions.
-
-    Raises NotReady.
-    """
+    """Check that a broker answers at its advertised address and leads these partitions."""
     address = printable(host_port(broker.host, broker.port))
     advertised = f"{first.peer} advertises broker {broker.node} at {address}"
-    valid = is_address(broker.host) or is_name(broker.host)
-    if not valid or not 0 < broker.port < 65_536:
+    if not (is_address(broker.host) or is_name(broker.host)) or not 0 < broker.port < 65_536:
         raise blocked(Cause.PROTOCOL, f"{advertised}, which is not a valid address")
-    if (broker.host, broker.port) == connector.address:
-        _check_identity(first, first.cluster.cluster_id, broker, advertised)
-        _check_leader(first, broker, led)
-        return
+    is_first = (broker.host, broker.port) == connector.address
     try:
-        client = connector.connect(broker.host, broker.port, attempt)
+        client = first if is_first else connector.connect(broker.host, broker.port, attempt)
     except NotReady as error:
-        raise explain_advertised(advertised, broker.host, connector.address[0], error) from error
-    with client:
-        _check_identity(client, first.cluster.cluster_id, broker, advertised)
-        _check_leader(client, broker, led)
+        seen = f"{advertised}, but {error.verdict.seen}"
+        hint = _advertised_hint(error.verdict, broker.host, connector.address[0])
+        raise NotReady(error.verdict.replace(seen=seen, hint=hint)) from error
+    with nullcontext() if is_first else client:
+        if not client.is_broker(first.cluster.cluster_id, broker.node):
+            hint = "give each broker its own address: brokers cannot share a proxy's or a Service's"
+            raise blocked(Cause.NOT_READY, f"{advertised}, but another broker answers there", hint)
+        if led:
+            _check_leader(client, broker, led)
 
 
-def _check_identity(client: Client, cluster_id: str, broker: Broker, advertised: str) -> None:
-    if not client.is_broker(cluster_id, broker.node):
-        hint = (
-            "give each broker its own address: brokers cannot share the address of a proxy or a "
-            "Service"
-        )
-        raise blocked(Cause.NOT_READY, f"{advertised}, but another broker answers there", hint)
+def _advertised_hint(verdict: Verdict, host: str, first_host: str) -> str:
+    """Return the hint for a broker that does not answer at the `host` that `first_host` lists.
+
+    The first broker works with the target's TLS options. So no hint may advise to remove them.
+    """
+    # A cluster still lists a broker for some seconds after the broker has stopped.
+    if_running = f"if this broker is running, {_ADVERTISE}"
+    if verdict.cause in _NOT_THE_ADDRESS:
+        return verdict.hint
+    if host in _LOOPBACK and first_host not in _LOOPBACK:
+        return f"{_ADVERTISE}: {printable(host)} is the client's own machine"
+    if verdict.cause == Cause.TLS_NAME:
+        return f"issue a certificate with the SAN {printable(host)}, or advertise one of its names"
+    if verdict.cause == Cause.TLS_PLAINTEXT:
+        return "advertise the port of a listener that uses TLS"
+    if verdict.cause == Cause.NO_REPLY:
+        return f"check whether this broker is frozen or overloaded; if it is not, {_ADVERTISE}"
+    return verdict.hint if verdict.hint and verdict.cause != Cause.CLOSED_EARLY else if_running
 
 
 def _check_leader(client: Client, broker: Broker, led: LedPartitions) -> None:
-    """Raise NotReady unless the broker leads all partitions in `led`.
-
-    Only the leader of a partition can answer a ListOffsets request for it.
-    """
-    if not led:
-        return
+    """Check that the broker leads all partitions in `led`. Only a leader answers ListOffsets."""
     if not client.supports(Api.LIST_OFFSETS):
-        seen = (
-            f"{client.peer} does not support ListOffsets, so the gate cannot check which "
-            "partitions it leads"
-        )
+        seen = f"{client.peer} does not support ListOffsets, which shows the partitions it leads"
         raise blocked(Cause.UNSUPPORTED, seen)
-    reply = client.request(
-        Api.LIST_OFFSETS, messages.offsets_request(led.items()), messages.read_offsets
-    )
+    body = messages.offsets_request(led.items())
+    reply = client.request(Api.LIST_OFFSETS, body, messages.read_offsets)
     errors = {(topic, index): error for topic, index, error in reply}
     for topic, indexes in led.items():
         for index in indexes:
@@ -226,9 +217,9 @@ def _proof(client: Client, answered: set[int], spec: Spec) -> str:
     for topic in client.cluster.topics:
         partitions = count(len(topic.partitions), "partition")
         proof += (
-            f"; topic {printable(topic.name)} has {partitions}, each with a leader that "
-            f"answers{replicas}"
+            f"; topic {printable(topic.name)} has {partitions}, each with a leader that answers"
         )
+        proof += replicas
     return f"{proof} (controllers not checked)"
 
 
