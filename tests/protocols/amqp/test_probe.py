@@ -318,7 +318,7 @@ def test_any_fields(raw: bytes) -> None:
         messages.Fields.pairs,
         messages.Fields.short,
         messages.Fields.long,
-        messages.Broker.from_start,
+        messages.Broker,
     ):
         try:
             read(messages.Fields(raw, "mq:5672"))

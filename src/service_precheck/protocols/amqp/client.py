@@ -1,7 +1,5 @@
 """An AMQP client, which sends methods to a broker and reads the broker's methods."""
 
-from __future__ import annotations
-
 import struct
 
 from service_precheck.core.causes import Cause
@@ -9,6 +7,7 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.net import unexpected
 from service_precheck.net.stream import Stream
+from service_precheck.system import clock
 
 from . import messages
 from .messages import Broker, Fields
@@ -30,10 +29,7 @@ _REQUESTS = {
 
 
 class ServerError(Exception):
-    """Raised when a broker closes the connection or a channel.
-
-    `code` and `text` are the broker's reply code and its explanation.
-    """
+    """The broker has closed the connection or a channel, with a reply `code` and a `text`."""
 
     def __init__(self, fields: Fields) -> None:
         self.peer = fields.peer
@@ -54,18 +50,40 @@ class Client:
 
     def __init__(self, stream: Stream) -> None:
         self.stream = stream
+        self.peer = stream.peer
         self._has_channel = False
-
-    @property
-    def peer(self) -> str:
-        """The broker's address, as messages show it."""
-        return self.stream.peer
 
     def start(self) -> Broker:
         """Request AMQP 0-9-1, and return the broker's description of itself."""
         self.stream.write(messages.HEADER)
-        _, fields = self.expect(messages.START)
-        return Broker.from_start(fields)
+        return Broker(self.expect(messages.START)[1])
+
+    def log_in(self, broker: Broker, mechanism: str, response: bytes) -> None:
+        """Log in with SASL, and agree on the limits of the connection (section 2.2.4)."""
+        if mechanism not in broker.mechanisms:
+            accepted = printable(", ".join(broker.mechanisms), 100)
+            seen = f"{self.peer} accepts logins by {accepted}, not by {mechanism}"
+            raise blocked(Cause.UNSUPPORTED, seen)
+        extensions = (messages.REPORTS_REFUSAL, messages.REPORTS_ALARMS)
+        capabilities = messages.nested(dict.fromkeys(extensions, messages.flag(True)))
+        properties = {"product": messages.words("service-precheck"), "capabilities": capabilities}
+        login = messages.short(mechanism), messages.long(response), messages.short("en_US")
+        self.send(messages.method(0, messages.START_OK, messages.table(properties), *login))
+        try:
+            _, tune = self.expect(messages.TUNE)
+        except NotReady as error:
+            is_closed = error.verdict.cause == Cause.CLOSED_EARLY
+            if not is_closed or messages.REPORTS_REFUSAL in broker.capabilities:
+                raise
+            # The specification lets a broker refuse a login by closing the connection.
+            seen = f"{error.verdict.seen}, which means that it refused the login"
+            raise blocked(Cause.AUTH_REFUSED, seen, error.verdict.hint) from error
+        channels, frame = tune.number(2), min(tune.number(4) or MAX_FRAME_BYTES, MAX_FRAME_BYTES)
+        # With short heartbeats, the broker soon notices that we have closed a blocked connection.
+        # But we send none, so the two intervals that it tolerates must outlast the attempt.
+        heartbeat = min(int(max(0.0, self.stream.deadline - clock.monotonic()) / 2) + 1, 60)
+        limits = struct.pack(">HIH", channels, frame, heartbeat)
+        self.send(messages.method(0, messages.TUNE_OK, limits))
 
     def open_channel(self) -> None:
         """Open the channel, unless it is already open.
@@ -88,9 +106,7 @@ class Client:
         self.stream.write(b"".join(frames))
 
     def expect(self, *methods: tuple[int, int]) -> tuple[tuple[int, int], Fields]:
-        """Read the next method, and return it with its fields.
-
-        Raises NotReady if it is not one of `methods`.
+        """Return the next method with its fields. Raises NotReady if it is not one of `methods`.
 
         The first of `methods` is the usual reply. A broker may send notices about alarms at any
         time. These are skipped unless `methods` contains them.
@@ -116,29 +132,20 @@ class Client:
             if kind not in (messages.METHOD, messages.HEARTBEAT):
                 raise self._another_protocol(head)
             if length > MAX_FRAME_BYTES:
-                seen = (
-                    f"{self.peer} announced a frame of {length} bytes; at most {MAX_FRAME_BYTES} "
-                    "are allowed"
-                )
-                raise blocked(Cause.PROTOCOL, seen)
+                seen = f"{self.peer} announced a frame of {length} bytes"
+                raise blocked(Cause.PROTOCOL, f"{seen}; at most {MAX_FRAME_BYTES} are allowed")
             payload = self.stream.read_exactly(length + 1, "the whole frame")
             if payload[-1:] != messages.END:
-                raise blocked(
-                    Cause.PROTOCOL, f"{self.peer} sent a frame without the byte that ends it"
-                )
+                seen = f"{self.peer} sent a frame without the byte that ends it"
+                raise blocked(Cause.PROTOCOL, seen)
             if kind == messages.METHOD:
                 fields = Fields(payload[:-1], self.peer)
                 return (fields.number(2), fields.number(2)), fields
 
     def _another_protocol(self, head: bytes) -> NotReady:
-        """Return the exception for another protocol, or another version of AMQP."""
-        if head[:4] == b"AMQP":
-            # A server that speaks another version of AMQP replies with the header of that version
-            # (section 4.2.2).
-            version = ".".join(map(str, head[5:] + self.stream.read_exactly(1, "its version")))
-            return blocked(
-                Cause.UNSUPPORTED,
-                f"{self.peer} speaks AMQP {version}, not 0-9-1",
-                "use tcp:// or tls:// to check only that it accepts connections",
-            )
-        return unexpected.explain(self.stream, head, "AMQP", "use amqps://")
+        if head[:4] != b"AMQP":
+            return unexpected.explain(self.stream, head, "AMQP", "use amqps://")
+        # The server replies with the header of the version that it speaks (section 4.2.2).
+        version = ".".join(map(str, head[5:] + self.stream.read_exactly(1, "its version")))
+        hint = "use tcp:// or tls:// to check only that it accepts connections"
+        return blocked(Cause.UNSUPPORTED, f"{self.peer} speaks AMQP {version}, not 0-9-1", hint)

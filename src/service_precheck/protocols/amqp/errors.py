@@ -4,11 +4,9 @@ The reply codes are those of the AMQP 0-9-1 specification, section 1.2. The text
 RabbitMQ.
 """
 
-from __future__ import annotations
-
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
-from service_precheck.core.verdict import Verdict
+from service_precheck.net.failures import unproven
 
 from .client import ServerError
 
@@ -34,20 +32,14 @@ _DOWN = ("is down", "inaccessible", "is stopped", "timed out", "no leader")
 
 
 def explain(error: ServerError, user: str = "") -> NotReady:
-    """Return the exception for a connection that the broker closed.
-
-    `user` is the name of the target's user.
-    """
+    """Return the exception for a connection that the broker closed. `user` is the target's."""
     code, text = error.code, error.text
     cause, hint = _CONNECTION.get(code, Cause.PROTOCOL), ""
     if cause == Cause.AUTH_REFUSED and user == "guest":
         hint = "use another user: by default, guest may log in only from the broker's own machine"
         if error.peer.startswith(("127.", "[::1]")):
             # Behind a container's published port, the broker sees another address than loopback.
-            hint = (
-                "check the password; if this port is forwarded to the broker, "
-                "use another user than guest"
-            )
+            hint = "check the password; if this port is forwarded, use another user than guest"
     elif code == 530 and text.endswith("not found"):
         cause, hint = Cause.MISSING_OBJECT, "create the vhost: `rabbitmqctl add_vhost VHOST`"
     elif code == 530 and ("limit (" in text or "maximum allowed" in text):
@@ -58,7 +50,7 @@ def explain(error: ServerError, user: str = "") -> NotReady:
     elif code == 541 and "is down" in text:
         hint = "find the reason in the broker's log, then run `rabbitmqctl restart_vhost -p VHOST`"
     # A broker without the vhost is still there.
-    return NotReady(Verdict(cause, f"{error.peer} returned {error}", hint, inconclusive=True))
+    return unproven(cause, f"{error.peer} returned {error}", hint)
 
 
 def explain_channel(error: ServerError) -> NotReady:

@@ -8,11 +8,7 @@ The class `Fields` raises NotReady (`protocol`) if a field is invalid. It reads 
 at a time, so a deeply nested table cannot exhaust the memory.
 """
 
-from __future__ import annotations
-
 import struct
-from dataclasses import dataclass
-from typing import Self
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
@@ -54,38 +50,13 @@ _SIZES = {
 _WITH_LENGTH = "SAFx"
 
 
-@dataclass(frozen=True)
-class Broker:
-    """The name, the login mechanisms and the extensions that a broker lists in Connection.Start."""
-
-    name: str
-    mechanisms: list[str]
-    capabilities: list[str]
-
-    @classmethod
-    def from_start(cls, fields: Fields) -> Self:
-        """Read the fields of Connection.Start."""
-        fields.take(2)  # the version
-        properties = Fields(fields.long(), fields.peer).pairs()
-        name = b" ".join(properties.get(key, b"") for key in ("product", "version"))
-        capabilities = Fields(properties.get("capabilities", b""), fields.peer).pairs()
-        return cls(
-            name=printable(name.decode("utf-8", "replace").strip(), 60) or "unnamed broker",
-            mechanisms=fields.long().decode("utf-8", "replace").split(),
-            capabilities=[key for key, value in capabilities.items() if value == b"\x01"],
-        )
-
-
 def method(channel: int, method_id: tuple[int, int], *arguments: bytes) -> bytes:
     """Return a frame that contains one method."""
     return _frame(METHOD, channel, struct.pack(">HH", *method_id) + b"".join(arguments))
 
 
 def content_header(channel: int, length: int) -> bytes:
-    """Return the frame that announces the content of a Basic.Publish.
-
-    The content has no properties.
-    """
+    """Return the frame that announces the content of a Basic.Publish, without properties."""
     return _frame(CONTENT_HEADER, channel, struct.pack(">H2xQ2x", PUBLISH[0], length))
 
 
@@ -159,10 +130,7 @@ class Fields:
         return self.take(self.number(1)).decode("utf-8", "replace")
 
     def long(self) -> bytes:
-        """Read a long string or a table, and return its bytes.
-
-        To read the values of a table, pass its bytes to another `Fields` and call `pairs`.
-        """
+        """Read a long string or a table. To read a table's values, pass it to another `Fields`."""
         return self.take(self.number(4))
 
     def pairs(self) -> dict[str, bytes]:
@@ -175,3 +143,16 @@ class Fields:
                 raise blocked(Cause.PROTOCOL, f"{self.peer} sent a field of unknown type {kind!r}")
             values[name] = self.long() if kind in _WITH_LENGTH else self.take(_SIZES[kind])
         return values
+
+
+class Broker:
+    """The name, the login mechanisms and the extensions that a broker lists in Connection.Start."""
+
+    def __init__(self, fields: Fields) -> None:
+        fields.take(2)  # the version
+        properties = Fields(fields.long(), fields.peer).pairs()
+        name = b" ".join(properties.get(key, b"") for key in ("product", "version"))
+        self.name = printable(name.decode("utf-8", "replace").strip(), 60) or "unnamed broker"
+        capabilities = Fields(properties.get("capabilities", b""), fields.peer).pairs()
+        self.capabilities = [key for key, value in capabilities.items() if value == b"\x01"]
+        self.mechanisms = fields.long().decode("utf-8", "replace").split()

@@ -1,25 +1,15 @@
 """The options of `amqp:` and `amqps:` targets."""
 
-from __future__ import annotations
-
-from dataclasses import dataclass
-from typing import Self
-
 from service_precheck.core.text import percent_decoded
-from service_precheck.targets.security import (
-    LOGIN_OPTIONS,
-    ON_AUTH_REFUSED,
-    TLS_OPTIONS,
-    check_login,
-    check_needs_login,
-    check_unknown_tls,
-)
+from service_precheck.targets import security
 from service_precheck.targets.target import Option, Target, second_query, unknown_notes
 from service_precheck.targets.values import FLAG, TEXT, choice
 
+from . import messages
+
 OPTIONS = (
-    *LOGIN_OPTIONS,
-    ON_AUTH_REFUSED,
+    *security.LOGIN_OPTIONS,
+    security.ON_AUTH_REFUSED,
     Option("queue", TEXT, "a queue that must exist", many=True),
     Option("exchange", TEXT, "an exchange that must exist", many=True),
     Option("alarms", FLAG, "wait while a memory or disk alarm blocks publishers", False),
@@ -31,56 +21,35 @@ TLS_ONLY = (
         "plain: log in with user and password; external: log in with the client's certificate",
         "plain",
     ),
-    *TLS_OPTIONS,
+    *security.TLS_OPTIONS,
 )
 # RabbitMQ's own clients accept this parameter in the URL of a broker.
 QUERY = ("auth_mechanism",)
 # These parameters do not change whether a client can use the broker, so the gate ignores them.
 _HARMLESS = ("channel_max", "connection_timeout", "heartbeat")
-# These options need a login, because a broker does not show queues, exchanges and alarms without
-# one.
+# A broker does not show queues, exchanges and alarms without a login.
 _NEED_LOGIN = ("queue", "exchange", "alarms")
 
 
-@dataclass(frozen=True)
-class Spec:
-    """The requirements of an `amqp:` target.
+def vhost(target: Target) -> str:
+    """Return the target's vhost. Like RabbitMQ's clients, take the path without its first slash."""
+    return percent_decoded(target.path[1:]) or "/"
 
-    With `external`, the target logs in with the client's certificate.
-    """
 
-    user: str
-    external: bool
-    vhost: str
-    queues: tuple[str, ...]
-    exchanges: tuple[str, ...]
-    alarms: bool
+def is_external(target: Target) -> bool:
+    """Return True if the target logs in with the client's certificate."""
+    return bool(target.scheme.plain) and "external" in (*_in_url(target), target.text("mechanism"))
 
-    @classmethod
-    def from_target(cls, target: Target) -> Self:
-        """Return the requirements of a target."""
-        # RabbitMQ's clients accept several mechanisms in a URL. One of them must be `external`.
-        in_url = any(
-            name.lower() in QUERY and value.lower() == "external"
-            for name, value in target.parameters
-        )
-        secure = bool(target.scheme.plain)
-        return cls(
-            user=target.login_user,
-            external=secure and (in_url or target.text("mechanism") == "external"),
-            # Like RabbitMQ's clients, take the path without its first slash.
-            vhost=percent_decoded(target.path[1:]) or "/",
-            queues=target.texts("queue"),
-            exchanges=target.texts("exchange"),
-            alarms=target.flag("alarms"),
-        )
+
+def _in_url(target: Target) -> set[str]:
+    """Return the login mechanisms in the URL. RabbitMQ's clients accept several."""
+    return {value.lower() for name, value in target.parameters if name.lower() in QUERY}
 
 
 def notes(target: Target) -> tuple[str, ...]:
     """Return notes about the parameters that the gate ignores."""
     found = unknown_notes(dict(target.unknown_parameters((*QUERY, *_HARMLESS))), target.query)
-    mechanisms = {value.lower() for name, value in target.parameters if name.lower() in QUERY}
-    if any(mechanisms) and "plain" not in mechanisms and not Spec.from_target(target).external:
+    if any(_in_url(target)) and "plain" not in _in_url(target) and not is_external(target):
         reason = "it supports only plain, and external with amqps://"
         return (*found, f"the gate ignores ?auth_mechanism=, because {reason}")
     return found
@@ -90,34 +59,23 @@ def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     if mistake := second_query(target.query):
         return (mistake,)
-    unknown = target.unknown_parameters((*QUERY, *_HARMLESS))
-    spec = Spec.from_target(target)
-    path = "a vhost" if spec.vhost != "/" else ""
-    errors = [
-        *check_login(target, user_alone=spec.external),
-        *check_needs_login(target, _NEED_LOGIN, path, certificate=spec.external),
-    ]
+    external, path = is_external(target), target.path[1:]
+    errors = [*security.check_login(target, user_alone=external)]
+    named = "a vhost" if vhost(target) != "/" else ""
+    errors += security.check_needs_login(target, _NEED_LOGIN, named, certificate=external)
     if not target.scheme.plain:
-        errors += check_unknown_tls(target.scheme, unknown)
-    vhost = target.path[1:]
+        errors += security.check_unknown_tls(
+            target.scheme, target.unknown_parameters((*QUERY, *_HARMLESS))
+        )
     # Celery writes the default vhost, which is named `/`, with a second slash: `amqp://broker//`.
-    if "/" in vhost and vhost != "/":
-        errors.append(f"the vhost contains a slash; write /{vhost.replace('/', '%2F')}")
-    names = [
-        ("the vhost", spec.vhost),
-        *(("#queue=", name) for name in spec.queues),
-        *(("#exchange=", name) for name in spec.exchanges),
-    ]
-    errors += [
-        f"{what} is longer than 255 bytes; use a shorter name"
-        for what, name in names
-        if len(name.encode("utf-8", "surrogateescape")) > 255
-    ]
-    if spec.external:
-        if not target.text("cert"):
-            errors.append("the mechanism external needs a client certificate; add #cert=PATH")
-        if spec.user:
-            errors.append(
-                "the mechanism external takes the user from the certificate; remove the user"
-            )
+    if "/" in path and path != "/":
+        errors.append(f"the vhost contains a slash; write /{path.replace('/', '%2F')}")
+    names = [("the vhost", vhost(target))]
+    names += [(f"#{kind}=", name) for kind in ("queue", "exchange") for name in target.texts(kind)]
+    too_long = [what for what, name in names if len(messages.raw(name)) > 255]
+    errors += [f"{what} is longer than 255 bytes; use a shorter name" for what in too_long]
+    if external and not target.text("cert"):
+        errors.append("the mechanism external needs a client certificate; add #cert=PATH")
+    if external and target.login_user:
+        errors.append("the mechanism external takes the user from the certificate; remove the user")
     return tuple(errors)

@@ -19,8 +19,6 @@ interval. A gate that waits for the end of an alarm keeps using the blocked conn
 alarm ends, the reply to Connection.Close arrives there.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from service_precheck.core.causes import Cause
@@ -28,17 +26,18 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
+from service_precheck.net.failures import amending
 from service_precheck.net.stream import Stream
 from service_precheck.system import clock
+from service_precheck.targets import credentials
 from service_precheck.targets.security import NO_LOGIN, connect, try_tls_files
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import messages
 from .client import CHANNEL, Client, ServerError
 from .errors import explain, explain_channel
-from .login import Login, log_in, read_login
 from .messages import Broker
-from .options import OPTIONS, QUERY, TLS_ONLY, Spec, check, notes
+from .options import OPTIONS, QUERY, TLS_ONLY, check, is_external, notes, vhost
 
 CONNECTION_CLOSE = messages.method(
     0, messages.CLOSE, messages.number(200, 2), messages.short("done"), bytes(4)
@@ -54,23 +53,18 @@ LINGER_SECONDS = 0.002
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the broker accepts the login and has the vhost, queues and exchanges."""
     try_tls_files(target, attempt)
-    spec = Spec.from_target(target)
-    login = read_login(target, spec)
+    password = credentials.password(target)
     if isinstance(attempt.kept, Stream):
         _wait_for_alarm(attempt.kept, attempt)
     try:
         with connect(target, attempt) as connection:
-            client = Client(connection)
-            return _check(client, _start(client, target), spec, login)
+            return _check(target, Client(connection), password)
     except ServerError as error:
-        raise explain(error, spec.user) from error
+        raise explain(error, target.login_user) from error
 
 
 def _wait_for_alarm(connection: Stream, attempt: Attempt) -> None:
-    """Wait for the end of an alarm, on the connection that the alarm blocked.
-
-    If the alarm lasts longer than the attempt, raise the error for it again.
-    """
+    """Wait on the connection that an alarm has blocked. If it lasts, raise its error again."""
     with connection.resume(attempt):
         try:
             Client(connection).expect(messages.CLOSE_OK)
@@ -82,38 +76,39 @@ def _wait_for_alarm(connection: Stream, attempt: Attempt) -> None:
                 raise connection.keep(connection.obstacle or error) from error
 
 
-def _start(client: Client, target: Target) -> Broker:
-    """Return the broker's description of itself.
-
-    If an unusual port is silent, the error has a hint.
-    """
-    try:
-        return client.start()
-    except NotReady as error:
-        scheme = target.scheme
-        if error.verdict.cause != Cause.NO_REPLY or target.port == scheme.port:
-            raise
-        hint = (
-            f"check the port: {scheme.name}:// usually uses {scheme.port}; if the port is right, "
-            "the broker may be stuck"
-        )
-        raise NotReady(error.verdict.replace(hint=hint)) from error
-
-
-def _check(client: Client, broker: Broker, spec: Spec, login: Login | None) -> Verdict:
-    if login is None:
+def _check(target: Target, client: Client, password: str) -> Verdict:
+    name, port, user = target.scheme.name, target.scheme.port, target.login_user
+    hint = f"check the port: {name}:// usually uses {port}; if it is right, the broker may be stuck"
+    with amending(Cause.NO_REPLY, when=target.port != port, hint=hint):
+        broker = client.start()
+    if is_external(target):
+        client.log_in(broker, "EXTERNAL", b"")
+    elif user:
+        client.log_in(broker, "PLAIN", messages.raw(f"\0{user}\0{password}"))
+    else:
         return ready(f"{client.peer} ({broker.name}) answers and requires a login ({NO_LOGIN})")
-    log_in(client, broker, login)
-    client.send(messages.method(0, messages.OPEN, messages.short(spec.vhost), bytes(2)))
+    client.send(messages.method(0, messages.OPEN, messages.short(vhost(target)), bytes(2)))
     client.expect(messages.OPEN_OK)
-    opened = f"{client.peer} ({broker.name}) opens vhost {spec.vhost} for {login}"
+    user = user or "the certificate's user"
+    opened = f"{client.peer} ({broker.name}) opens vhost {vhost(target)} for {user}"
+    proofs = [opened]
     try:
-        found = [_find(client, "queue", name, opened) for name in spec.queues]
-        found += [_find(client, "exchange", name, opened) for name in spec.exchanges]
+        for kind in ("queue", "exchange"):
+            proofs += [_find(client, kind, name, opened) for name in target.texts(kind)]
     except (NotReady, ServerError):
         _close_quietly(client)
         raise
-    return ready(", ".join((opened, *found, *_check_alarm(client, broker, spec, opened))))
+    alarm = _leave(client, broker)
+    if not target.flag("alarms"):
+        return ready(", ".join([*proofs, f"publishers are blocked: {alarm}"] if alarm else proofs))
+    if alarm is None:
+        seen = f"{opened} but cannot report whether an alarm is active"
+        raise blocked(Cause.UNSUPPORTED, seen, "remove #alarms")
+    if alarm:
+        seen = f"{opened} but blocks publishers: {alarm}"
+        hint = "free memory or disk space on the node that `rabbitmq-diagnostics alarms` names"
+        raise client.stream.keep(blocked(Cause.ALARM, seen, hint))
+    return ready(", ".join([*proofs, "no alarm"]))
 
 
 def _find(client: Client, kind: str, name: str, opened: str) -> str:
@@ -125,19 +120,14 @@ def _find(client: Client, kind: str, name: str, opened: str) -> str:
         declare, declared = messages.EXCHANGE_DECLARE, messages.EXCHANGE_DECLARE_OK
         # A passive Declare must contain the type of the exchange, but the broker ignores it.
         arguments += messages.short("direct")
-    client.send(
-        messages.method(CHANNEL, declare, bytes(2), arguments, messages.PASSIVE, messages.table({}))
-    )
-    try:
+    arguments += messages.PASSIVE + messages.table({})
+    client.send(messages.method(CHANNEL, declare, bytes(2), arguments))
+    limit = client.stream.attempt.limit()
+    silent = f"{opened} but did not answer the request for {kind} {name} within {limit}"
+    # The broker asks the queue's own node, but it looks up an exchange itself.
+    hint = "the queue's node may be down or cut off: run `rabbitmqctl cluster_status`"
+    with amending(Cause.NO_REPLY, seen=silent, hint=hint if kind == "queue" else ""):
         method, fields = client.expect(declared, messages.CHANNEL_CLOSE)
-    except NotReady as failure:
-        if failure.verdict.cause != Cause.NO_REPLY:
-            raise
-        limit = client.stream.attempt.limit()
-        seen = f"{opened} but did not answer the request for {kind} {name} within {limit}"
-        # The broker asks the queue's own node, but it looks up an exchange itself.
-        hint = "the queue's node may be down or cut off: run `rabbitmqctl cluster_status`"
-        raise blocked(Cause.NO_REPLY, seen, hint if kind == "queue" else "") from failure
     if method == messages.CHANNEL_CLOSE:
         client.confirm_channel_close()
         error = ServerError(fields)
@@ -148,28 +138,6 @@ def _find(client: Client, kind: str, name: str, opened: str) -> str:
         return f"exchange {name} exists"
     fields.short()
     return f"queue {name} exists (messages: {fields.number(4)}, consumers: {fields.number(4)})"
-
-
-def _check_alarm(client: Client, broker: Broker, spec: Spec, opened: str) -> tuple[str, ...]:
-    """Close the AMQP connection, and return the part of the ready verdict that concerns alarms.
-
-    If the target has #alarms, raise NotReady if there is an alarm, or if the broker does not report
-    alarms.
-    """
-    alarm = _leave(client, broker)
-    if not spec.alarms:
-        return (f"publishers are blocked: {alarm}",) if alarm else ()
-    if alarm is None:
-        raise blocked(
-            Cause.UNSUPPORTED,
-            f"{opened} but cannot report whether an alarm is active",
-            "remove #alarms",
-        )
-    if alarm:
-        seen = f"{opened} but blocks publishers: {alarm}"
-        hint = "free memory or disk space on the node that `rabbitmq-diagnostics alarms` names"
-        raise client.stream.keep(blocked(Cause.ALARM, seen, hint))
-    return ("no alarm",)
 
 
 def _leave(client: Client, broker: Broker) -> str | None:

@@ -3,8 +3,6 @@
 See "URLs" under "Connections and transports" in kombu's documentation.
 """
 
-from __future__ import annotations
-
 from service_precheck.targets.drivers import Address, pairs, split
 
 
