@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from service_precheck.core.errors import OperatorError
 from service_precheck.net.attempt import Shared
 from service_precheck.protocols.zookeeper.client import ServerError
-from service_precheck.protocols.zookeeper.options import Spec
+from service_precheck.protocols.zookeeper.probe import znode
 from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 from tests.bed.asking import Ask, probe
@@ -122,7 +122,7 @@ def test_path(text: str, path: str) -> None:
     do, or in the option `path`."""
     leaf = grammar.parse(f"zookeeper://{text}")
     assert isinstance(leaf, Target)
-    assert Spec.from_target(leaf).path == path
+    assert znode(leaf) == path
 
 
 @pytest.mark.parametrize(

@@ -6,8 +6,6 @@ The protocol is that of versions 3.4 to 3.9. `zookeeper.jute` defines the messag
 length in four bytes. Numbers are big-endian. The length of a text comes before the text.
 """
 
-from __future__ import annotations
-
 import struct
 from dataclasses import dataclass, field
 from enum import IntEnum
@@ -56,11 +54,7 @@ _CONNECT_RESPONSE = struct.Struct(">8x q i 16s ?")
 
 
 class ServerError(Exception):
-    """Raised when a reply contains an error code.
-
-    The text is the name of the error in ZooKeeper's own clients, with the code, such as
-    `NoNode (-101)`.
-    """
+    """A reply with an error code. The text is like `NoNode (-101)`, as in ZooKeeper's clients."""
 
     def __init__(self, code: int) -> None:
         name = next((known.name for known in ErrorCode if known == code), "error")
@@ -81,26 +75,16 @@ class Session:
 
     @property
     def server_id(self) -> int:
-        """The ID (`myid`) of the server that opened the session.
-
-        It is the first byte of the number.
-        """
+        """The ID (`myid`) of the server that opened the session: the number's first byte."""
         return self.number >> 56 & 0xFF
 
 
 class Client:
-    """Sends requests over a stream.
-
-    Raises ServerError for an error code, and NotReady for other problems.
-    """
+    """Sends requests over a stream. Raises ServerError for an error code, and NotReady."""
 
     def __init__(self, stream: Stream) -> None:
         self.stream = stream
-
-    @property
-    def peer(self) -> str:
-        """The server's address, as messages show it."""
-        return self.stream.peer
+        self.peer = stream.peer
 
     def open_session(self, timeout: float, known: Session) -> Session:
         """Open a new session, or take over the session `known`, and return it.
@@ -133,13 +117,9 @@ class Client:
         login = bytes(4) + blob(b"digest") + blob(f"{user}:{password}".encode())
         self._call(_AUTH_XID, _AUTH, login)
 
-    def check_exists(self, path: str) -> None:
-        """Check that a znode exists. Newer servers require the permission to read it."""
-        self._call(_ZNODE_XID, _EXISTS, blob(path.encode()) + b"\0")
-
-    def check_readable(self, path: str) -> None:
-        """Check that the user may read a znode."""
-        self._call(_ZNODE_XID, _GET_DATA, blob(path.encode()) + b"\0")
+    def check_znode(self, path: str, *, read: bool) -> None:
+        """Check that a znode exists. With `read`, and on newer servers, it must be readable."""
+        self._call(_ZNODE_XID, _GET_DATA if read else _EXISTS, blob(path.encode()) + b"\0")
 
     def close_session(self) -> None:
         """End the session on all servers of the ensemble."""

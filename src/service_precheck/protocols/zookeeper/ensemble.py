@@ -1,7 +1,5 @@
 """Find the servers of a ZooKeeper ensemble, and let them share a session."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Self
@@ -28,21 +26,15 @@ CLOSE_TIMEOUT_SECONDS = 0.5
 MAX_SESSION_SECONDS = 60.0
 # Hints for a server that does not report its mode.
 _HINTS: dict[Cause | None, str] = {
-    Cause.CLOSED_EARLY: (
-        "raise maxClientCnxns if many clients connect from one address; if this is a proxy, "
-        "check the server behind it"
-    ),
+    Cause.CLOSED_EARLY: "raise maxClientCnxns if many clients connect from one address; "
+    "if this is a proxy, check the server behind it",
     Cause.NO_REPLY: "add #tls if the port requires TLS; otherwise, check whether the server hangs",
 }
 
 
 @dataclass
 class Server:
-    """A ZooKeeper server at one address of a host.
-
-    `peer` is the server's address, as messages show it. `mode` is empty until the server reports
-    its mode.
-    """
+    """The server `peer` at one address of a host. `mode` is empty until the server reports it."""
 
     host: str
     address: str
@@ -51,10 +43,7 @@ class Server:
     mode: str = ""
 
     def __str__(self) -> str:
-        """Return the address and the mode of the server.
-
-        Examples are `10.0.0.9:2181 (leader)` and `zk-0.zk (10.0.0.9:2181, leader)`.
-        """
+        """Return a text such as `10.0.0.9:2181 (leader)` or `zk-0 (10.0.0.9:2181, leader)`."""
         if not self.mode:
             return self.peer
         if self.peer.endswith(")"):
@@ -73,18 +62,14 @@ class Server:
         return connection
 
     def find_mode(self, target: Target, attempt: Attempt) -> None:
-        """Request the server's mode, and store it in `mode`.
-
-        Raises NotReady if the server does not serve.
-        """
+        """Request the server's mode, and store it. Raises NotReady if it does not serve."""
         try:
             with self.connect(target, attempt) as connection:
                 self.mode = four_letter.mode(connection)
         except NotReady as error:
-            hint = error.verdict.hint
-            if not wants_tls(target):
-                hint = _HINTS.get(error.verdict.cause, hint)
-            raise NotReady(error.verdict.replace(hint=hint)) from error
+            if wants_tls(target) or error.verdict.cause not in _HINTS:
+                raise
+            raise NotReady(error.verdict.replace(hint=_HINTS[error.verdict.cause])) from error
 
 
 def find_servers(
@@ -150,34 +135,29 @@ class SharedSession:
         Two addresses may lead to one server. Only a new session shows the ID of a server, so each
         further server first opens a session of its own.
         """
+        server_id = None
         if self.servers:
             with SharedSession(self._target, attempt) as own:
-                own._join(server, attempt)
-                server_id = own._session.server_id
+                server_id = own._join(server, attempt).server_id
             if server_id in self._ids:
-                raise blocked(
-                    Cause.TOO_FEW,
-                    f"{server} has the same server ID as {self._ids[server_id]}",
-                    "list each server once, and check that all servers are in the same ensemble",
-                )
-            self._join(server, attempt)
-        else:
-            self._join(server, attempt)
-            server_id = self._session.server_id
-        self._ids[server_id] = server
+                seen = f"{server} has the same server ID as {self._ids[server_id]}"
+                hint = "list each server once, and check that all servers are in the same ensemble"
+                raise blocked(Cause.TOO_FEW, seen, hint)
+        session = self._join(server, attempt)
+        self._ids[session.server_id if server_id is None else server_id] = server
 
-    def _join(self, server: Server, attempt: Attempt) -> None:
-        connection = server.connect(self._target, attempt)
-        client = Client(connection)
+    def _join(self, server: Server, attempt: Attempt) -> Session:
+        client = Client(server.connect(self._target, attempt))
         try:
             self._session = self._open(server, client)
         except BaseException:
-            connection.close()
+            client.stream.close()
             raise
         # Later requests may use the time of the whole attempt.
-        connection.deadline = self._attempt.deadline
+        client.stream.deadline = self._attempt.deadline
         self._clients.append(client)
         self.servers.append(server)
+        return self._session
 
     def _open(self, server: Server, client: Client) -> Session:
         known = self._session
@@ -185,14 +165,18 @@ class SharedSession:
         try:
             opened = client.open_session(timeout, known)
         except NotReady as error:
-            raise _not_opened(server, client.stream, error) from error
+            if error.verdict.cause == Cause.NO_REPLY:
+                seen = f"{server} opened no session within {client.stream.attempt.limit()}"
+                hint = "check whether the leader hangs, and the disks and network of the ensemble"
+                raise blocked(Cause.NO_REPLY, seen, hint) from error
+            if error.verdict.cause == Cause.CLOSED_EARLY and not server.mode:
+                seen = f"{server} refused a session, so it probably has no quorum"
+                raise blocked(Cause.NO_QUORUM, seen) from error
+            raise
         if known.number and opened.number != known.number:
-            others = ", ".join(map(str, self.servers))
-            raise blocked(
-                Cause.TOO_FEW,
-                f"{server} does not know the session of {others}",
-                "check that all servers are in the same ensemble; after an election, wait a moment",
-            )
+            seen = f"{server} does not know the session of {', '.join(map(str, self.servers))}"
+            hint = "check that all servers are in the same ensemble; after an election, wait"
+            raise blocked(Cause.TOO_FEW, seen, hint)
         if opened.read_only:
             raise four_letter.read_only(client.peer)
         return opened
@@ -203,30 +187,14 @@ class SharedSession:
         return self._clients[-1]
 
     def end(self) -> bool:
-        """End the session.
-
-        That needs a quorum. Return False if the server requires a login to end it.
-
-        Raises NotReady.
-        """
-        refusal = None
+        """End the session, which needs a quorum. Return False if that requires a login."""
+        code = 0
         try:
             self.client.close_session()
         except ServerError as error:
-            refusal = error
+            code = error.code
         self._session = Session()
-        if refusal and refusal.code != ErrorCode.SessionClosedRequireSaslAuth:
-            seen = f"{self.client.peer} could not end a session: {refusal}"
-            raise blocked(Cause.NOT_READY, seen) from refusal
-        return not refusal
-
-
-def _not_opened(server: Server, connection: Stream, error: NotReady) -> NotReady:
-    """Return the exception for a server that did not open a session."""
-    if error.verdict.cause == Cause.NO_REPLY:
-        limit = connection.attempt.limit()
-        hint = "check whether the leader hangs, and the disks and network of the ensemble"
-        return blocked(Cause.NO_REPLY, f"{server} opened no session within {limit}", hint)
-    if error.verdict.cause == Cause.CLOSED_EARLY and not server.mode:
-        return blocked(Cause.NO_QUORUM, f"{server} refused a session, so it probably has no quorum")
-    return error
+        if code not in (0, ErrorCode.SessionClosedRequireSaslAuth):
+            seen = f"{self.client.peer} could not end a session: {ServerError(code)}"
+            raise blocked(Cause.NOT_READY, seen)
+        return not code

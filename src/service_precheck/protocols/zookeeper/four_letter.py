@@ -6,8 +6,6 @@ closes the connection. Since version 3.5.3, it executes only the commands in
 because the server replies `imok` as long as its process runs.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from service_precheck.core.causes import Cause
@@ -32,7 +30,7 @@ def mode(connection: Stream) -> str:
 
     Raises NotReady (`no-quorum`, `read-only`, `closed-early`, `protocol`).
     """
-    reply = _send(connection, b"srvr")
+    reply = _send_srvr(connection)
     text = reply.decode("utf-8", "replace")
     for line in text.splitlines():
         name, _, value = line.partition(": ")
@@ -44,12 +42,9 @@ def mode(connection: Stream) -> str:
         return ""
     if _NOT_SERVING in reply:
         first = printable(text.strip().partition("\n")[0], 80)
-        raise blocked(
-            Cause.NO_QUORUM,
-            f'{connection.peer} is up but does not serve: "{first}"',
-            "check that more than half of the ensemble is up, and that the servers reach each "
-            "other",
-        )
+        seen = f'{connection.peer} is up but does not serve: "{first}"'
+        hint = "check that more than half of the ensemble is up, and that they reach each other"
+        raise blocked(Cause.NO_QUORUM, seen, hint)
     raise unexpected.explain(connection, reply, "ZooKeeper", "add #tls")
 
 
@@ -58,17 +53,14 @@ def read_only(peer: str) -> NotReady:
     return blocked(Cause.READ_ONLY, f"{peer} has no quorum and serves only reads")
 
 
-def _send(connection: Stream, command: bytes) -> bytes:
-    """Send a command, and return the part of the reply that matters."""
-    connection.write(command)
+def _send_srvr(connection: Stream) -> bytes:
+    """Send the command, and return the part of the reply that matters."""
+    connection.write(b"srvr")
     reply = b""
     while not _is_enough(reply) and (more := connection.read_some()):
         reply += more
         if len(reply) > MAX_REPLY_BYTES:
-            seen = (
-                f"{connection.peer} sent more than {MAX_REPLY_BYTES} bytes in reply to "
-                f"{command.decode()}"
-            )
+            seen = f"{connection.peer} sent more than {MAX_REPLY_BYTES} bytes in reply to srvr"
             raise blocked(Cause.PROTOCOL, seen)
     if not reply:
         seen = f"{connection.peer} accepted the connection, then closed it without a reply"

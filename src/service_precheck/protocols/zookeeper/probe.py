@@ -11,22 +11,37 @@ ensemble two writes, one to start the session and one to end it. Each further vo
 because it opens a session of its own to show its ID.
 """
 
-from __future__ import annotations
+from collections.abc import Iterator
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
+from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net.addresses import is_address
 from service_precheck.net.attempt import Attempt
-from service_precheck.targets import credentials, hosts
-from service_precheck.targets.security import NO_LOGIN, try_tls_files
-from service_precheck.targets.target import NOBODY, Form, Scheme, Target
+from service_precheck.net.failures import amending
+from service_precheck.targets import credentials, hosts, security
+from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
+from service_precheck.targets.values import NUMBER, TEXT, choice
 
-from . import errors
-from .client import Client, ServerError
+from .client import ErrorCode, ServerError
 from .ensemble import Server, SharedSession, find_servers
-from .options import OPTIONS, Spec, check
 
+_OPTIONS = (
+    Option(
+        "mode",
+        choice("any", "leader", "follower", "observer", "standalone"),
+        "the mode that the server must be in",
+        "any",
+    ),
+    Option("voters", NUMBER, "how many voters (leaders and followers) of one ensemble must serve"),
+    Option("path", TEXT, "a znode that must exist; you can also write it after the hosts"),
+    *security.LOGIN_OPTIONS,
+    security.ON_AUTH_REFUSED,
+    security.TLS,
+    *security.TLS_OPTIONS,
+)
 # If several servers do not serve, the error has the cause that comes first in this list.
 PRIORITY = (
     Cause.READ_ONLY,
@@ -41,25 +56,22 @@ SESSION_INTERVAL_SECONDS = 0.5
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Return ready if a server opens a session and the znode exists.
-
-    With `voters`, that many servers must share the session.
-    """
-    try_tls_files(target, attempt)
-    spec = Spec.from_target(target)
+    """Return ready if a server opens a session, `voters` servers share it, and the znode exists."""
+    security.try_tls_files(target, attempt)
+    voters = int(target.number("voters") or 0)
     obstacles: list[Verdict] = []
     refusals: list[Verdict] = []
     serving: list[Server] = []
     # Read the password before opening a session. If the password is missing, a session would cost
     # the ensemble two writes for nothing.
-    password = credentials.password(target) if spec.user else ""
-    untried = find_servers(target, spec.voters, attempt, obstacles)
-    need = spec.voters or 1
+    password = credentials.password(target)
+    untried = find_servers(target, voters, attempt, obstacles)
+    need = voters or 1
     with SharedSession(target, attempt) as session:
         while untried:
             server = untried.pop(0)
             try:
-                _check_mode(target, spec, server, attempt.share(len(untried) + 1))
+                _check_mode(target, server, attempt.share(len(untried) + 1))
                 serving.append(server)
             except NotReady as error:
                 obstacles.append(error.verdict)
@@ -70,77 +82,120 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
                 except NotReady as error:
                     refusals.append(error.verdict)
                 if len(session.servers) == need:
-                    try:
-                        return _judge(spec, session, password)
-                    except NotReady as error:
-                        raise _later(error) from error
+                    with amending(retry_after=SESSION_INTERVAL_SECONDS):
+                        return _judge(target, session, password)
     if refusals:
-        raise _later(hosts.combine(refusals, PRIORITY, obstacles))
+        verdict = hosts.combine(refusals, PRIORITY, obstacles).verdict
+        raise NotReady(verdict.replace(retry_after=SESSION_INTERVAL_SECONDS))
     if serving:
         few = f"{len(serving)} of {need} voters serve clients: {', '.join(map(str, serving))}"
         raise hosts.combine([Verdict(Cause.TOO_FEW, few)], PRIORITY, obstacles)
     raise hosts.combine(obstacles, PRIORITY)
 
 
-def _check_mode(target: Target, spec: Spec, server: Server, attempt: Attempt) -> None:
+def _check_mode(target: Target, server: Server, attempt: Attempt) -> None:
     """Raise NotReady unless the server serves in the mode that the target requires."""
+    mode, voters = target.text("mode"), target.number("voters")
     server.find_mode(target, attempt)
-    if not server.mode and (spec.voters or spec.mode != "any"):
-        raise blocked(
-            Cause.UNSUPPORTED,
-            f"{server} does not report its mode, because its whitelist lacks srvr",
-            "add srvr to 4lw.commands.whitelist, or remove #mode= and #voters=",
-        )
-    if spec.voters and server.mode not in ("leader", "follower"):
+    if not server.mode and (voters or mode != "any"):
+        seen = f"{server} does not report its mode, because its whitelist lacks srvr"
+        hint = "add srvr to 4lw.commands.whitelist, or remove #mode= and #voters="
+        raise blocked(Cause.UNSUPPORTED, seen, hint)
+    if voters and server.mode not in ("leader", "follower"):
         raise blocked(Cause.NOT_READY, f"{server} has no vote")
-    if spec.mode not in ("any", server.mode):
-        raise blocked(Cause.NOT_READY, f"{server} is not in {spec.mode} mode")
+    if mode not in ("any", server.mode):
+        raise blocked(Cause.NOT_READY, f"{server} is not in {mode} mode")
 
 
-def _judge(spec: Spec, session: SharedSession, password: str) -> Verdict:
-    """Check the login and the znode, then end the session.
+def _judge(target: Target, session: SharedSession, password: str) -> Verdict:
+    """Check the login and the znode. Then end the session, which proves that there is a quorum.
 
-    Ending it proves that there is a quorum.
+    ZooKeeper accepts any login with the scheme `digest`. It checks the login only when the user
+    reads a znode, against the ACL of this znode. So with a user, the probe reads the znode.
     """
-    proof = _check_znode(spec, session.client, password)
-    if not session.end():
-        # With `enforce.auth.enabled`, the server opens a session and refuses everything else. The
-        # session expires later.
-        proof = f", but anything else requires a login ({NO_LOGIN})"
-    servers, count = ", ".join(map(str, session.servers)), len(session.servers)
-    shared = (
-        "opened a session"
-        if count == 1
-        else f"are {count} voters of one ensemble and share a session"
-    )
-    return ready(f"{servers} {shared}{proof}")
-
-
-def _check_znode(spec: Spec, client: Client, password: str) -> str:
-    """Check the znode and the login, if the target has them. Return a description for the verdict.
-
-    Raises NotReady. ZooKeeper accepts any login with the scheme `digest`. It checks the login only
-    when the user reads a znode, against the ACL of this znode. So if the target has a user, the
-    probe reads the znode. Otherwise, it only checks that the znode exists.
-    """
-    path, user = spec.path, spec.user
+    client, path, user = session.client, znode(target), target.login_user
     try:
         if user:
             client.log_in(user, password)
-        if path and user:
-            client.check_readable(path)
-            return f", and {printable(user)} may read {printable(path)}"
         if path:
-            client.check_exists(path)
-            return f", and {printable(path)} exists"
+            client.check_znode(path, read=bool(user))
     except ServerError as error:
-        raise errors.explain(error, client.peer, path, user) from error
-    return "; the login was not checked, because the target has no path" if user else ""
+        raise _explain(error, client.peer, printable(path), printable(user)) from error
+    if not session.end():
+        # With `enforce.auth.enabled`, the server refuses everything else. The session will expire.
+        proof = f", but anything else requires a login ({security.NO_LOGIN})"
+    elif path and user:
+        proof = f", and {printable(user)} may read {printable(path)}"
+    elif path:
+        proof = f", and {printable(path)} exists"
+    else:
+        proof = "; the login was not checked, because the target has no path" if user else ""
+    servers, count = ", ".join(map(str, session.servers)), len(session.servers)
+    if count == 1:
+        return ready(f"{servers} opened a session{proof}")
+    return ready(f"{servers} are {count} voters of one ensemble and share a session{proof}")
 
 
-def _later(error: NotReady) -> NotReady:
-    """Return the error with SESSION_INTERVAL_SECONDS as the delay before the next attempt."""
-    return NotReady(error.verdict.replace(retry_after=SESSION_INTERVAL_SECONDS))
+def _explain(error: ServerError, peer: str, path: str, user: str) -> NotReady:
+    """Return the exception for an error of the login or the znode. Both may be empty."""
+    match error.code:
+        case ErrorCode.NoNode:
+            return blocked(Cause.MISSING_OBJECT, f"{peer} has no znode {path}: {error}")
+        case ErrorCode.ThrottledOp:
+            return blocked(Cause.OVERLOADED, f"{peer} is throttling requests: {error}")
+        case ErrorCode.AuthFailed:
+            return blocked(Cause.AUTH_REFUSED, f"{peer} refused the login: {error}")
+        case ErrorCode.NoAuth | ErrorCode.SessionClosedRequireSaslAuth if not user:
+            seen = f"{peer} requires a login to check {path}: {error}"
+            return blocked(Cause.AUTH_REQUIRED, seen, "add #user=NAME and #password-file=PATH")
+        case ErrorCode.NoAuth:
+            seen = f"{peer} does not allow {user} to read {path}: {error}"
+            hint = f"check the password, and that the znode's ACL grants {user} the permission r"
+            return blocked(Cause.AUTH_REFUSED, seen, hint)
+        case ErrorCode.SessionClosedRequireSaslAuth:
+            seen = f"{peer} requires a login method other than digest: {error}"
+            hint = "remove the user and the path: the gate does not support SASL"
+            return blocked(Cause.UNSUPPORTED, seen, hint)
+    request = f"the request for {path}" if path else "the login"
+    return blocked(Cause.PROTOCOL, f"{peer} answered {request} with {error}")
+
+
+def znode(target: Target) -> str:
+    """Return the path of the znode that a target names, or ""."""
+    return target.text("path") or ("" if target.path == "/" else percent_decoded(target.path))
+
+
+def _check(target: Target) -> tuple[str, ...]:
+    mistakes = [*security.check_login(target), *_check_path(target)]
+    if target.query:
+        mistakes.append("a ZooKeeper target has no query; remove the part after ?")
+    voters, count = int(target.number("voters") or 0), len(target.hosts)
+    if voters and target.text("mode") != "any":
+        problem = "#voters= counts all leaders and followers, so it cannot be combined with #mode="
+        mistakes.append(f"{problem}; remove one of them")
+    # A host name may have the addresses of several servers.
+    if voters > count and all(is_address(host) for host, _ in target.hosts):
+        few = f"#voters={voters} needs {voters} servers, but the target has {count}"
+        mistakes.append(f"{few}; add hosts, or use a lower number")
+    if ":" in target.login_user:
+        mistakes.append(security.COLON_IN_USER)
+    return tuple(mistakes)
+
+
+def _check_path(target: Target) -> Iterator[str]:
+    """Apply the most important rules of ZooKeeper's `PathUtils.validatePath`."""
+    path = znode(target) or "/"
+    parts = path[1:].split("/")
+    if target.text("path") and target.path not in ("", "/"):
+        yield "the target has two paths: after the hosts and as #path=; remove one of them"
+    elif not path.isprintable():
+        yield "the path contains a control character; remove it"
+    elif not path.startswith("/"):
+        yield f"the path must start at the root; write /{path}"
+    elif path != "/" and not all(parts):
+        yield f"the path {path!r} has an empty part; write /{'/'.join(filter(None, parts))}"
+    elif {".", ".."} & set(parts):
+        yield f"the path {path!r} contains . or ..; write the path from the root"
 
 
 SCHEMES = (
@@ -168,10 +223,10 @@ SCHEMES = (
             Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
-        options=OPTIONS,
+        options=_OPTIONS,
         port=2181,
         floor=0.1,
-        check=check,
+        check=_check,
         common_name=True,
     ),
 )
