@@ -5,12 +5,10 @@ only in a few details, and version 5 also has frames around its messages. To end
 client just closes the connection.
 """
 
-from __future__ import annotations
-
 import struct
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from enum import IntEnum
-from typing import Self
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
@@ -42,7 +40,6 @@ class Opcode(IntEnum):
     AUTH_SUCCESS = 16
 
 
-_REPLIES = set(Opcode) - {Opcode.STARTUP, Opcode.QUERY, Opcode.AUTH_RESPONSE}
 # The first byte of a reply is its version plus this number.
 _REPLY = 0x80
 # The flags of a reply that has warnings or a payload before its body.
@@ -108,103 +105,65 @@ class ServerError(Exception):
 
 
 class Client:
-    """A connection to one node. Use it in a `with` block.
-
-    All methods that read from the server raise ServerError if the server returns an error, and
-    NotReady for other problems.
-    """
+    """Speaks to one node. Raises ServerError if the node returns an error, and NotReady."""
 
     def __init__(self, connection: Stream, version: int) -> None:
         self._stream = connection
+        self.peer = connection.peer
         self._connection: Stream | Frames = connection
         self._version = version
 
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self._stream.close()
-
-    @property
-    def peer(self) -> str:
-        """The node's address, as messages show it."""
-        return self._stream.peer
-
     def start(self) -> str:
-        """Open the session.
-
-        Return the class that checks logins, or "" if the node requires no login.
-        """
+        """Open the session. Return the class that checks logins, or "" if there is none."""
         options = {"CQL_VERSION": "3.0.0", "DRIVER_NAME": "service-precheck"}
         pairs = b"".join(text(name) + text(value) for name, value in options.items())
         self._send(Opcode.STARTUP, integer(len(options), 2) + pairs)
-        kind, body = self._receive({0})
+        kind, body = self._receive({0}, Opcode.READY, Opcode.AUTHENTICATE)
         if self._version >= MAX_VERSION:
             self._connection = Frames(self._stream)
-        if kind == Opcode.READY:
-            return ""
-        if kind != Opcode.AUTHENTICATE:
-            raise self._unexpected(kind)
-        try:
-            return body.text() or "an unnamed class"
-        except ValueError as error:
-            raise self._invalid(error) from error
+        with self._parsing():
+            return "" if kind == Opcode.READY else body.text() or "an unnamed class"
 
     def log_in(self, user: str, password: str) -> bool:
-        """Log in with the mechanism PLAIN (RFC 4616).
-
-        Return False if the node requires another one.
-        """
+        """Log in with PLAIN (RFC 4616). Return False if the node requires another mechanism."""
         self._send(Opcode.AUTH_RESPONSE, blob(f"\0{user}\0{password}".encode()))
-        kind, _ = self._receive({0})
-        if kind not in (Opcode.AUTH_SUCCESS, Opcode.AUTH_CHALLENGE):
-            raise self._unexpected(kind)
+        kind, _ = self._receive({0}, Opcode.AUTH_SUCCESS, Opcode.AUTH_CHALLENGE)
         return kind == Opcode.AUTH_SUCCESS
 
     def query(self, statement: str, columns: int = 0) -> list[list[bytes]]:
         """Run a statement with this number of columns, and return its encoded rows."""
-        self._send(Opcode.QUERY, self._statement(statement, LEVELS["one"]))
-        kind, body = self._receive({0})
-        if kind != Opcode.RESULT:
-            raise self._unexpected(kind)
-        try:
+        self._send(Opcode.QUERY, self._statement(statement, "one"))
+        _, body = self._receive({0}, Opcode.RESULT)
+        with self._parsing():
             return _rows(body, columns)
-        except ValueError as error:
-            raise self._invalid(error) from error
 
     def try_all(self, statements: Sequence[str], level: str) -> list[ServerError]:
         """Run all statements at the same time, with a consistency level. Return the errors."""
-        bodies = [self._statement(statement, LEVELS[level]) for statement in statements]
-        self._connection.write(
-            b"".join(
-                self._message(Opcode.QUERY, body, number) for number, body in enumerate(bodies)
-            )
-        )
+        self._send(Opcode.QUERY, *(self._statement(statement, level) for statement in statements))
         errors = []
-        waiting = set(range(len(bodies)))
+        waiting = set(range(len(statements)))
         while waiting:
             try:
-                kind, _ = self._receive(waiting)
+                self._receive(waiting, Opcode.RESULT)
             except ServerError as error:
                 errors.append(error)
-                continue
-            if kind != Opcode.RESULT:
-                raise self._unexpected(kind)
         return errors
 
-    def _statement(self, statement: str, level: int) -> bytes:
+    def _statement(self, statement: str, level: str) -> bytes:
         """Return the body of a QUERY message without values and flags."""
         flags = integer(0, 4 if self._version >= MAX_VERSION else 1)
-        return blob(statement.encode()) + integer(level, 2) + flags
+        return blob(statement.encode()) + integer(LEVELS[level], 2) + flags
 
-    def _send(self, kind: Opcode, body: bytes) -> None:
-        self._connection.write(self._message(kind, body, 0))
+    def _send(self, kind: Opcode, *bodies: bytes) -> None:
+        """Send requests together, with the numbers 0, 1, 2 and so on."""
+        messages = (
+            struct.pack(">BxhB", self._version, number, kind) + blob(body)
+            for number, body in enumerate(bodies)
+        )
+        self._connection.write(b"".join(messages))
 
-    def _message(self, kind: Opcode, body: bytes, number: int) -> bytes:
-        return struct.pack(">BxhB", self._version, number, kind) + blob(body)
-
-    def _receive(self, waiting: set[int]) -> tuple[int, Reader]:
-        """Return the type and the body of the next reply.
+    def _receive(self, waiting: set[int], *expected: Opcode) -> tuple[int, Reader]:
+        """Return the type and the body of the next reply, which must have an `expected` type.
 
         `waiting` contains the numbers of the requests without a reply. This removes one of them.
         """
@@ -214,26 +173,28 @@ class Client:
             raise unexpected.explain(self._stream, first, "Cassandra", "add #tls")
         head = self._connection.read_exactly(8, "the whole reply")
         flags, number, kind, length = struct.unpack(">BhBi", head)
-        if kind not in _REPLIES or number not in waiting or not 0 <= length <= MAX_REPLY_BYTES:
+        if kind not in (Opcode.ERROR, *expected):
+            raise self._invalid(f"a message of type {kind} is not expected here")
+        if number not in waiting or not 0 <= length <= MAX_REPLY_BYTES:
             raise self._invalid(f"type {kind}, request {number}, {length} bytes")
         body = Reader(self._connection.read_exactly(length, "the whole reply"))
         waiting.remove(number)
-        try:
-            if flags & _WITH_WARNINGS:
-                for _ in range(body.integer(2)):
-                    body.text()
-            if flags & _WITH_PAYLOAD:
-                for _ in range(body.integer(2)):
-                    body.text()
-                    body.blob()
+        with self._parsing():
+            for _ in range(body.integer(2) if flags & _WITH_WARNINGS else 0):
+                body.text()
+            for _ in range(body.integer(2) if flags & _WITH_PAYLOAD else 0):
+                body.text()
+                body.blob()
             if kind == Opcode.ERROR:
                 raise ServerError(self.peer, version, body)
-        except ValueError as error:
-            raise self._invalid(error) from error
         return kind, body
 
-    def _unexpected(self, kind: int) -> NotReady:
-        return self._invalid(f"a message of type {kind} is not expected here")
+    @contextmanager
+    def _parsing(self) -> Iterator[None]:
+        try:
+            yield
+        except ValueError as error:
+            raise self._invalid(error) from error
 
     def _invalid(self, why: object) -> NotReady:
         return blocked(Cause.PROTOCOL, f"{self.peer} sent an invalid reply: {why}")

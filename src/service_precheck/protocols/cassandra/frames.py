@@ -4,8 +4,6 @@ See section 2 of `native_protocol_v5.spec`. The client and the server use frames
 STARTUP. A message may fill several frames, and a frame may contain several messages.
 """
 
-from __future__ import annotations
-
 from binascii import crc32
 
 from service_precheck.core.causes import Cause

@@ -11,126 +11,101 @@ rows whose key has exactly this token. There is rarely such a row, so the reads 
 of them needs enough replicas.
 """
 
-from __future__ import annotations
-
 import math
+import re
+from functools import partial
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
-from service_precheck.targets import credentials, hosts
-from service_precheck.targets.security import NO_LOGIN, connect, try_tls_files, wants_tls
-from service_precheck.targets.target import NOBODY, Form, Scheme, Target
+from service_precheck.net.failures import amending
+from service_precheck.targets import credentials, hosts, security
+from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
+from service_precheck.targets.values import Kind, Wrong, choice
 
-from .client import (
-    DEFAULT_VERSION,
-    Client,
-    ErrorCode,
-    ServerError,
-    elements,
-)
-from .errors import explain
-from .options import OPTIONS, Spec, check
+from .client import DEFAULT_VERSION, LEVELS, Client, ErrorCode, ServerError, elements
 
 # The most parts of a table that one attempt reads. A cluster of three nodes with Cassandra's
 # default settings has this many parts.
 MAX_PARTS = 48
 _MAX_PEERS = 20
-# Every node would report these causes. So after the first such reply, the probe does not try the
-# other hosts.
-_CLUSTER_WIDE_CAUSES = (
-    Cause.AUTH_REQUIRED,
-    Cause.AUTH_REFUSED,
-    Cause.FORBIDDEN,
-    Cause.NO_SUCH_DATABASE,
-    Cause.MISSING_OBJECT,
-)
+# If several nodes fail, the error has the cause that comes first here.
+_PRIORITY = (Cause.NO_QUORUM, Cause.STARTING, Cause.OVERLOADED, Cause.NOT_READY, Cause.NO_REPLY)
+# Every node would report these causes, so the probe does not try the other hosts.
+_OF_LOGINS = (Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN)
+_CLUSTER_WIDE = (*_OF_LOGINS, Cause.NO_SUCH_DATABASE, Cause.MISSING_OBJECT)
+_LEVEL = choice(*LEVELS)
+_NAME = re.compile("[A-Za-z0-9_]+")
+_NAME_ADVICE = "use letters, digits and underscores"
+# See section 9 of the specification. All other errors mean that the node does not work properly.
+_CAUSES: dict[int, Cause] = {
+    ErrorCode.PROTOCOL_ERROR: Cause.UNSUPPORTED,
+    ErrorCode.BAD_CREDENTIALS: Cause.AUTH_REFUSED,
+    ErrorCode.UNAVAILABLE: Cause.NO_QUORUM,
+    ErrorCode.OVERLOADED: Cause.OVERLOADED,
+    ErrorCode.BOOTSTRAPPING: Cause.STARTING,
+    ErrorCode.READ_TIMEOUT: Cause.NO_QUORUM,
+    ErrorCode.UNAUTHORIZED: Cause.FORBIDDEN,
+    ErrorCode.INVALID: Cause.MISSING_OBJECT,
+}
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if one of the hosts passes all checks. Raises NotReady."""
-    try_tls_files(target, attempt)
-    spec = Spec.from_target(target)
-    return ready(
-        hosts.first(
-            target,
-            attempt,
-            lambda *host: _check_host(target, spec, *host),
-            priority=(
-                Cause.NO_QUORUM,
-                Cause.STARTING,
-                Cause.OVERLOADED,
-                Cause.NOT_READY,
-                Cause.NO_REPLY,
-            ),
-            final=_CLUSTER_WIDE_CAUSES,
-        )
-    )
+    security.try_tls_files(target, attempt)
+    check_host = partial(_check_host, target)
+    return ready(hosts.first(target, attempt, check_host, priority=_PRIORITY, final=_CLUSTER_WIDE))
 
 
 def _check_host(
-    target: Target,
-    spec: Spec,
-    host: str,
-    port: int,
-    attempt: Attempt,
-    version: int = DEFAULT_VERSION,
+    target: Target, host: str, port: int, attempt: Attempt, version: int = DEFAULT_VERSION
 ) -> str:
     """Check the node at a host, and return a description of the results. Raises NotReady."""
-    with Client(connect(target, attempt, host, port), version) as client:
+    hint = "if this port requires TLS, add #tls"
+    with security.connect(target, attempt, host, port) as connection:
         try:
-            return _check(target, spec, client)
+            with amending(Cause.CLOSED_EARLY, when=not security.wants_tls(target), hint=hint):
+                return _check_node(target, Client(connection, version))
         except ServerError as error:
-            if (
-                error.code != ErrorCode.PROTOCOL_ERROR
-                or version != DEFAULT_VERSION
-                or error.version == version
-            ):
-                raise explain(error, spec) from error
-            # The node has refused this version of the protocol, and replied in one that it
-            # supports.
-            other = error.version
-        except NotReady as error:
-            if error.verdict.cause != Cause.CLOSED_EARLY or wants_tls(target):
-                raise
-            hint = "if this port requires TLS, add #tls"
-            raise NotReady(error.verdict.replace(hint=hint)) from error
-    return _check_host(target, spec, host, port, attempt, other)
+            # A node that refuses this version of the protocol replies in one that it supports.
+            other = error.version if error.code == ErrorCode.PROTOCOL_ERROR else version
+            if version != DEFAULT_VERSION or other == version:
+                raise _explain(error, target) from error
+    return _check_host(target, host, port, attempt, other)
 
 
-def _check(target: Target, spec: Spec, client: Client) -> str:
+def _check_node(target: Target, client: Client) -> str:
+    keyspace, user = target.path.strip("/"), target.login_user
     authenticator = client.start()
-    if authenticator and not spec.user:
+    if authenticator and not user:
         seen = f"{client.peer} requires a login"
-        if spec.keyspace:
+        if keyspace:
             raise blocked(Cause.AUTH_REQUIRED, seen, "log in with #user= and #password-file=")
-        return f"{seen} ({NO_LOGIN})"
-    proven = "answers queries"
-    if spec.user:
-        proven = f"{_log_in(target, spec, client, authenticator)}, {proven}"
+        return f"{seen} ({security.NO_LOGIN})"
+    proven = [_log_in(target, client, authenticator)] if user else []
     description, tokens = _describe(client)
-    if spec.keyspace:
-        _use_keyspace(spec, client)
-        proven += f", has the keyspace {spec.keyspace}"
-    if spec.table:
-        proven += f", can read {_read_table(spec, client, tokens)} at the level {spec.consistency}"
-    return f"{client.peer} {proven} ({description})"
+    proven.append("answers queries")
+    if keyspace:
+        _use_keyspace(client, keyspace)
+        proven.append(f"has the keyspace {keyspace}")
+    if target.text("table"):
+        proven.append(_read_table(target, client, tokens))
+    return f"{client.peer} {', '.join(proven)} ({description})"
 
 
-def _log_in(target: Target, spec: Spec, client: Client, authenticator: str) -> str:
+def _log_in(target: Target, client: Client, authenticator: str) -> str:
     """Log in if the node requires it, and return a description of the result."""
     password = credentials.password(target)
     if not authenticator:
         return "requires no login"
-    if not client.log_in(spec.user, password):
-        seen = (
-            f"{client.peer} does not accept a password alone: {printable(authenticator, 100)} "
-            "checks the logins"
+    if not client.log_in(target.login_user, password):
+        reason = f"{printable(authenticator, 100)} checks the logins"
+        raise blocked(
+            Cause.UNSUPPORTED, f"{client.peer} does not accept a password alone: {reason}"
         )
-        raise blocked(Cause.UNSUPPORTED, seen)
-    return f"accepts the login of {printable(spec.user, 60)}"
+    return f"accepts the login of {printable(target.login_user, 60)}"
 
 
 def _describe(client: Client) -> tuple[str, bytes]:
@@ -143,45 +118,42 @@ def _describe(client: Client) -> tuple[str, bytes]:
     return "release {}, data center {}".format(*shown), tokens
 
 
-def _use_keyspace(spec: Spec, client: Client) -> None:
+def _use_keyspace(client: Client, keyspace: str) -> None:
     """Select the keyspace, as drivers do. This needs no permission."""
     try:
-        client.query(f'USE "{spec.keyspace}"')
+        client.query(f'USE "{keyspace}"')
     except ServerError as error:
         if error.code != ErrorCode.INVALID:
             raise
-        seen = f"{client.peer} has no keyspace {spec.keyspace}"
-        raise blocked(Cause.NO_SUCH_DATABASE, seen, _lower_case(spec.keyspace)) from error
+        seen = f"{client.peer} has no keyspace {keyspace}"
+        raise blocked(Cause.NO_SUCH_DATABASE, seen, _lower_case(keyspace)) from error
 
 
-def _read_table(spec: Spec, client: Client, own: bytes) -> str:
-    """Read from each part of the table at the required consistency level. Raises NotReady.
-
-    `own` contains the tokens of this node. Return a description of what the probe has read.
-    """
-    table = f"{spec.keyspace}.{spec.table}"
-    where = f"keyspace_name = '{spec.keyspace}' AND table_name = '{spec.table}'"
-    columns = client.query(
-        # The parser has checked both names.
-        f"SELECT kind, position, column_name FROM system_schema.columns WHERE {where}",  # noqa: S608
-        3,
-    )
+def _read_table(target: Target, client: Client, own: bytes) -> str:
+    """Read from each part of the table, and describe the result. `own` has this node's tokens."""
+    keyspace, name, level = target.path.strip("/"), target.text("table"), target.text("consistency")
+    table = f"{keyspace}.{name}"
+    where = f"keyspace_name = '{keyspace}' AND table_name = '{name}'"
+    # The parser has checked both names.
+    select = f"SELECT kind, position, column_name FROM system_schema.columns WHERE {where}"  # noqa: S608
+    columns = client.query(select, 3)
     key = sorted(column[1:] for column in columns if column[0] == b"partition_key")
     if not key:
-        seen = f"{client.peer} has no table {table}"
-        raise blocked(Cause.MISSING_OBJECT, seen, _lower_case(spec.table))
-    names = ", ".join('"' + _text(name).replace('"', '""') + '"' for _, name in key)
+        raise blocked(
+            Cause.MISSING_OBJECT, f"{client.peer} has no table {table}", _lower_case(name)
+        )
+    names = ", ".join('"' + _text(column).replace('"', '""') + '"' for _, column in key)
     parts, complete = _parts(client, own)
     if not complete:
         table = f"a sample of {table}"
     token = f"token({names})"
-    read = f'SELECT {token} FROM "{spec.keyspace}"."{spec.table}" WHERE {token} = '  # noqa: S608
-    errors = client.try_all([f"{read}{part} LIMIT 1" for part in parts], spec.consistency)
+    read = f'SELECT {token} FROM "{keyspace}"."{name}" WHERE {token} = '  # noqa: S608
+    errors = client.try_all([f"{read}{part} LIMIT 1" for part in parts], level)
     if errors:
         some = f"{len(errors)} of {len(parts)} parts of " if len(errors) < len(parts) else ""
-        doing = f"read {some}{table} at the level {spec.consistency}"
-        raise explain(errors[0], spec, doing) from errors[0]
-    return table
+        doing = f"read {some}{table} at the level {level}"
+        raise _explain(errors[0], target, doing) from errors[0]
+    return f"can read {table} at the level {level}"
 
 
 def _parts(client: Client, own: bytes) -> tuple[list[int], bool]:
@@ -198,6 +170,33 @@ def _parts(client: Client, own: bytes) -> tuple[list[int], bool]:
     return tokens[:: max(1, math.ceil(len(tokens) / MAX_PARTS))] or [0], complete
 
 
+def _explain(error: ServerError, target: Target, doing: str = "") -> NotReady:
+    """Return the exception for an error of the server.
+
+    If the error concerns a read from the target's table, `doing` completes the sentence "The node
+    cannot ...". Otherwise, the error itself is the sentence.
+    """
+    cause, hint = _CAUSES.get(error.code, Cause.NOT_READY), ""
+    seen = f"{error.peer} cannot {doing}: {error}" if doing else f"{error.peer} returned {error}"
+    if error.required:
+        state = "up" if error.code == ErrorCode.UNAVAILABLE else "replied"
+        seen = f"{seen} ({error.required} replicas required, {error.replicas} {state})"
+    keyspace, table = target.path.strip("/"), target.text("table")
+    # Besides the target's table, only accounts and permissions need replicas on other nodes.
+    lacks_replicas = error.code == ErrorCode.UNAVAILABLE and not doing
+    if lacks_replicas or "Unable to perform auth" in error.message:
+        cause = Cause.NO_QUORUM
+        hint = "start the missing nodes: `nodetool status system_auth` lists them"
+    elif cause == Cause.NO_QUORUM and doing:
+        hint = f"start the missing nodes: `nodetool status {keyspace}` lists them"
+        if target.text("consistency").startswith("local_"):
+            hint += "; the keyspace must have replicas in this node's data center"
+    elif cause == Cause.FORBIDDEN and table:
+        hint = f"GRANT SELECT ON {keyspace}.{table} TO {target.login_user}"
+    # A query can be invalid although its table exists. Only the schema proves that a table is gone.
+    return NotReady(Verdict(cause, seen, hint, inconclusive=error.code == ErrorCode.INVALID))
+
+
 def _lower_case(name: str) -> str:
     """Return a hint for a name with capitals, which does not exist."""
     if name == name.lower():
@@ -208,6 +207,50 @@ def _lower_case(name: str) -> str:
 def _text(value: bytes) -> str:
     return value.decode("utf-8", "replace")
 
+
+def _read_name(text: str) -> str:
+    if not _NAME.fullmatch(text):
+        raise Wrong(f"{text!r} is not the name of a table; {_NAME_ADVICE}")
+    return text
+
+
+def _check(target: Target) -> tuple[str, ...]:
+    path, table = target.path.strip("/"), target.text("table")
+    mistakes = [*security.check_login(target)]
+    keyspace, separator, rest = path.replace("/", ".").partition(".")
+    if separator:
+        right = f"write cassandra://HOST/{keyspace}#table={rest}"
+        mistakes.append(f"the path {target.path} names more than a keyspace; {right}")
+    elif keyspace and not _NAME.fullmatch(keyspace):
+        mistakes.append(f"{keyspace!r} is not the name of a keyspace; {_NAME_ADVICE}")
+    if table and not path:
+        example = f"cassandra://HOST/KEYSPACE#table={table}"
+        mistakes.append(f"#table= needs a keyspace; write it after the host, as in {example}")
+    if not table and "consistency" in dict(target.given):
+        mistakes.append("#consistency= needs a table to read; add #table=NAME")
+    if target.query:
+        mistakes.append("a cassandra: target has no parameters; remove the text after the ?")
+    return tuple(mistakes)
+
+
+_OPTIONS = (
+    Option(
+        "table",
+        Kind("NAME", _read_name),
+        "a table of the keyspace that must exist and that the user may read",
+    ),
+    Option(
+        "consistency",
+        # Cassandra's documentation writes the levels in capitals.
+        Kind(_LEVEL.shape, lambda text: _LEVEL.read(text.lower().replace("-", "_"))),
+        "the consistency level at which the table must be readable",
+        "local_one",
+    ),
+    *security.LOGIN_OPTIONS,
+    security.ON_AUTH_REFUSED,
+    security.TLS,
+    *security.TLS_OPTIONS,
+)
 
 SCHEMES = (
     Scheme(
@@ -238,10 +281,10 @@ SCHEMES = (
             Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
-        options=OPTIONS,
+        options=_OPTIONS,
         port=9042,
         databases=True,
         floor=0.25,
-        check=check,
+        check=_check,
     ),
 )
