@@ -6,11 +6,8 @@ read takes one round of messages between the members and writes nothing. A login
 the cluster logs it, and because checking the password with bcrypt takes about 0.1 s of CPU time.
 """
 
-from __future__ import annotations
-
 import shlex
-from collections.abc import Callable
-from typing import TypeVar
+from functools import partial
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
@@ -18,30 +15,20 @@ from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import grpc
 from service_precheck.net.attempt import Attempt
+from service_precheck.net.failures import amending
 from service_precheck.net.grpc import StatusError
-from service_precheck.net.stream import Stream
-from service_precheck.system import clock
-from service_precheck.targets import credentials, hosts
-from service_precheck.targets.security import NO_LOGIN, connect, try_tls_files, wants_tls
-from service_precheck.targets.target import NOBODY, Form, Scheme, Target
+from service_precheck.targets import credentials, hosts, security
+from service_precheck.targets.proxies import PROXY
+from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
+from service_precheck.targets.values import FLAG, TEXT
 
-from . import errors
 from .client import OWN_MESSAGE, Client
-from .options import OPTIONS, Spec, check
-
-T = TypeVar("T")
 
 # The key that etcd's own health check reads. It need not exist.
 _ANY_KEY = "health"
-# Every member would report these causes. So after the first such reply, the probe does not try the
-# other members.
-_CLUSTER_WIDE_CAUSES = (
-    Cause.ALARM,
-    Cause.AUTH_REQUIRED,
-    Cause.AUTH_REFUSED,
-    Cause.FORBIDDEN,
-    Cause.MISSING_OBJECT,
-)
+# Every member would report these causes, so the probe does not try the other members.
+_OF_LOGINS = (Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN)
+_CLUSTER_WIDE = (*_OF_LOGINS, Cause.ALARM, Cause.MISSING_OBJECT)
 # If several members do not serve, the error has the cause that comes first in this list.
 _PRIORITY = (
     Cause.NO_QUORUM,
@@ -51,39 +38,40 @@ _PRIORITY = (
     Cause.OVERLOADED,
     Cause.NO_REPLY,
 )
+_ALARM_HINT = (
+    "`etcdctl alarm list` shows which members raised it; "
+    "for NOSPACE, free space in the database, then disarm the alarm"
+)
+_OPTIONS = (
+    Option(
+        "member",
+        FLAG,
+        "every host must serve clients and be a voting member of the same cluster",
+        False,
+    ),
+    Option("alarms", FLAG, "wait while the cluster has an alarm (NOSPACE or CORRUPT)", False),
+    Option("key", TEXT, "a key that must exist"),
+    *security.LOGIN_OPTIONS,
+    security.ON_AUTH_REFUSED,
+    PROXY,
+    security.TLS,
+    *security.TLS_OPTIONS_BESIDE_KEY,
+)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Return ready if one of the hosts serves.
-
-    With `#member`, all hosts must serve. Raises NotReady.
-    """
-    try_tls_files(target, attempt, "h2")
-    spec = Spec.from_target(target)
-    if spec.member:
-        return _check_all(target, spec, attempt)
-    _, seen = hosts.first(
-        target,
-        attempt,
-        lambda *host: _check_host(target, spec, *host),
-        priority=_PRIORITY,
-        final=_CLUSTER_WIDE_CAUSES,
-    )
+    """Return ready if one of the hosts serves, or with `#member` all of them. Raises NotReady."""
+    security.try_tls_files(target, attempt, "h2")
+    check_host = partial(_check_host, target)
+    if target.flag("member"):
+        found = hosts.every(target, attempt, check_host, priority=_PRIORITY, final=_CLUSTER_WIDE)
+        return _compare(found)
+    _, seen = hosts.first(target, attempt, check_host, priority=_PRIORITY, final=_CLUSTER_WIDE)
     return ready(seen)
 
 
-def _check_all(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
-    """Return ready if all hosts serve as different voting members of one cluster.
-
-    Learners have no vote and do not serve.
-    """
-    found = hosts.every(
-        target,
-        attempt,
-        lambda *host: _check_host(target, spec, *host),
-        priority=_PRIORITY,
-        final=_CLUSTER_WIDE_CAUSES,
-    )
+def _compare(found: list[tuple[Client, str]]) -> Verdict:
+    """Return ready if the hosts are different members of one cluster. Learners never serve."""
     first, seen = found[0]
     if len(found) == 1:
         return ready(f"{seen}, is a voting member")
@@ -93,98 +81,53 @@ def _check_all(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
             seen = f"{client.peer} does not report which cluster it belongs to"
             raise blocked(Cause.UNSUPPORTED, seen, "remove #member if one serving host is enough")
         if client.cluster != first.cluster:
-            raise blocked(
-                Cause.NOT_READY,
-                f"{first.peer} belongs to the cluster {first.cluster:x}, but {client.peer} to "
-                f"{client.cluster:x}",
-                "use one target for each cluster",
-            )
+            seen = f"{first.peer} belongs to the cluster {first.cluster:x}"
+            seen += f", but {client.peer} to {client.cluster:x}"
+            raise blocked(Cause.NOT_READY, seen, "use one target for each cluster")
         same = members.setdefault(client.member, client)
         if same is not client:
-            raise blocked(
-                Cause.NOT_READY,
-                f"{same.peer} and {client.peer} are the same member, {client.member:x}",
-                "list each member once, with its own address instead of a load balancer's",
-            )
+            seen = f"{same.peer} and {client.peer} are the same member, {client.member:x}"
+            hint = "list each member once, with its own address instead of a load balancer's"
+            raise blocked(Cause.NOT_READY, seen, hint)
     peers = ", ".join(client.peer for client, _ in found)
     return ready(f"{seen}; {peers} all serve, as {len(members)} voting members of one cluster")
 
 
-def _check_host(
-    target: Target, spec: Spec, host: str, port: int, attempt: Attempt
-) -> tuple[Client, str]:
-    """Check the member at a host.
-
-    Return its client, and a description of the results. Raises NotReady.
-    """
-    with _connect(target, attempt, host, port) as connection:
-        client = Client(grpc.Client(connection, host, port, hint=_hint(target)))
-        login = _log_in(target, spec, client, attempt)
-        proven = _read(spec, client, attempt)
-        version, alarms = _version_and_alarms(spec, client, attempt)
-        client.goodbye()
-    raised = f"reports the alarm {alarms}"
-    if alarms and spec.alarms:
-        hint = (
-            "`etcdctl alarm list` shows which members raised it; "
-            "for NOSPACE, free space in the database, then disarm the alarm"
-        )
-        raise blocked(Cause.ALARM, f"{client.peer} {raised}", hint)
-    if version:
-        proven += f" (etcd {version})"
-    if login:
-        proven += f", {login}"
+def _check_host(target: Target, host: str, port: int, attempt: Attempt) -> tuple[Client, str]:
+    """Check the member at a host. Return its client, and a description of the results."""
+    # Until a member has joined its cluster, it accepts connections but does not even start TLS.
+    with amending(Cause.NO_REPLY, hint=_hint(target)):
+        connection = security.connect(target, attempt, host, port, alpn="h2")
+    details = []
+    with connection:
+        channel = grpc.Client(connection, host, port, hint=_hint(target))
+        client = Client(channel, attempt.deadline)
+        if user := target.login_user:
+            accepted = f"accepts the login of {printable(user, 60)}"
+            is_checked = client.log_in(user, credentials.password(target))
+            details.append(accepted if is_checked else "has authentication disabled")
+        proven = _read(target, client)
+        version, alarms = client.version_and_alarms(needs_alarms=target.flag("alarms"))
+        channel.goodbye()
     if alarms:
-        proven += f", {raised}"
-    elif spec.alarms:
-        proven += ", reports no alarm"
-    return client, f"{client.peer} {proven}"
+        names = " and ".join(printable(alarm, 20) for alarm in sorted(alarms))
+        details.append(f"reports the alarm {names}")
+        if target.flag("alarms"):
+            raise blocked(Cause.ALARM, f"{client.peer} {details[-1]}", _ALARM_HINT)
+    elif target.flag("alarms"):
+        details.append("reports no alarm")
+    release = f" (etcd {printable(version, 20)})" if version else ""
+    return client, ", ".join((f"{client.peer} {proven}{release}", *details))
 
 
-def _connect(target: Target, attempt: Attempt, host: str, port: int) -> Stream:
+def _read(target: Target, client: Client) -> str:
+    """Send a linearizable read, and return a description of the result. Raises NotReady."""
+    key = target.text("key")
+    shown = printable(key or _ANY_KEY, 100)
+    # To compare the clusters of several hosts, the probe needs the IDs in a successful reply.
+    must_read = key or (target.flag("member") and len(target.hosts) > 1)
     try:
-        return connect(target, attempt, host, port, alpn="h2")
-    except NotReady as error:
-        if error.verdict.cause != Cause.NO_REPLY:
-            raise
-        # Until a member has joined its cluster, it accepts connections but does not even start TLS.
-        raise NotReady(error.verdict.replace(hint=_hint(target))) from error
-
-
-def _with_majority(client: Client, attempt: Attempt, call: Callable[[float], T]) -> T:
-    """Return the result of a call that needs a majority of the members. Raises NotReady.
-
-    `call` gets half of the remaining time as its limit. The other half is left for finding the
-    reason if the call fails.
-    """
-    within = max(0.0, attempt.deadline - clock.monotonic()) / 2
-    try:
-        return call(within)
-    except NotReady as error:
-        raise errors.explain(error, client, within) from error
-
-
-def _log_in(target: Target, spec: Spec, client: Client, attempt: Attempt) -> str:
-    """Log in if the target has a user. Return a description of the result for the verdict."""
-    if not spec.user:
-        return ""
-    password = credentials.password(target)
-    if _with_majority(client, attempt, lambda within: client.log_in(spec.user, password, within)):
-        return f"accepts the login of {printable(spec.user, 60)}"
-    return "has authentication disabled"
-
-
-def _read(spec: Spec, client: Client, attempt: Attempt) -> str:
-    """Send a linearizable read, and return a description of the result for the verdict.
-
-    Raises NotReady.
-    """
-    key = spec.key or _ANY_KEY
-    # The read must succeed if the target names a key, or if the probe compares the clusters of
-    # several hosts. Only a successful reply contains the IDs of the cluster and the member.
-    must_read = bool(spec.key) or spec.compares_clusters
-    try:
-        exists = _with_majority(client, attempt, lambda within: client.has_key(key, within))
+        exists = client.has_key(key or _ANY_KEY)
     except StatusError as error:
         # etcd checks permissions only after the members have agreed on the read. So its refusal
         # proves that there is a majority. etcd's own health check relies on this behaviour, too. A
@@ -193,43 +136,36 @@ def _read(spec: Spec, client: Client, attempt: Attempt) -> str:
         if not error.message.startswith(OWN_MESSAGE):
             raise
         if must_read and cause == Cause.FORBIDDEN:
-            command = (
-                f"`etcdctl role grant-permission ROLE read {shlex.quote(printable(key, 100))}`"
-            )
-            reason = "" if spec.key else ", which #member needs to compare the clusters"
-            hint = f"allow the read: {command}{reason}"
+            hint = f"allow the read: `etcdctl role grant-permission ROLE read {shlex.quote(shown)}`"
+            hint += "" if key else ", which #member needs to compare the clusters"
             raise NotReady(error.verdict.replace(hint=hint)) from error
         if must_read or cause not in (Cause.FORBIDDEN, Cause.AUTH_REQUIRED):
             raise
-        login = f", requires a login ({NO_LOGIN})" if cause == Cause.AUTH_REQUIRED else ""
+        login = f", requires a login ({security.NO_LOGIN})" if cause == Cause.AUTH_REQUIRED else ""
         return f"has a majority for reads{login}"
-    if not spec.key:
-        return "serves linearizable reads"
-    shown = printable(key, 100)
-    if not exists:
+    if key and not exists:
         raise blocked(Cause.MISSING_OBJECT, f"{client.peer} has no key {shown}")
-    return f"has the key {shown}"
-
-
-def _version_and_alarms(spec: Spec, client: Client, attempt: Attempt) -> tuple[str, str]:
-    """Return the version of etcd and its active alarms, as far as the member reports them."""
-    try:
-        status = client.status()
-        version, alarms = status.version, status.alarms
-    except StatusError:
-        version = ""
-        alarms = _with_majority(client, attempt, client.alarms) if spec.alarms else ()
-    return printable(version, 20), " and ".join(printable(alarm, 20) for alarm in alarms)
+    return f"has the key {shown}" if key else "serves linearizable reads"
 
 
 def _hint(target: Target) -> str:
     """Return the hint for a server that does not reply in HTTP/2."""
     silent = "a member accepts connections but does not reply until a majority of its cluster runs"
-    if not wants_tls(target):
+    if not security.wants_tls(target):
         return f"{silent}; if it requires TLS, add #tls"
     if target.text("cert"):
         return silent
     return f"{silent}; if it requires a client certificate, add #cert= and #cert-key="
+
+
+def _check(target: Target) -> tuple[str, ...]:
+    mistakes = [*security.check_login(target), *security.check_data_key(target)]
+    if target.path not in ("", "/") or target.query:
+        example = "NAME" if target.query else target.path
+        mistakes.append(f"etcd has no databases or parameters; use #key={example} to check a key")
+    if any(name != "h2" for name in target.texts("alpn")):
+        mistakes.append("etcd uses only HTTP/2 (h2); remove #alpn=")
+    return tuple(mistakes)
 
 
 SCHEMES = (
@@ -262,9 +198,9 @@ SCHEMES = (
             Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
-        options=OPTIONS,
+        options=_OPTIONS,
         port=2379,
         floor=0.1,
-        check=check,
+        check=_check,
     ),
 )
